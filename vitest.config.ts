@@ -7,6 +7,8 @@ const slow = [
   "test/sim/**/*.test.ts",
   "test/reports/**/*.test.ts",
 ];
+/** Complete end-to-end suites, which only `npm run test:long` runs. */
+const long = "test/**/*.long.test.ts";
 const all = "test/**/*.test.ts";
 
 export default defineConfig({
@@ -20,8 +22,9 @@ export default defineConfig({
     maxWorkers: 4,
     reporters: ["default", "./test/kit/plain-reporter.ts"],
     projects: [
-      { extends: true, test: { name: "slow", include: slow } },
-      { extends: true, test: { name: "quick", include: [all], exclude: slow } },
+      { extends: true, test: { name: "slow", include: slow, exclude: [long] } },
+      { extends: true, test: { name: "quick", include: [all], exclude: [...slow, long] } },
+      { extends: true, test: { name: "long", include: [long] } },
     ],
   },
 });
