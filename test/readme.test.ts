@@ -68,6 +68,16 @@ async function run(commands: readonly Command[]): Promise<{ readonly code: numbe
   return { code, output };
 }
 
+/** Whether the only failed check is the one that the README announces for etcd 3.4. It depends on timing. */
+function showsEarlyProgressOfEtcd(output: string): boolean {
+  const failed = output.match(/^ {2}(?:violated|unknown) .*$/gm) ?? [];
+  return (
+    /^violated \S+ seed \d+ on etcd:/m.test(output) &&
+    failed.length > 0 &&
+    failed.every((line) => /^ {2}violated watch: .* progress notification /.test(line))
+  );
+}
+
 test("the README shows commands", () => {
   expect(blocks.length).toBeGreaterThanOrEqual(4);
 });
@@ -90,7 +100,7 @@ describe("a command of the README works as typed", () => {
       async () => {
         const { code, output } = await run(commands);
         expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));
-        expect(code, output).toBe(0);
+        expect(code, output).toBe(showsEarlyProgressOfEtcd(output) ? 1 : 0);
       },
       300_000,
     );
