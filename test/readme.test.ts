@@ -7,7 +7,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { freePorts } from "../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../chaos/cluster/link/free-ports.ts";
 import { builtProgram } from "./kit/build.ts";
 import { whyNoEtcdctl } from "./kit/real-members.ts";
 import { root } from "./tidy/sources.ts";

@@ -3,9 +3,9 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { PlannedMember } from "../../scenarios/plan.ts";
+import type { ProcessEnd } from "../cluster/supervisor.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";
-import type { ProcessEnd } from "./supervisor.ts";
 import type { Target } from "./target.ts";
 
 export interface ClusterOptions {

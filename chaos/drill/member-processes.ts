@@ -7,21 +7,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
+import { type DrillCertificates, makeCertificates } from "../cluster/certificates.ts";
+import type { Command, Links } from "../cluster/link/links.ts";
+import { ProxyLinks } from "../cluster/link/proxy-links.ts";
+import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
 import { readDurableRecord } from "../member/disk/durable-record.ts";
 import { durableRecordOf, type FaultPoint, faultPointsVariable, setFaultPoints } from "../member/disk/fault-points.ts";
-import { type DrillCertificates, makeCertificates } from "./certificates.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import { backendsOf, flipStoredValue } from "./faults/backend-file.ts";
 import { flipBitInLog } from "./faults/log-damage.ts";
 import { losePower } from "./faults/power-loss.ts";
-import type { Command, Links } from "./link/links.ts";
 import { NamespaceLinks } from "./link/namespace-links.ts";
-import { ProxyLinks } from "./link/proxy-links.ts";
 import { whyNot } from "./machine/capabilities.ts";
 import { SmallDisks } from "./machine/small-disk.ts";
 import { programNamed } from "./machine/tools.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
-import { type ProcessEnd, type ProcessState, Supervisor } from "./supervisor.ts";
 import { commandOf, type MemberAddresses, type Target } from "./target.ts";
 
 /** Exit code of Faultline's own member when its disk fails. */

@@ -4,8 +4,8 @@
  * unreachable, because its last role may have changed.
  */
 import type { RoleEvent } from "../../scenarios/history.ts";
+import type { ProcessState } from "../cluster/supervisor.ts";
 import { Observer } from "./observer.ts";
-import type { ProcessState } from "./supervisor.ts";
 
 const askEveryMs = 100;
 const askTimeoutMs = 300;

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import type { PlannedMember } from "../../scenarios/plan.ts";
-import { type DrillCertificates, tlsFlags } from "./certificates.ts";
+import { type DrillCertificates, tlsFlags } from "../cluster/certificates.ts";
 
 export type Target =
   | { readonly kind: "faultline"; readonly tls?: boolean }

@@ -11,16 +11,16 @@ import type { Plan } from "../../scenarios/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import { crashReason } from "../cluster/crash-reason.ts";
+import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { AlarmObserver } from "./alarm-observer.ts";
 import { Cluster, ClusterError } from "./cluster.ts";
-import { crashReason } from "./crash-reason.ts";
 import { makeFault } from "./faults/faults.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import { abilityOf, type NetworkKind } from "./machine/capabilities.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
 import { RoleObserver } from "./roles.ts";
 import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
-import type { ProcessEnd } from "./supervisor.ts";
 import { type Target, targetName } from "./target.ts";
 
 export interface DrillOptions {

@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { type Answer, bytesOfText, type Header, noLease, type Request } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 

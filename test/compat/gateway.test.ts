@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
 import { type RealCluster, startCluster, until } from "../kit/real-members.ts";
 import { WebSocketClient } from "../kit/web-socket-client.ts";

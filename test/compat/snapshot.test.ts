@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { freePorts } from "../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
 import { builtProgram } from "../kit/build.ts";
 import { etcdctl, RealMember, whyNoEtcdctl } from "../kit/real-members.ts";

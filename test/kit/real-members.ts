@@ -6,7 +6,7 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { builtProgram } from "./build.ts";
 
 const root = join(import.meta.dirname, "../..");

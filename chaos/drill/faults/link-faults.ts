@@ -3,7 +3,7 @@
  */
 import { unreachable } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/faults.ts";
-import type { Link } from "../link/links.ts";
+import type { Link } from "../../cluster/link/links.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
 export type LinkFault = Extract<

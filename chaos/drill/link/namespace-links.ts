@@ -8,13 +8,19 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { LinkParameters } from "../../../scenarios/faults.ts";
+import {
+  type Command,
+  type Link,
+  type Links,
+  type MemberEndpoints,
+  unsupportedParts,
+} from "../../cluster/link/links.ts";
+import { LinkProxy } from "../../cluster/link/proxy.ts";
 import type { Capabilities } from "../machine/abilities.ts";
 import { whyNot } from "../machine/capabilities.ts";
 import { runTool } from "../machine/tools.ts";
-import { type Command, type Link, type Links, type MemberEndpoints, unsupportedParts } from "./links.ts";
 import { createNamespaces, deleteNamespaces, drillPeerAddress, inside, type MemberNamespace } from "./namespace.ts";
 import { filterChange, filterTable, type PacketRules, peerInterface, peerPort } from "./packet-rules.ts";
-import { LinkProxy } from "./proxy.ts";
 
 const clientPort = 2379;
 /** One byte per second: queued packets stay in the queue. */

@@ -7,7 +7,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { unreachable } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/faults.ts";
-import { whySendersAreUnknown } from "../link/connection-owner.ts";
+import { whySendersAreUnknown } from "../../cluster/link/connection-owner.ts";
 import type { Target } from "../target.ts";
 import type { Ability, Answer, Capabilities } from "./abilities.ts";
 import { problemOf, runTool } from "./tools.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
 import { plainRange } from "../../../chaos/client/plain-range.ts";
-import { freePorts } from "../../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { memberIdOf, type Request, utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";

@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { Client, credentials, type ServiceError } from "@grpc/grpc-js";
 import { afterEach, describe, expect, test } from "vitest";
-import { freePorts } from "../../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import {
   type CtlResult,
   etcdctl,

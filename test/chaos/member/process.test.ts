@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { type Answer, type Header, noLease, type Request } from "../../../core/index.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { type RealCluster, RealMember, startCluster, until } from "../../kit/real-members.ts";

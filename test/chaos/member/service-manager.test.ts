@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import koffi from "koffi";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { tryLock } from "../../../chaos/member/bootstrap/lock.ts";
 import { type Log, silentLog } from "../../../chaos/member/log/log.ts";
 import { openServiceManager } from "../../../chaos/member/service-manager.ts";

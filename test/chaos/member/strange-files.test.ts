@@ -19,7 +19,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
 import { plainRange } from "../../../chaos/client/plain-range.ts";
-import { freePorts } from "../../../chaos/drill/link/free-ports.ts";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { RealMember } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";

@@ -5,10 +5,10 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { newTransport } from "../../../chaos/ctl/etcdctl/global-flags.ts";
 import { Session } from "../../../chaos/ctl/etcdctl/session.ts";
 import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
-import { freePorts } from "../../../chaos/drill/link/free-ports.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
 import { KV } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { RealMember } from "../../kit/real-members.ts";

@@ -1,8 +1,8 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, describe, expect, test } from "vitest";
-import { connectionOwner, whySendersAreUnknown } from "../../../chaos/drill/link/connection-owner.ts";
-import { LinkProxy } from "../../../chaos/drill/link/proxy.ts";
+import { connectionOwner, whySendersAreUnknown } from "../../../chaos/cluster/link/connection-owner.ts";
+import { LinkProxy } from "../../../chaos/cluster/link/proxy.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/drill/supervisor.ts";
+import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 
 let directory: string;
@@ -107,7 +107,7 @@ test("close also ends a process that is just starting", async () => {
 test("the processes end when the drill ends with an uncaught error", async () => {
   const logFile = join(directory, "child.log");
   const source = `
-    import { Supervisor } from ${JSON.stringify(new URL("../../../chaos/drill/supervisor.ts", import.meta.url).pathname)};
+    import { Supervisor } from ${JSON.stringify(new URL("../../../chaos/cluster/supervisor.ts", import.meta.url).pathname)};
     const supervisor = new Supervisor({ onEnd: () => {} });
     supervisor.start({ name: "a", command: process.execPath, args: ["-e", ${JSON.stringify(counter)}], env: {}, logFile: ${JSON.stringify(logFile)} })
       .then(() => { console.log(supervisor.pidOf("a")); setTimeout(() => { throw new Error("broken"); }, 100); });
