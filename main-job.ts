@@ -4,8 +4,8 @@
  */
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { Interruption } from "./chaos/cluster/interruption.ts";
 import { drillPlans, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
-import { Interruption } from "./chaos/drill/interruption.ts";
 import { probeMachine } from "./chaos/drill/machine/probe-machine.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
 import { type CampaignRun, writeCampaign } from "./reports/campaign.ts";

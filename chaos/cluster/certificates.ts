@@ -1,12 +1,12 @@
 /*
- * Creates the certificates for one drill over TLS: a temporary certificate authority, and one key pair that all members
- * and clients use. The files are in the drill's own directory and are deleted with it. The authority's key is never
+ * Creates the certificates for a temporary cluster: a certificate authority, and one key pair that all members
+ * and clients use. The files are in the cluster's directory and are deleted with it. The authority's key is never
  * written to disk.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-export interface DrillCertificates {
+export interface Certificates {
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
@@ -15,10 +15,10 @@ export interface DrillCertificates {
 const elliptic = { keyType: "ec", curve: "P-256", algorithm: "sha256" } as const;
 
 /** @param hosts IPv4 addresses of the members */
-export async function makeCertificates(directory: string, hosts: readonly string[]): Promise<DrillCertificates> {
-  // Loaded on demand, because few drills use TLS.
+export async function makeCertificates(directory: string, hosts: readonly string[]): Promise<Certificates> {
+  // Loaded on demand, because few clusters use TLS.
   const { generate } = await import("selfsigned");
-  const authority = await generate([{ name: "commonName", value: "faultline drill" }], {
+  const authority = await generate([{ name: "commonName", value: "faultline cluster" }], {
     ...elliptic,
     extensions: [
       { name: "basicConstraints", cA: true, critical: true },
@@ -47,7 +47,7 @@ export async function makeCertificates(directory: string, hosts: readonly string
 }
 
 /** etcd's flags for a member that requires a certificate of this authority from clients and peers. */
-export const tlsFlags = ({ caFile, certFile, keyFile }: DrillCertificates): string[] =>
+export const tlsFlags = ({ caFile, certFile, keyFile }: Certificates): string[] =>
   ["", "peer-"].flatMap((side) => [
     `--${side}cert-file=${certFile}`,
     `--${side}key-file=${keyFile}`,

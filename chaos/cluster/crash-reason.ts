@@ -18,11 +18,20 @@ export function crashReason(logFile: string): string | undefined {
     .filter((line) => line !== "");
   const telling = lines.findLast((line) => plainFailure.test(line) || jsonFailure.test(line)) ?? lines.at(-1);
   if (telling === undefined) return undefined;
-  const text = messageOf(telling);
-  return text.length > quotedMax ? `${text.slice(0, quotedMax)}…` : text;
+  return shortened(messageOf(telling));
 }
 
-const plainFailure = /^(panic:|fatal error:|faultline:|[A-Z]\w*Error: )/;
+const excerptLines = 12;
+
+/** The last lines of a log, indented for an error message. */
+export function logExcerpt(lines: readonly string[]): string {
+  const last = lines.filter((line) => line !== "").slice(-excerptLines);
+  return last.map((line) => `  ${shortened(line)}`).join("\n") || "  (empty)";
+}
+
+const shortened = (text: string): string => (text.length > quotedMax ? `${text.slice(0, quotedMax)}…` : text);
+
+const plainFailure = /^(panic:|fatal error:|faultline:|flag provided but |flag needs |invalid value |[A-Z]\w*Error: )/;
 const jsonFailure = /^\{"level":"(panic|fatal)"/;
 
 function messageOf(line: string): string {

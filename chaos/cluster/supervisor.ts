@@ -1,10 +1,13 @@
 /*
- * Starts, kills, pauses and resumes the processes of a drill, each with a log file. It signals only processes that it
- * started, by process id. It leaves none behind: it kills them on `close`, and in the `exit` handler of this process.
- * It knows nothing about clusters; `target.ts` provides the commands.
+ * Starts, kills, pauses and resumes processes, each with a log file. It signals only processes that it started, by
+ * process id. It removes them and its temporary directories on `close`, or else after the end of this process.
+ * It knows nothing about clusters.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { resolve as absolute, join } from "node:path";
+import { ExitGuard, quoted } from "./exit-guard.ts";
 
 export interface ProcessStart {
   readonly name: string;
@@ -12,6 +15,8 @@ export interface ProcessStart {
   readonly args: readonly string[];
   readonly env: { readonly [variable: string]: string | undefined };
   readonly logFile: string;
+  /** Default: the working directory of this process. */
+  readonly cwd?: string;
   /** Called when the process has ended, before `onEnd`. */
   readonly onGone?: (pid: number) => void;
 }
@@ -19,6 +24,8 @@ export interface ProcessEnd {
   readonly name: string;
   /** "exit code 1", "SIGKILL". */
   readonly how: string;
+  readonly exitCode: number | null;
+  readonly signal: NodeJS.Signals | null;
   /** Whether the supervisor ended the process, or expected it to end by itself. */
   readonly expected: boolean;
 }
@@ -38,16 +45,24 @@ export class Supervisor {
   readonly #onEnd: (end: ProcessEnd) => void;
   readonly #gracefulMs: number;
   #closed = false;
-  readonly #killOnExit = () => this.#killAllNow();
+  readonly #directories: string[] = [];
+  readonly #guard = new ExitGuard();
 
   /**
    * @param options.onEnd called when a process ends for any reason
    * @param options.gracefulMs time between SIGTERM and SIGKILL; default 5 s
    */
-  constructor(options: { readonly onEnd: (end: ProcessEnd) => void; readonly gracefulMs?: number }) {
-    this.#onEnd = options.onEnd;
+  constructor(options: { readonly onEnd?: (end: ProcessEnd) => void; readonly gracefulMs?: number } = {}) {
+    this.#onEnd = options.onEnd ?? (() => {});
     this.#gracefulMs = options.gracefulMs ?? 5_000;
-    process.on("exit", this.#killOnExit);
+  }
+
+  /** Creates a directory that is deleted after the processes have ended. */
+  temporaryDirectory(prefix: string): string {
+    const directory = absolute(mkdtempSync(join(tmpdir(), prefix)));
+    this.#directories.push(directory);
+    this.#updateGuard();
+    return directory;
   }
 
   stateOf(name: string): ProcessState {
@@ -65,7 +80,7 @@ export class Supervisor {
 
   /**
    * Starts a process and appends its output to the log file. The process gets its own process group, so that Ctrl-C at
-   * the terminal reaches only the drill, which then stops its processes in order.
+   * the terminal reaches only this process, which then stops its processes in order.
    *
    * @throws when the command cannot be run
    */
@@ -75,6 +90,7 @@ export class Supervisor {
     const log = openSync(start.logFile, "a");
     const child = spawn(start.command, [...start.args], {
       env: { ...start.env },
+      cwd: start.cwd,
       stdio: ["ignore", log, log],
       detached: true,
     });
@@ -91,10 +107,11 @@ export class Supervisor {
   /** Registers the process before its start is confirmed, so that `close` always finds it. */
   #keep({ name, onGone }: ProcessStart, child: ChildProcess, pid: number): void {
     const ended = new Promise<ProcessEnd>((resolve) => {
-      child.once("exit", (code, signal) => {
-        const end = { name, how: signal ?? `exit code ${code}`, expected: run.endExpected };
+      child.once("exit", (exitCode, signal) => {
+        const end = { name, how: signal ?? `exit code ${exitCode}`, exitCode, signal, expected: run.endExpected };
         if (this.#runs.get(name) === run) this.#runs.delete(name);
         this.#lastEnds.set(name, end);
+        this.#updateGuard();
         onGone?.(pid);
         this.#onEnd(end);
         resolve(end);
@@ -102,6 +119,19 @@ export class Supervisor {
     });
     const run: ProcessRun = { child, pid, ended, paused: false, endExpected: false };
     this.#runs.set(name, run);
+    this.#updateGuard();
+  }
+
+  /** Waits for the end of the process. If it is down, returns its last end. */
+  async ended(name: string): Promise<ProcessEnd> {
+    const end = this.#runs.get(name)?.ended ?? this.#lastEnds.get(name);
+    if (end === undefined) throw new Error(`${name} was never started`);
+    return end;
+  }
+
+  /** Does nothing if the process is down. */
+  signal(name: string, signal: NodeJS.Signals): void {
+    this.#runs.get(name)?.child.kill(signal);
   }
 
   /** Sends SIGKILL and waits for the end of the process. Does nothing if it is down. */
@@ -149,13 +179,22 @@ export class Supervisor {
   }
 
   /** Kills all running processes and prevents further starts. */
-  async close(): Promise<void> {
+  async killAll(): Promise<void> {
     this.#closed = true;
     await Promise.all([...this.#runs.keys()].map((name) => this.kill(name)));
-    process.off("exit", this.#killOnExit);
   }
 
-  #killAllNow(): void {
-    for (const run of this.#runs.values()) run.child.kill("SIGKILL");
+  /** Kills all running processes, prevents further starts, and deletes the temporary directories. */
+  async close(): Promise<void> {
+    await this.killAll();
+    for (const directory of this.#directories.splice(0)) rmSync(directory, { recursive: true, force: true });
+    this.#updateGuard();
+  }
+
+  #updateGuard(): void {
+    const kills = [...this.#runs.values()].map(({ pid }) => `kill -9 ${pid}`);
+    // A process that is being killed can still create a file, which makes the first removal fail.
+    const removals = this.#directories.map(quoted).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
+    this.#guard.set([...kills, ...removals].join("; "));
   }
 }

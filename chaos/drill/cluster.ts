@@ -7,6 +7,7 @@ import { compareIds, type MemberId } from "../../core/index.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
 import { Transport } from "../client/transport.ts";
+import { ClusterError } from "../cluster/cluster-error.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import { driveOperator } from "./faults/operator-driver.ts";
 import { MemberProcesses } from "./member-processes.ts";
@@ -18,11 +19,6 @@ export interface MemberStatus {
   readonly leaderId: MemberId | undefined;
   readonly term: number;
   readonly revision: number;
-}
-
-/** The drill cannot start because the cluster does not serve. */
-export class ClusterError extends Error {
-  override readonly name = "ClusterProblem";
 }
 
 /** A busy machine can take a minute to start a program. */

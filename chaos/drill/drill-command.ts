@@ -13,6 +13,7 @@ import type { Plan } from "../../scenarios/plan.ts";
 import { parsePlan } from "../../scenarios/plan-format.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
+import { Interruption } from "../cluster/interruption.ts";
 import {
   type DrilledRun,
   type DrillOptions,
@@ -21,7 +22,6 @@ import {
   generateDrill,
   writeOverview,
 } from "./drill-plan-command.ts";
-import { Interruption } from "./interruption.ts";
 import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
 import { probeMachine } from "./machine/probe-machine.ts";

@@ -2,14 +2,15 @@
  * Processes, disks and links of the members that the drill started: addresses, data directories, disk copies, and which
  * members belong to the cluster. `close` leaves no process and no file behind.
  */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
-import { type DrillCertificates, makeCertificates } from "../cluster/certificates.ts";
-import type { Command, Links } from "../cluster/link/links.ts";
+import { type Certificates, makeCertificates } from "../cluster/certificates.ts";
+import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
+import type { MemberAddresses } from "../cluster/member-flags.ts";
+import { memberEnvironment } from "../cluster/programs.ts";
 import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
 import { readDurableRecord } from "../member/disk/durable-record.ts";
 import { durableRecordOf, type FaultPoint, faultPointsVariable, setFaultPoints } from "../member/disk/fault-points.ts";
@@ -20,9 +21,8 @@ import { losePower } from "./faults/power-loss.ts";
 import { NamespaceLinks } from "./link/namespace-links.ts";
 import { whyNot } from "./machine/capabilities.ts";
 import { SmallDisks } from "./machine/small-disk.ts";
-import { programNamed } from "./machine/tools.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
-import { commandOf, type MemberAddresses, type Target } from "./target.ts";
+import { commandOf, type Target } from "./target.ts";
 
 /** Exit code of Faultline's own member when its disk fails. */
 const diskExitCode = 74;
@@ -51,7 +51,7 @@ interface Parts {
   readonly disks: SmallDisks | undefined;
   readonly clocks: WallClocks;
   readonly supervisor: Supervisor;
-  readonly certificates: DrillCertificates | undefined;
+  readonly certificates: Certificates | undefined;
 }
 
 export class MemberProcesses {
@@ -65,7 +65,7 @@ export class MemberProcesses {
   readonly #disks: SmallDisks | undefined;
   readonly #clocks: WallClocks;
   /** Certificates of the members and their clients; undefined: no TLS. */
-  readonly certificates: DrillCertificates | undefined;
+  readonly certificates: Certificates | undefined;
   /** Fault points of each member. They stay set when its process restarts. */
   readonly #points = new Map<string, Map<FaultPoint, number | undefined>>();
   /** Members whose disk the drill made fail since their process started. */
@@ -100,8 +100,8 @@ export class MemberProcesses {
    * Creates addresses, disks and certificates. Starts no process. @throws ToolError when this machine does not allow it
    */
   static async open(options: OwnClusterOptions): Promise<MemberProcesses> {
-    const root = mkdtempSync(join(tmpdir(), "faultline-drill-"));
     const supervisor = new Supervisor({ onEnd: options.onEnd });
+    const root = supervisor.temporaryDirectory("faultline-drill-");
     const links = linksOf(options, { root, supervisor });
     const disks = hasSmallDisks(options) ? new SmallDisks(root) : undefined;
     try {
@@ -125,10 +125,9 @@ export class MemberProcesses {
       if (movesClocks(options)) for (const { name, clockOffsetMs } of options.planned) clocks.jump(name, clockOffsetMs);
       return new MemberProcesses(options, { root, addresses, links, disks, clocks, supervisor, certificates });
     } catch (error) {
-      await supervisor.close();
       await links.close();
       await disks?.close();
-      rmSync(root, { recursive: true, force: true });
+      await supervisor.close();
       throw error;
     }
   }
@@ -209,14 +208,11 @@ export class MemberProcesses {
       planned,
       certificates: this.certificates,
     });
-    const { PATH, HOME, TMPDIR } = process.env;
     await this.#supervisor.start({
       name,
-      ...this.links.commandAt(name, killedWithDrill(command)),
+      ...this.links.commandAt(name, command),
       env: {
-        PATH,
-        HOME,
-        TMPDIR,
+        ...memberEnvironment(),
         [faultPointsVariable]: this.#pointsFileOf(name),
         ...this.#clocks.environmentOf(name),
       },
@@ -384,10 +380,10 @@ export class MemberProcesses {
   }
 
   async close(): Promise<void> {
-    await this.#supervisor.close();
+    await this.#supervisor.killAll();
     await this.links.close();
     await this.#disks?.close();
-    rmSync(this.#root, { recursive: true, force: true });
+    await this.#supervisor.close();
   }
 
   /** Returns a separate random stream for each fault, so that one fault does not change the others. */
@@ -421,12 +417,5 @@ const hasSmallDisks = ({ machine }: OwnClusterOptions): boolean =>
 
 const movesClocks = ({ machine }: OwnClusterOptions): boolean =>
   machine?.needs.has("clockJump") === true && whyNot(machine.capabilities.clockJump) === undefined;
-
-/** Uses setpriv, if installed, to make the kernel kill the member when the drill ends for any reason. */
-function killedWithDrill({ command, args }: Command): Command {
-  const setpriv = programNamed("setpriv");
-  if (setpriv === undefined) return { command, args };
-  return { command: setpriv, args: ["--pdeathsig", "KILL", command, ...args] };
-}
 
 const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));

@@ -29,6 +29,9 @@ const versionLines = [
  * @returns the exit code
  */
 export async function run(argv: readonly string[]): Promise<number> {
+  if (argv.some((word) => /^--?members(=|$)/.test(word))) {
+    return (await import("../cluster/members-command.ts")).run(argv);
+  }
   const read = readFlags(argv, process.env as Environment, versionLines);
   if (read.kind === "print") {
     process.stdout.write(read.stdout);

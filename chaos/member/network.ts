@@ -118,7 +118,10 @@ export class PeerNetwork implements Protocol {
   accept(socket: Socket): void {
     this.#accepted.add(socket);
     socket.once("close", () => this.#accepted.delete(socket));
-    const greeted = (memberId: MemberId, peerUrls: readonly string[]) => this.#addUnknownMember(memberId, peerUrls);
+    const greeted = (memberId: MemberId, peerUrls: readonly string[]) => {
+      this.#links.get(memberId)?.noteOnline();
+      return this.#addUnknownMember(memberId, peerUrls);
+    };
     const { traffic } = this;
     new PeerReader(socket, this.#options, { traffic, greeted, warnings: this.#warnings }).start();
   }

@@ -7,6 +7,7 @@ import { decodePeerMessage, encodePeerMessage, type Member, type MemberEvent } f
 import { watchHeap } from "./backend/heap-limit.ts";
 import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
 import { addedMemberId, writeIdentity } from "./bootstrap/identity.ts";
+import { advanceTicks } from "./bootstrap/tick-advance.ts";
 import { CallBridge } from "./calls/call-bridge.ts";
 import { Passwords } from "./calls/passwords.ts";
 import type { SignedTokens } from "./calls/signed-tokens.ts";
@@ -71,6 +72,7 @@ export class MemberProcess {
   readonly #listeners: Listeners;
   #end: (exitCode: number | "again") => void = () => {};
   #ending = false;
+  #stopTickAdvance: () => void = () => {};
   #stopHeapWatch: () => void = () => {};
 
   /** @throws StartError if the content of the directory does not allow a start, or a port is in use */
@@ -83,6 +85,12 @@ export class MemberProcess {
     });
     process.#network.start();
     process.#loop.start(core.outputs);
+    process.#stopTickAdvance = advanceTicks({
+      member: core.member,
+      config: start.flags.config,
+      network: process.#network,
+      tick: () => process.#loop.step({ type: "tick" }),
+    });
     start.directory.reserve.watch({
       onChange: (isFull) => process.#loop.step({ type: "diskSpace", isFull }),
       onCheck: () => process.#loop.retryCommit(),
@@ -425,6 +433,7 @@ export class MemberProcess {
   }
 
   #closeRest(): void {
+    this.#stopTickAdvance();
     this.#stopHeapWatch();
     this.#start.directory.reserve.stop();
     this.#passwords.stop();

@@ -101,6 +101,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   watchers: versusEtcd("watchers.ts"),
   "late watches": versusEtcd("late-watch.ts", "--revisions", "50000", "--rounds", "1"),
   "large history": versusEtcd("large.ts", "--revisions", "100000"),
+  "cluster start": versusEtcd("start.ts"),
   recovery: versusEtcd("recovery.ts"),
   "catch-up": versusEtcd("catch-up.ts"),
   failover: versusEtcd("failover.ts"),

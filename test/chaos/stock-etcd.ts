@@ -3,7 +3,8 @@
  * always run, so that a missing etcd is an error there.
  */
 import { existsSync } from "node:fs";
-import { stockEtcdBinary, type Target } from "../../chaos/drill/target.ts";
+import { stockEtcdBinary } from "../../chaos/cluster/programs.ts";
+import type { Target } from "../../chaos/drill/target.ts";
 
 export const stockEtcd: Target = { kind: "etcd", binary: process.env["FAULTLINE_ETCD"] ?? stockEtcdBinary };
 

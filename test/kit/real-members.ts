@@ -1,13 +1,15 @@
 /*
- * Starts members of Faultline or a stock etcd as processes, on free ports and with temporary directories. `close` ends
- * the processes and removes the directories.
+ * A thin layer over chaos/cluster for tests of the member itself: they choose every flag, send any signal, and look at
+ * members that never become ready. Other tests use `startCluster` of chaos/cluster/start-cluster.ts.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
-import { builtProgram } from "./build.ts";
+import type { Command } from "../../chaos/cluster/link/links.ts";
+import { memberFlags } from "../../chaos/cluster/member-flags.ts";
+import { etcdCommand } from "../../chaos/cluster/programs.ts";
+import { Supervisor } from "../../chaos/cluster/supervisor.ts";
 
 const root = join(import.meta.dirname, "../..");
 
@@ -25,9 +27,10 @@ export interface Ended {
  */
 export type Program = "ours" | { readonly etcd: string } | { readonly shell: string };
 
-function commandOf(program: Program): readonly [string, ...string[]] {
-  if (program === "ours") return [process.execPath, builtProgram, "etcd"];
-  return "etcd" in program ? [program.etcd] : ["/bin/sh", "-c", program.shell, "sh"];
+function commandOf(program: Program, flags: readonly string[]): Command {
+  if (program === "ours") return etcdCommand({ kind: "faultline" }, flags);
+  if ("etcd" in program) return etcdCommand({ kind: "etcd", binary: program.etcd }, flags);
+  return { command: "/bin/sh", args: ["-c", program.shell, "sh", ...flags] };
 }
 
 /** One process of `faultline etcd`, or of a stock etcd. */
@@ -37,7 +40,7 @@ export class RealMember {
   readonly logFile: string;
   readonly #environment: { readonly [name: string]: string };
   readonly #program: Program;
-  #child: ChildProcess | undefined;
+  readonly #supervisor = new Supervisor();
   #ended: Promise<Ended> | undefined;
 
   constructor(options: {
@@ -57,24 +60,16 @@ export class RealMember {
   }
 
   get pid(): number | undefined {
-    return this.#child?.pid;
+    return this.#supervisor.pidOf(this.name);
   }
 
   start(): void {
-    const [command, ...leading] = commandOf(this.#program);
-    const child = spawn(
-      command,
-      [...leading, ...this.args],
-      // Both standard output and standard error go to the log file.
-      { cwd: root, env: { PATH: process.env["PATH"], ...this.#environment }, stdio: ["ignore", "pipe", "pipe"] },
-    );
-    const keep = (piece: Buffer): void => writeFileSync(this.logFile, piece, { flag: "a" });
-    child.stdout.on("data", keep);
-    child.stderr.on("data", keep);
-    this.#child = child;
-    this.#ended = new Promise((resolve) => {
-      child.once("close", (exitCode, signal) => resolve({ exitCode, signal }));
-    });
+    const { name, logFile } = this;
+    const env = { PATH: process.env["PATH"], ...this.#environment };
+    this.#ended = this.#supervisor
+      .start({ name, ...commandOf(this.#program, this.args), env, logFile, cwd: root })
+      .then(() => this.#supervisor.ended(name))
+      .then(({ exitCode, signal }) => ({ exitCode, signal }));
   }
 
   /** The output of the process and of its previous incarnations. */
@@ -102,17 +97,16 @@ export class RealMember {
   }
 
   async end(signal: NodeJS.Signals): Promise<Ended> {
-    this.#child?.kill(signal);
+    this.signal(signal);
     return this.ended();
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#child?.kill(signal);
+    this.#supervisor.signal(this.name, signal);
   }
 
   async close(): Promise<void> {
-    if (this.#child === undefined || this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-    await this.end("SIGKILL");
+    await this.#supervisor.kill(this.name);
   }
 }
 
@@ -139,25 +133,26 @@ export async function startCluster(
   program: Program = "ours",
   schemes: { readonly client: "http" | "https"; readonly peer: "http" | "https" } = { client: "http", peer: "http" },
 ): Promise<RealCluster> {
-  const directory = mkdtempSync(join(tmpdir(), "faultline-cluster-"));
+  const files = new Supervisor();
+  const directory = files.temporaryDirectory("faultline-cluster-");
   const ports = await freePorts(2 * size);
   const clientPorts = ports.slice(0, size);
   const peerPorts = ports.slice(size);
-  const initialCluster = peerPorts
-    .map((port, position) => `m${position + 1}=${schemes.peer}://127.0.0.1:${port}`)
-    .join(",");
-  const members = clientPorts.map((clientPort, position) => {
+  const addresses = clientPorts.map((clientPort, position) => {
     const name = `m${position + 1}`;
     const peerUrl = `${schemes.peer}://127.0.0.1:${peerPorts[position]}`;
     const clientUrl = `${schemes.client}://127.0.0.1:${clientPort}`;
+    return { name, dataDir: join(directory, name), clientUrl, peerUrl, peerListenUrl: peerUrl };
+  });
+  const members = addresses.map((own, position) => {
+    const { name } = own;
+    const flags = memberFlags(own, { members: addresses, state: "new", token: "compat" });
     return new RealMember({
       name,
       logFile: join(directory, `${name}.log`),
       args: [
-        ...["--name", name, "--data-dir", join(directory, name)],
-        ...["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
-        ...["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
-        ...["--initial-cluster", initialCluster, "--initial-cluster-token", "compat"],
+        // Each value is a word of its own, so that a test can replace it.
+        ...flags.flatMap((flag) => flag.split(/=(.*)/, 2)),
         ...(typeof extraArgs === "function" ? extraArgs(position) : extraArgs),
       ],
       program,
@@ -179,7 +174,7 @@ export async function startCluster(
     },
     async close() {
       await Promise.all(members.map((member) => member.close()));
-      rmSync(directory, { recursive: true, force: true });
+      await files.close();
     },
   };
 }

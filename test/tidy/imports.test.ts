@@ -35,7 +35,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^selfsigned$/,
       /^prom-client$/,
       /^ws$/,
-      /^zx$/,
+      /^zx(\/core)?$/,
       /^yaml$/,
       /^@bufbuild\/protobuf/,
     ],

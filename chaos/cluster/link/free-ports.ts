@@ -1,5 +1,5 @@
 /*
- * Finds free ports for the members of a drill. Ports that the kernel assigns (port 0) are in the range that it also
+ * Finds free ports for local members. Ports that the kernel assigns (port 0) are in the range that it also
  * uses for outgoing connections. While a member is down, any connection could take its port, and the member could not
  * listen again. So this module uses ports below that range.
  */

@@ -10,6 +10,11 @@ export interface Link {
   readonly to: string;
 }
 
+/** All links, in both directions, for which the condition holds. */
+export function linksBetween(names: readonly string[], isChosen = (_from: string, _to: string) => true): Link[] {
+  return names.flatMap((from) => names.filter((to) => to !== from && isChosen(from, to)).map((to) => ({ from, to })));
+}
+
 /** Addresses as `host:port`. */
 export interface MemberEndpoints {
   readonly client: string;

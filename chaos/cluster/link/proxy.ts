@@ -9,6 +9,10 @@
 import { type AddressInfo, createServer, connect as dial, type Server, type Socket } from "node:net";
 import type { Random } from "../../../core/index.ts";
 import type { DialledConnection } from "./connection-owner.ts";
+import { type Link, linksBetween } from "./links.ts";
+
+/** `cut` loses bytes, `held` holds them back, and `closed` closes each connection that the link's source opens. */
+export type LinkState = "up" | "cut" | "held" | "closed";
 
 /** How links transfer bytes. Lost packets appear as a reset connection, because TCP does not lose single bytes. */
 export interface ProxyParameters {
@@ -28,12 +32,12 @@ export interface Address {
 }
 
 export class LinkProxy {
-  readonly #random: Random;
+  readonly #random: Pick<Random, "below">;
   readonly #senderOf: (dialled: DialledConnection) => string | undefined;
   readonly #servers: Server[] = [];
   readonly #connections = new Set<Connection>();
-  /** Cut links as "from→to". */
-  readonly #cut = new Set<string>();
+  /** By `linkName`; absent: up. */
+  readonly #states = new Map<string, LinkState>();
   /** Members whose links hold all data back. */
   readonly #clogged = new Set<string>();
   #parameters = defaultParameters;
@@ -42,7 +46,7 @@ export class LinkProxy {
   /** @param options.senderOf returns the member that opened a new connection */
   constructor(options: {
     readonly senderOf: (dialled: DialledConnection) => string | undefined;
-    readonly random: Random;
+    readonly random: Pick<Random, "below">;
   }) {
     this.#senderOf = options.senderOf;
     this.#random = options.random;
@@ -65,8 +69,13 @@ export class LinkProxy {
   }
 
   /** Loses all bytes from `from` to `to`. */
-  cutOneWay(link: { readonly from: string; readonly to: string }): void {
-    this.#cut.add(linkName(link.from, link.to));
+  cutOneWay(link: Link): void {
+    this.setLinks([link], "cut");
+  }
+
+  setLinks(links: readonly Link[], state: LinkState): void {
+    for (const { from, to } of links) this.#states.set(linkName(from, to), state);
+    for (const connection of [...this.#connections]) connection.followLinks();
   }
 
   /** Holds back all data from and to that member, up to the limit. */
@@ -76,23 +85,21 @@ export class LinkProxy {
 
   /** Repairs all links and resets connections that lost bytes. */
   heal(): void {
-    this.#cut.clear();
+    this.#states.clear();
     this.#parameters = defaultParameters;
     this.#clogged.clear();
-    for (const connection of this.#connections) connection.release();
-    for (const connection of [...this.#connections]) if (connection.lostBytes) connection.destroy();
+    for (const connection of [...this.#connections]) connection.followLinks();
   }
 
   /** Repairs the links between these members and leaves the others as they are. */
   healAmong(members: readonly string[]): void {
-    for (const from of members) for (const to of members) this.#cut.delete(linkName(from, to));
     for (const name of members) this.#clogged.delete(name);
-    for (const connection of this.#connections) connection.release();
-    for (const connection of [...this.#connections]) {
-      const between =
-        connection.from !== undefined && members.includes(connection.from) && members.includes(connection.to);
-      if (between && connection.lostBytes) connection.destroy();
-    }
+    this.setLinks(linksBetween(members), "up");
+  }
+
+  /** Closes the connections whose sender was not identified. A member connects again, and is identified then. */
+  closeUnknown(): void {
+    for (const connection of [...this.#connections]) if (connection.from === undefined) connection.destroy();
   }
 
   setParameters(parameters: ProxyParameters): void {
@@ -114,16 +121,22 @@ export class LinkProxy {
       from,
       to,
       parametersOf: () => this.#parameters,
-      isCut: (source, sink) => this.#cut.has(linkName(source, sink)),
-      isClogged: (a, b) => this.#clogged.has(a) || this.#clogged.has(b),
+      stateOf: (source, sink) => this.#stateOf(source, sink),
       random: this.#random,
       closed: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);
+    connection.followLinks();
+  }
+
+  #stateOf(from: string | undefined, to: string | undefined): LinkState {
+    if (from === undefined || to === undefined) return "up";
+    const state = this.#states.get(linkName(from, to)) ?? "up";
+    return state === "up" && (this.#clogged.has(from) || this.#clogged.has(to)) ? "held" : state;
   }
 }
 
-const linkName = (from: string, to: string): string => `${from}→${to}`;
+export const linkName = (from: string, to: string): string => `${from}→${to}`;
 
 const clientEndOf = (near: Socket): DialledConnection => ({
   localAddress: near.remoteAddress ?? "",
@@ -139,28 +152,27 @@ interface ConnectionOptions {
   readonly from: string | undefined;
   readonly to: string;
   readonly parametersOf: () => ProxyParameters;
-  readonly isCut: (from: string, to: string) => boolean;
-  readonly isClogged: (a: string, b: string) => boolean;
-  readonly random: Random;
+  readonly stateOf: (from: string | undefined, to: string | undefined) => LinkState;
+  readonly random: Pick<Random, "below">;
   readonly closed: () => void;
 }
 
 /** One proxied connection. Both directions end together. */
 class Connection {
   readonly from: string | undefined;
-  readonly to: string;
-  lostBytes = false;
+  /** The state of each direction that has lost bytes. */
+  readonly #lossy = new Set<() => LinkState>();
   readonly #options: ConnectionOptions;
   readonly #lines: readonly DelayLine[];
   #open = true;
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
-    this.from = options.from;
-    this.to = options.to;
+    const { from, to, stateOf } = options;
+    this.from = from;
     this.#lines = [
-      this.#carry(options.near, options.far, () => this.#cut(this.from, this.to)),
-      this.#carry(options.far, options.near, () => this.#cut(this.to, this.from)),
+      this.#carry(options.near, options.far, () => stateOf(from, to)),
+      this.#carry(options.far, options.near, () => stateOf(to, from)),
     ];
     for (const socket of [options.near, options.far]) {
       socket.on("error", () => this.destroy());
@@ -169,9 +181,11 @@ class Connection {
     options.near.resume();
   }
 
-  /** Forwards the data that was held back, unless the link is still clogged. */
-  release(): void {
-    for (const line of this.#lines) line.release();
+  /** Reacts to changed links. A direction that has lost bytes must never forward later ones. */
+  followLinks(): void {
+    const { from, to, stateOf } = this.#options;
+    if (stateOf(from, to) === "closed" || [...this.#lossy].some((state) => state() !== "cut")) this.destroy();
+    else for (const line of this.#lines) line.release();
   }
 
   destroy(): void {
@@ -183,16 +197,13 @@ class Connection {
     this.#options.closed();
   }
 
-  #cut(from: string | undefined, to: string | undefined): boolean {
-    return from !== undefined && to !== undefined && this.#options.isCut(from, to);
-  }
-
   /**
    * Forwards bytes in one direction, each chunk after the current delay. The end of the stream follows the last byte.
    */
-  #carry(source: Socket, sink: Socket, isCut: () => boolean): DelayLine {
+  #carry(source: Socket, sink: Socket, state: () => LinkState): DelayLine {
     const { parametersOf: lawOf, random } = this.#options;
-    const line = new DelayLine(() => this.from !== undefined && this.#options.isClogged(this.from, this.to));
+    const isCut = (): boolean => state() === "cut";
+    const line = new DelayLine(() => state() === "held");
     let heldBytes = 0;
     const delayMs = () => {
       const { minDelayMs, maxDelayMs } = lawOf();
@@ -200,7 +211,7 @@ class Connection {
     };
     source.on("data", (bytes: Buffer) => {
       if (isCut()) {
-        this.lostBytes = true;
+        this.#lossy.add(state);
         return;
       }
       const { resetPpm } = lawOf();
@@ -213,14 +224,14 @@ class Connection {
       line.after(delayMs(), () => {
         heldBytes -= bytes.length;
         // A cut that began during the delay also loses these bytes.
-        if (isCut()) this.lostBytes = true;
+        if (isCut()) this.#lossy.add(state);
         else if (!sink.write(bytes)) source.pause();
         if (heldBytes <= heldBytesMax && !sink.writableNeedDrain) source.resume();
       });
     });
     sink.on("drain", () => source.resume());
     source.on("end", () => {
-      if (isCut()) this.lostBytes = true;
+      if (isCut()) this.#lossy.add(state);
       else line.after(delayMs(), () => sink.end());
     });
     return line;

@@ -3,7 +3,7 @@
  */
 import { unreachable } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/faults.ts";
-import type { Link } from "../../cluster/link/links.ts";
+import { linksBetween } from "../../cluster/link/links.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
 export type LinkFault = Extract<
@@ -16,7 +16,7 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
   switch (fault.fault) {
     case "isolate":
       return withMember(fault.target, cluster, async (name) => {
-        await links.cut(between(names, (from, to) => from === name || to === name));
+        await links.cut(linksBetween(names, (from, to) => from === name || to === name));
         return { members: [name], detail: `links to and from every other member cut${roleNote(fault.target)}` };
       });
     case "cutOneWay":
@@ -31,7 +31,7 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
       // A member that is in no group is cut off from all others.
       const areTogether = (a: string, b: string): boolean =>
         fault.groups.some((group) => group.includes(a) && group.includes(b));
-      await links.cut(between(names, (from, to) => !areTogether(from, to)));
+      await links.cut(linksBetween(names, (from, to) => !areTogether(from, to)));
       const groups = fault.groups.map((group) => `{${group.join(", ")}}`).join(" | ");
       return { members: fault.groups.flat(), detail: groups };
     }
@@ -48,9 +48,4 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
     default:
       return unreachable(fault);
   }
-}
-
-/** All links, in both directions, for which the condition holds. */
-function between(names: readonly string[], isMeant: (from: string, to: string) => boolean): Link[] {
-  return names.flatMap((from) => names.filter((to) => to !== from && isMeant(from, to)).map((to) => ({ from, to })));
 }

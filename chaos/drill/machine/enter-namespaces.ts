@@ -8,7 +8,8 @@
  */
 import { spawn } from "node:child_process";
 import { readlinkSync } from "node:fs";
-import { problemOf, programNamed, runTool } from "./tools.ts";
+import { programNamed } from "../../cluster/programs.ts";
+import { problemOf, runTool } from "./tools.ts";
 
 /** Names the namespaces of the outer process. The inner process checks that its own are different. */
 const variable = "FAULTLINE_OUTER_NAMESPACES";

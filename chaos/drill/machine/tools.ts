@@ -1,31 +1,23 @@
 /*
- * Runs system programs that a drill needs (`ip`, `nft`, `tc`, `mount`) and reports their error output.
+ * Runs system programs that a drill needs (`ip`, `nft`, `tc`, `mount`, `ssh`) with zx and reports their error output.
  */
-import { spawn } from "node:child_process";
-import { accessSync, constants } from "node:fs";
-import { delimiter, join } from "node:path";
+import type { Shell } from "zx/core";
+import { quoted } from "../../cluster/exit-guard.ts";
+import { programNamed } from "../../cluster/programs.ts";
 
 /** A program failed. The message has the command and the program's error output. */
 export class ToolError extends Error {
   override readonly name = "ToolProblem";
 }
 
-/** Directories of system programs, which a user's PATH often lacks. */
-const moreDirectories = ["/usr/sbin", "/sbin"];
-
-/** The path of that program; undefined if it is not installed. */
-export function programNamed(name: string): string | undefined {
-  const directories = [...(process.env["PATH"] ?? "").split(delimiter), ...moreDirectories];
-  return directories.map((directory) => join(directory, name)).find(isExecutable);
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+/**
+ * Returns zx's `$` for one program. Ctrl-C at the terminal does not reach that program, so a fault is never half made.
+ * zx is loaded on demand, because a drill with proxies may need no program.
+ */
+export async function shell(env = process.env): Promise<Shell> {
+  const { $ } = await import("zx/core");
+  const posix = { shell: "/bin/sh", prefix: "exec ", postfix: "", quote: quoted };
+  return $({ ...posix, env, detached: true, nothrow: true, quiet: true });
 }
 
 /**
@@ -39,25 +31,13 @@ export async function runTool(command: readonly string[], input = ""): Promise<s
   const [name = "", ...args] = command;
   const program = programNamed(name);
   if (program === undefined) throw new ToolError(`${name} is not installed`);
-  const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] });
-  let output = "";
-  let said = "";
-  child.stdout.on("data", (bytes) => {
-    output += bytes;
-  });
-  child.stderr.on("data", (bytes) => {
-    said += bytes;
-  });
+  const running = (await shell())`${program} ${args}`;
   // A program can end without reading its input; then only its exit code counts.
-  child.stdin.on("error", () => undefined);
-  child.stdin.end(input);
-  const how = await new Promise<string | undefined>((resolve) => {
-    child.once("error", (error) => resolve(error.message));
-    child.once("close", (code, signal) => resolve(code === 0 ? undefined : (signal ?? `exit code ${code}`)));
-  });
-  if (how === undefined) return output;
-  const words = said.trim().split("\n")[0] ?? "";
-  throw new ToolError(`${command.join(" ")}: ${words === "" ? how : words}`);
+  running.stdin.on("error", () => undefined);
+  running.stdin.end(input);
+  const { exitCode, signal, stdout, stderr } = await running;
+  if (exitCode === 0) return stdout;
+  throw new ToolError(`${command.join(" ")}: ${stderr.trim().split("\n")[0] || (signal ?? `exit code ${exitCode}`)}`);
 }
 
 /** Returns the message if a program failed; undefined if `work` succeeded. Other errors are thrown. */

@@ -3,11 +3,13 @@
  * monotonic clock does not change, as on a machine whose time an operator sets. Programs that ask the kernel directly,
  * as Go programs do, are not affected, so the drill tests this first.
  */
-import { spawn } from "node:child_process";
+
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandOf, type Target } from "../target.ts";
+import { jsonLogFlags } from "../../cluster/member-flags.ts";
+import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
 import type { Answer } from "./abilities.ts";
+import { shell } from "./tools.ts";
 
 const libraryName = "libfaketimeMT.so.1";
 /** Library directories; some systems have a subdirectory for each architecture. */
@@ -75,40 +77,18 @@ const probeOffsetMs = -3_600_000;
 const probeTimeoutMs = 60_000;
 
 /** Starts a member with flags that it refuses, and reads the time in its log. */
-export async function probeWallClock(target: Exclude<Target, { kind: "endpoints" }>, scratch: string): Promise<Answer> {
+export async function probeWallClock(target: MemberProgram, scratch: string): Promise<Answer> {
   const library = findLibrary();
   if (library === undefined) return { whyNot: "libfaketime is not installed" };
   const clocks = new WallClocks(scratch);
   clocks.jump("probe", probeOffsetMs);
-  const closedUrl = "http://127.0.0.1:1";
-  const member = {
-    name: "probe",
-    dataDir: join(scratch, "probe"),
-    clientUrl: closedUrl,
-    peerListenUrl: closedUrl,
-    peerUrl: closedUrl,
-  };
-  const { command, args } = commandOf(target, member, {
-    members: [{ ...member, name: "another" }],
-    state: "new",
-    token: "probe",
-    planned: { name: "probe", config: {}, clockOffsetMs: 0, clockDriftPpm: 0 },
-    certificates: undefined,
-  });
-  const { PATH, HOME, TMPDIR } = process.env;
-  const child = spawn(command, args, {
-    env: { PATH, HOME, TMPDIR, ...clocks.environmentOf("probe") },
-    stdio: ["ignore", "ignore", "pipe"],
-    timeout: probeTimeoutMs,
-    killSignal: "SIGKILL",
-  });
-  let log = "";
-  child.stderr.on("data", (bytes) => {
-    log += bytes;
-  });
-  await new Promise((resolve) => child.once("close", resolve));
-  if (child.pid !== undefined) clocks.forget(child.pid);
-  rmSync(member.dataDir, { recursive: true, force: true });
+  const { command, args } = etcdCommand(target, [...jsonLogFlags, "--heartbeat-interval=0"]);
+  // Set by `env`, so that the library is not loaded into the shell too.
+  const variables = Object.entries(clocks.environmentOf("probe")).map((entry) => entry.join("="));
+  const $ = await shell(memberEnvironment());
+  const running = $`env ${variables} ${command} ${args}`.timeout(probeTimeoutMs, "SIGKILL");
+  const { stderr: log } = await running;
+  if (running.pid !== undefined) clocks.forget(running.pid);
   const shown = /"ts":"([^"]+)"/.exec(log)?.[1];
   if (shown === undefined) return { whyNot: `libfaketime cannot be tried: ${command} writes no time to its log` };
   const isReached = Math.abs(Date.parse(shown) - Date.now() - probeOffsetMs) < Math.abs(probeOffsetMs) / 2;

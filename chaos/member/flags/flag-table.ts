@@ -64,7 +64,7 @@ export const flagTable = {
   "initial-election-tick-advance": used(
     "switch",
     "true",
-    "A sole voter becomes leader immediately at the start. False: only after an election timeout.",
+    "A sole voter, or a new cluster, elects its leader immediately at the start. False: only after an election timeout.",
   ),
   "listen-peer-urls": used("list", "http://localhost:2380", "Listen URLs for other members."),
   "listen-client-urls": used("list", "http://localhost:2379", "Listen URLs for clients, for gRPC and HTTP."),

@@ -115,6 +115,13 @@ export class PeerLink {
     if (this.#probeTimer !== undefined) this.#dial();
   }
 
+  /** The other member has connected to this one, so the next attempt need not wait. */
+  noteOnline(): void {
+    const isWaiting = this.#probeTimer !== undefined && this.#socket === undefined;
+    // Two members that refuse each other would otherwise connect in turns without a pause.
+    if (isWaiting && this.#lastRefusal === "") this.#dial();
+  }
+
   #setConnected(alive: boolean): void {
     if (alive === (this.#connectedSinceMs !== undefined)) return;
     this.#connectedSinceMs = alive ? performance.now() : undefined;

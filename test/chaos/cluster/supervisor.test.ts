@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
+import { isAlive } from "./is-alive.ts";
 
 let directory: string;
 let supervisor: Supervisor;
@@ -29,14 +30,6 @@ const program = (name: string, source: string): ProcessStart => ({
 });
 const counter = 'let n = 0; setInterval(() => console.log("tick " + n++), 10)';
 
-function exists(pid: number | undefined): boolean {
-  try {
-    process.kill(pid ?? -1, 0);
-    return pid !== undefined;
-  } catch {
-    return false;
-  }
-}
 const ticksOf = (name: string) => readFileSync(join(directory, `${name}.log`), "utf8").split("\n").length - 1;
 
 test("a process writes to its log, and kill returns after its end", async () => {
@@ -44,9 +37,9 @@ test("a process writes to its log, and kill returns after its end", async () => 
   const pid = supervisor.pidOf("a");
   await waitUntil(() => ticksOf("a") > 2, "ticks in the log");
   await supervisor.kill("a");
-  expect(exists(pid)).toBe(false);
+  expect(isAlive(pid)).toBe(false);
   expect(supervisor.stateOf("a")).toBe("down");
-  expect(ends).toEqual([{ name: "a", how: "SIGKILL", expected: true }]);
+  expect(ends).toEqual([{ name: "a", how: "SIGKILL", exitCode: null, signal: "SIGKILL", expected: true }]);
 });
 
 test("a paused process does nothing until it is resumed", async () => {
@@ -67,7 +60,7 @@ test("a paused process does nothing until it is resumed", async () => {
 test("a process that ends by itself is reported as unexpected and can be started again", async () => {
   await supervisor.start(program("a", "setTimeout(() => process.exit(7), 50)"));
   await waitUntil(() => ends.length === 1, "the end");
-  expect(ends).toEqual([{ name: "a", how: "exit code 7", expected: false }]);
+  expect(ends).toEqual([{ name: "a", how: "exit code 7", exitCode: 7, signal: null, expected: false }]);
   await supervisor.start(program("a", counter));
   expect(supervisor.stateOf("a")).toBe("running");
 });
@@ -76,7 +69,7 @@ test("stop sends SIGTERM first and kills a process that ignores it", async () =>
   await supervisor.start(program("deaf", `process.on("SIGTERM", () => {}); ${counter}`));
   await waitUntil(() => ticksOf("deaf") > 0, "ticks in the log");
   await supervisor.stop("deaf");
-  expect(ends.at(-1)).toEqual({ name: "deaf", how: "SIGKILL", expected: true });
+  expect(ends.at(-1)).toEqual({ name: "deaf", how: "SIGKILL", exitCode: null, signal: "SIGKILL", expected: true });
 });
 
 test("a command that cannot be run is an error that names it", async () => {
@@ -92,7 +85,7 @@ test("close ends all processes, also paused ones", async () => {
   supervisor.pause("b");
   const pids = [supervisor.pidOf("a"), supervisor.pidOf("b")];
   await supervisor.close();
-  expect(pids.map(exists)).toEqual([false, false]);
+  expect(pids.map(isAlive)).toEqual([false, false]);
 });
 
 test("close also ends a process that is just starting", async () => {
@@ -100,7 +93,7 @@ test("close also ends a process that is just starting", async () => {
   const pid = supervisor.pidOf("a");
   await supervisor.close();
   await starting;
-  expect(exists(pid)).toBe(false);
+  expect(isAlive(pid)).toBe(false);
   await expect(supervisor.start(program("b", counter))).rejects.toThrow(/supervisor is closed/);
 });
 
@@ -122,5 +115,5 @@ test("the processes end when the drill ends with an uncaught error", async () =>
   await new Promise((resolve) => drill.once("exit", resolve));
   const pid = Number(output.trim());
   expect(pid).toBeGreaterThan(0);
-  await waitUntil(() => !exists(pid), "the end of the drill's process");
+  await waitUntil(() => !isAlive(pid), "the end of the drill's process");
 });

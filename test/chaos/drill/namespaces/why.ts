@@ -2,8 +2,9 @@
  * Whether this machine supports network namespaces. If not, or if tools are missing, their tests are skipped with the
  * reason.
  */
+
+import { programNamed } from "../../../../chaos/cluster/programs.ts";
 import { findNamespaceEntry } from "../../../../chaos/drill/machine/enter-namespaces.ts";
-import { programNamed } from "../../../../chaos/drill/machine/tools.ts";
 
 export const entry = await findNamespaceEntry();
 

@@ -1,11 +1,11 @@
 /*
- * Ends a drill early.
+ * Ends a command that has started members.
  */
 /** 128 + SIGINT, as shells report it. */
 const interruptedExitCode = 130;
 
 /**
- * Handles SIGINT, SIGTERM and SIGHUP: the first signal ends the drill in order, the second ends the process
+ * Handles SIGINT, SIGTERM and SIGHUP: the first signal ends the command in order, the second ends the process
  * immediately.
  */
 export class Interruption {

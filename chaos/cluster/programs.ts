@@ -1,0 +1,70 @@
+/*
+ * Finds the programs that members run: this package's compiled command line, or a stock etcd.
+ */
+import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { OptionError } from "./cluster-error.ts";
+import type { Command } from "./link/links.ts";
+
+export interface StockEtcd {
+  readonly kind: "etcd";
+  readonly binary: string;
+}
+export type MemberProgram = { readonly kind: "faultline" } | StockEtcd;
+
+export const stockEtcdBinary = "/usr/bin/etcd";
+
+/**
+ * Finds a stock etcd: the given path, FAULTLINE_ETCD, Debian's path, then PATH.
+ *
+ * @throws OptionError with the remedy
+ */
+export function stockEtcd(given = process.env["FAULTLINE_ETCD"] || undefined): StockEtcd {
+  const binary = given ?? (isProgram(stockEtcdBinary) ? undefined : programNamed("etcd")) ?? stockEtcdBinary;
+  if (isProgram(binary)) return { kind: "etcd", binary };
+  const problem = existsSync(binary) ? "is not an executable file" : "does not exist";
+  throw new OptionError(`${binary} ${problem}; install etcd-server or set FAULTLINE_ETCD to the binary`);
+}
+
+/** The command that starts a member with these flags. */
+export const etcdCommand = (program: MemberProgram, flags: readonly string[] = []): Command =>
+  program.kind === "etcd" ? { command: program.binary, args: flags } : faultlineCommand("etcd", ...flags);
+
+export const faultlineCommand = (...args: readonly string[]): Command => ({
+  command: process.execPath,
+  args: [compiledFile("faultline.js"), ...args],
+});
+
+/** The path of a file in `dist/`. It is the same whether this module runs as source, compiled or in a bundle. */
+export function compiledFile(path: string): string {
+  let root = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(root, "package.json")) && root !== dirname(root)) root = dirname(root);
+  const file = join(root, "dist", path);
+  if (existsSync(file)) return file;
+  throw new Error(`${file} does not exist; run npm run build, or exclude the package faultline from your bundle`);
+}
+
+/** Directories of system programs, which a user's PATH often lacks. */
+const moreDirectories = ["/usr/sbin", "/sbin"];
+
+/** The path of that program; undefined if it is not installed. */
+export function programNamed(name: string): string | undefined {
+  const directories = [...(process.env["PATH"] ?? "").split(delimiter), ...moreDirectories];
+  return directories.map((directory) => join(directory, name)).find(isProgram);
+}
+
+function isProgram(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/** The variables that a member inherits. `ETCD_NAME` would conflict with its flags, and `NODE_OPTIONS` is the caller's. */
+export function memberEnvironment(): { readonly [variable: string]: string | undefined } {
+  const { PATH, HOME, TMPDIR, ETCD_UNSUPPORTED_ARCH } = process.env;
+  return { PATH, HOME, TMPDIR, ETCD_UNSUPPORTED_ARCH };
+}

@@ -1,0 +1,189 @@
+/*
+ * Starts a temporary cluster of real processes and gives the caller its members, links and faults.
+ */
+import { readFileSync } from "node:fs";
+import type { ClientOptions, Cluster, ClusterLink, ClusterMember, MemberOrName } from "./cluster.ts";
+import { ClusterError, OptionError } from "./cluster-error.ts";
+import { type Link, linksBetween } from "./link/links.ts";
+import type { LinkState } from "./link/proxy.ts";
+import { type LocalMember, LocalMembers } from "./local-members.ts";
+import { type ClusterOptions, type ClusterSettings, settingsOf } from "./options.ts";
+import { Readiness } from "./readiness.ts";
+
+/** Another program can take a free port before the member binds it. */
+const attemptsMax = 3;
+
+/**
+ * Starts a cluster on free ports and in a temporary directory. It resolves when every member serves. The processes and
+ * files are removed on `close`, and when this process ends for any reason.
+ *
+ * @throws ClusterError with the logs of the members; nothing is left behind then
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  const settings = settingsOf(options);
+  for (let attempt = 1; ; attempt++) {
+    const local = new LocalMembers(settings);
+    try {
+      await local.open();
+      return clusterOf({ settings, local, readiness: await firstReadiness(local, settings, options.signal) });
+    } catch (error) {
+      await local.close();
+      options.signal?.throwIfAborted();
+      const isPortTaken = error instanceof ClusterError && error.message.includes("address already in use");
+      if (!isPortTaken || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+async function firstReadiness(
+  local: LocalMembers,
+  settings: ClusterSettings,
+  signal?: AbortSignal,
+): Promise<Readiness> {
+  signal?.throwIfAborted();
+  const readiness = new Readiness(local, settings);
+  const close = (): void => readiness.close();
+  signal?.addEventListener("abort", close);
+  try {
+    await readiness.serving(local.all);
+    if (settings.users !== undefined) await readiness.createUsers(settings.users);
+    return readiness;
+  } catch (error) {
+    close();
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", close);
+  }
+}
+
+interface Parts {
+  readonly settings: ClusterSettings;
+  readonly local: LocalMembers;
+  readonly readiness: Readiness;
+}
+
+function clusterOf(parts: Parts): Cluster {
+  const { local, readiness } = parts;
+  const { supervisor, names } = local;
+  const members = local.all.map((each) => memberOf(each, parts));
+  const member = (wanted: MemberOrName): ClusterMember => {
+    const found = members.find((each) => each === wanted || each.name === wanted);
+    if (found !== undefined) return found;
+    const name = typeof wanted === "object" ? `${wanted.name} at ${wanted.endpoint}` : wanted;
+    throw new OptionError(`this cluster has no member "${name}"; use ${names.join(", ")}`);
+  };
+  const close = async (): Promise<void> => {
+    readiness.close();
+    await local.close();
+  };
+  return {
+    members,
+    endpoints: members.map(({ endpoint }) => endpoint),
+    directory: local.directory,
+    certificates: local.certificates,
+    clientOptions: (user) => clientOptionsOf(parts, user),
+    member,
+    leader: async () => member((await readiness.leader()).name),
+    async ready() {
+      const majority = local.connectedMajority;
+      await (majority.length > 0 ? readiness.serving(majority) : readiness.leader());
+    },
+    link(one, other, { oneWay = false } = {}) {
+      const [from, to] = [member(one).name, member(other).name];
+      if (from === to) throw new OptionError(`a link needs two members, but both ends are ${from}`);
+      return linkOf([{ from, to }, ...(oneWay ? [] : [{ from: to, to: from }])], parts);
+    },
+    async partition(...groups) {
+      const named = groups.map((group) => group.map((each) => member(each).name));
+      const all = [...named, names.filter((name) => !named.flat().includes(name))];
+      const areApart = (a: string, b: string) => !all.some((group) => group.includes(a) && group.includes(b));
+      await linkOf(linksBetween(names, areApart), parts).isolate();
+    },
+    async heal() {
+      await linkOf(linksBetween(names), parts).heal();
+      for (const name of names) supervisor.resume(name);
+      const down = local.all.filter(({ name }) => supervisor.stateOf(name) === "down");
+      await Promise.all(down.map((each) => local.start(each)));
+      await readiness.serving(local.all);
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function memberOf(member: LocalMember, parts: Parts): ClusterMember {
+  const { local, readiness } = parts;
+  const { supervisor } = local;
+  const { name, clientUrl, peerUrl, dataDir, logFile } = member;
+  const ownLinks = linksBetween(local.names, (from, to) => from === name || to === name);
+  const { isolate, heal } = linkOf(ownLinks, parts);
+  const signal = async (verb: "pause" | "resume"): Promise<void> => {
+    readiness.checkOpen();
+    if (supervisor.stateOf(name) === "down") throw local.failure(`${name} cannot ${verb}: it is down; use restart()`);
+    supervisor[verb](name);
+  };
+  return {
+    name,
+    endpoint: clientUrl,
+    peerUrl,
+    dataDir,
+    logFile,
+    get pid() {
+      return supervisor.pidOf(name);
+    },
+    get state() {
+      return supervisor.stateOf(name);
+    },
+    get log() {
+      return local.logOf(member);
+    },
+    ended: async () => (await supervisor.ended(name)).how,
+    kill: () => supervisor.kill(name),
+    stop: () => supervisor.stop(name),
+    pause: () => signal("pause"),
+    resume: () => signal("resume"),
+    async restart() {
+      await supervisor.kill(name);
+      readiness.checkOpen();
+      await local.start(member);
+      if (local.connectedMajority.includes(member)) await readiness.serving([member]);
+    },
+    isolate,
+    heal,
+  };
+}
+
+function linkOf(links: readonly Link[], { local, readiness }: Parts): ClusterLink {
+  const set = async (state: LinkState, changed = links): Promise<void> => {
+    readiness.checkOpen();
+    await local.setLinks(changed, state);
+  };
+  const held = (): Link[] => links.filter((link) => local.linkState(link) === "held");
+  return {
+    isolate: () => set("cut"),
+    pause: () => set("held"),
+    resume: () => set("up", held()),
+    kill: () => set("closed"),
+    restart: () => set("closed").then(() => set("up")),
+    heal: () => set("up"),
+  };
+}
+
+function clientOptionsOf({ settings, local }: Parts, user: string | undefined): ClientOptions {
+  const { certificates } = local;
+  const username = user ?? "root";
+  const password = settings.users?.[username]?.password;
+  if (user !== undefined && password === undefined) {
+    throw new OptionError(`this cluster has no user "${user}"; add it to the option users`);
+  }
+  const credentials = certificates && {
+    rootCertificate: readFileSync(certificates.caFile),
+    certChain: readFileSync(certificates.certFile),
+    privateKey: readFileSync(certificates.keyFile),
+  };
+  return {
+    hosts: local.all.map(({ clientUrl }) => clientUrl),
+    ...(credentials === undefined ? {} : { credentials }),
+    ...(password === undefined ? {} : { auth: { username, password } }),
+  };
+}
