@@ -16,6 +16,7 @@ export interface MemberConfig {
   readonly appendsInFlightBytesMax: number;
   readonly uncommittedBytesMax: number;
   readonly applyLagEntriesMax: number;
+  readonly priorityRevokes: boolean;
   readonly snapshotEntries: number;
   readonly snapshotCatchUpEntries: number;
   readonly snapshotChunkBytes: number;
@@ -26,6 +27,7 @@ export interface MemberConfig {
   readonly readRetryMs: number;
   readonly answerBytesPerStepMax: number;
   readonly readEntriesPerStepMax: number;
+  readonly keysPerStepMax: number;
   readonly proposalsMax: number;
   readonly streamRequestsMax: number;
   readonly streamsMax: number;
@@ -43,6 +45,7 @@ export interface MemberConfig {
   readonly watchProgressMs: number;
   readonly leaseCheckMs: number;
   readonly leaseRevokesPerCheckMax: number;
+  readonly fastKeepAlive: boolean;
   readonly leaseCheckpoints: boolean;
   readonly leaseCheckpointMs: number;
   readonly leaseCheckpointsPerCheckMax: number;
@@ -163,6 +166,11 @@ export const memberConfigFields = {
     [1, 1_000_000],
     'Entries that are committed but not applied. Above the limit writes are refused with "too many requests".',
   ),
+  priorityRevokes: {
+    kind: "switch",
+    default: false,
+    meaning: "Accept lease revokes up to twice applyLagEntriesMax (etcd: PriorityRequest).",
+  },
   snapshotEntries: count(
     "entries",
     10_000,
@@ -212,6 +220,12 @@ export const memberConfigFields = {
     1_000,
     [1, 1_000_000],
     "Stored entries that a large read or a hash reads in one step; each 4 KiB of their data count as one more. At the limit it continues in the next step.",
+  ),
+  keysPerStepMax: count(
+    "count",
+    1_000,
+    [1, 1_000_000],
+    "Keys that writes change or read in one step; each entry and each 4 KiB count as one more. At the limit they continue in the next step. So do the events of a revision, the key list of a lease, and hashes that members compare.",
   ),
   proposalsMax: count(
     "count",
@@ -310,6 +324,12 @@ export const memberConfigFields = {
     [1, 1_000_000],
     "Expired leases revoked per check. The others wait for the next.",
   ),
+  fastKeepAlive: {
+    kind: "switch",
+    default: true,
+    meaning:
+      "The leader renews a lease while committed entries wait to be applied, unless one of them revokes it (etcd: FastLeaseKeepAlive).",
+  },
   leaseCheckpoints: {
     kind: "switch",
     default: false,

@@ -19,7 +19,6 @@ import type { MemberCounts } from "./counts.ts";
 import type { RefusalName } from "./errors.ts";
 import type { LogIndex, MemberId, Revision, WriteId } from "./ids.ts";
 import type { Input } from "./input.ts";
-import { type MemberIdentity, versionOf } from "./member-identity.ts";
 import type { Output, StopCause } from "./output.ts";
 import type { PeerMessage } from "./peer/message.ts";
 import type { Backend, Random } from "./ports.ts";
@@ -27,12 +26,14 @@ import type { Entry } from "./raft/message.ts";
 import { Raft } from "./raft/raft.ts";
 import type { RaftView, Ready } from "./raft/ready.ts";
 import type { AlarmRecord, MemberRecord } from "./request.ts";
+import { Applier } from "./server/applier.ts";
 import { AttributePublisher } from "./server/attribute-publisher.ts";
 import { ForwardedProposals } from "./server/forwarded-proposals.ts";
 import { CorruptionCheck } from "./server/leader/corruption.ts";
 import { LeaderTasks } from "./server/leader/leader-tasks.ts";
 import { LeadershipTransfers } from "./server/leadership-transfers.ts";
 import { LogWriter } from "./server/log-writer.ts";
+import { type MemberIdentity, versionOf } from "./server/member-identity.ts";
 import { MemberRemoval } from "./server/member-removal.ts";
 import { Outbox } from "./server/outbox.ts";
 import { PeerLinks } from "./server/peer-links.ts";
@@ -75,6 +76,7 @@ export class Member {
   readonly #reads: Reads;
   readonly #leaseCalls: LeaseCalls;
   readonly #hub: WatchHub;
+  readonly #applier: Applier;
   readonly #leadershipTransfers: LeadershipTransfers;
   readonly #links = new PeerLinks();
   readonly #authenticator: Authenticator;
@@ -138,6 +140,12 @@ export class Member {
       source: machine.store,
       config,
       emit: (streamId, body) => outbox.watchReply(streamId, body),
+    });
+    this.#applier = new Applier({
+      machine,
+      hub: this.#hub,
+      config,
+      onApplied: (entry, applied) => this.#noteApplied(entry, applied),
     });
     this.#leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
     this.#authenticator = new Authenticator({ machine, config });
@@ -203,6 +211,7 @@ export class Member {
       config,
       outbox,
       writer: this.#logWriter,
+      applier: this.#applier,
       hub: this.#hub,
     });
     this.#forwardedProposals = new ForwardedProposals({ memberId, raft, links: this.#links, machine, config, outbox });
@@ -261,9 +270,14 @@ export class Member {
   get alarms(): readonly AlarmRecord[] {
     return this.#machine.alarms.records;
   }
-  /** True when reads are ready that did not fit into the last step. A step without inputs continues them. */
+  /** True when work did not fit into the last step. A step without inputs continues it. */
   get hasPostponed(): boolean {
-    return this.#reads.hasPostponed || this.#requestHandler.hasLongReads;
+    return (
+      this.#reads.hasPostponed ||
+      this.#requestHandler.hasLongReads ||
+      this.#applier.isBusy ||
+      this.#hub.work.size + this.#leaseCalls.work.size + this.#corruption.work.size > 0
+    );
   }
   /** The part of {@link counts} that is cheap to read. */
   get readCounts(): MemberCounts["reads"] {
@@ -332,13 +346,18 @@ export class Member {
    */
   stepAll(inputs: readonly Input[]): readonly Output[] {
     this.#outbox.beginStep();
+    this.#applier.beginStep();
     for (const input of inputs) {
       this.#take(input);
       // A deposed leader must not answer requests, including those that arrived in the same step as the higher term.
       if (this.#statusEvents.isDue) this.#advance();
     }
+    if (this.#applier.isBusy) this.#apply();
     this.#advance();
     this.#servePostponed();
+    this.#hub.work.endStep();
+    this.#leaseCalls.work.endStep();
+    this.#corruption.work.endStep();
     const { laterIncarnation, divergence } = this.#raft;
     if (laterIncarnation > 0) this.#outbox.push({ type: "staleIncarnation", incarnation: laterIncarnation });
     if (divergence !== undefined) this.#end("diverged", divergenceText(divergence, this.#raft, this.members));
@@ -513,26 +532,31 @@ export class Member {
   #carryOut(ready: Ready): void {
     for (const message of ready.messages) this.#outbox.send(message);
     this.#logWriter.write(ready);
-    if (ready.committed.length > 0) this.#apply(ready.committed);
+    if (ready.committed.length > 0) {
+      this.#applier.add(ready.committed);
+      this.#apply();
+    }
     for (const state of ready.readStates)
       this.#serve(this.#reads.proven(state, this.#machine.appliedIndex, this.#nowMs));
+    if (ready.readStates.length > 0 && this.#applier.isBusy) this.#leaseCalls.renewEarly(this.#nowMs);
     for (const readContext of ready.readsAborted) this.#reads.aborted(readContext, this.#nowMs);
     for (const to of ready.snapshotsWanted) this.#snapshots.start(to);
     for (const command of ready.dropped) this.#forwardedProposals.refuse(command, "proposalDropped");
   }
 
-  #apply(committed: readonly Entry[]): void {
-    for (const entry of committed) {
-      const applied = this.#machine.apply(entry, this.#nowMs);
-      if (applied.operation !== undefined) this.#onApplied?.(applied.operation, applied.result?.ok !== false);
-      this.#proposals.noteApplied(entry);
-      if (applied.reconfigured) this.#noteReconfigured();
-      if (applied.changes.length > 0) this.#hub.notify(applied.changes, this.#machine.store.currentRevision);
-      // An entry of a previous incarnation does not show that this one has published its attributes.
-      const isOwn = applied.published === this.#identity.memberId && applied.id?.incarnation === this.#incarnation;
-      if (isOwn) this.#attributePublisher.applied();
-      this.#answerApplied(applied);
-    }
+  #noteApplied(entry: Entry, applied: Applied): void {
+    if (applied.operation !== undefined) this.#onApplied?.(applied.operation, applied.result?.ok !== false);
+    this.#proposals.noteApplied(entry);
+    if (applied.reconfigured) this.#noteReconfigured();
+    if (applied.changes.length > 0) this.#hub.notify(applied.changes, this.#machine.store.currentRevision);
+    // An entry of a previous incarnation does not show that this one has published its attributes.
+    const isOwn = applied.published === this.#identity.memberId && applied.id?.incarnation === this.#incarnation;
+    if (isOwn) this.#attributePublisher.applied();
+    this.#answerApplied(applied);
+  }
+
+  #apply(): void {
+    if (!this.#applier.advance(this.#nowMs)) return;
     this.#raft.appliedTo(this.#machine.appliedIndex);
     this.#proposals.retry();
     this.#maybeBecomePrimary();

@@ -26,6 +26,7 @@ import wipedMember from "./disk/wiped-member.ts";
 import autoCompaction from "./maintenance/auto-compaction.ts";
 import leaseCheckpoints from "./maintenance/lease-checkpoints.ts";
 import longReads from "./maintenance/long-reads.ts";
+import longWrites from "./maintenance/long-writes.ts";
 import silentCorruption from "./maintenance/silent-corruption.ts";
 import absentWhileReplaced from "./membership/absent-while-replaced.ts";
 import growAndShrink from "./membership/grow-and-shrink.ts";
@@ -71,6 +72,7 @@ export const scenarios: readonly Scenario[] = [
   leaseReads,
   leaseReadsClocksApart,
   longReads,
+  longWrites,
   majorityLostThenBack,
   mixedEverything,
   mixedMembers,

@@ -63,6 +63,8 @@ const rareKnobs: readonly Choices[] = [
   { soleVoterAtOnce: [false] },
   { tokenTtlSeconds: [1, 3], tokensMax: [2, 8] },
   { passwordCallsMax: [1] },
+  { keysPerStepMax: [3, 20] },
+  { fastKeepAlive: [false], priorityRevokes: [true] },
 ];
 
 /** Settings for which etcd has flags, at values that etcd accepts. */

@@ -8,10 +8,10 @@ import { assert } from "../assert.ts";
 import type { KeyCounts } from "../counts.ts";
 import type { RefusalName } from "../errors.ts";
 import type { Revision } from "../ids.ts";
-import type { Sliced } from "../mvcc/sliced.ts";
 import type { Hold, Store } from "../mvcc/store.ts";
 import type { Answer, HashKvRequest, RangeRequest, TxnAnswer, TxnRequest, TxnResponse } from "../request.ts";
-import { evaluate, type KeySpace, type Outcome } from "./txn.ts";
+import type { Sliced } from "../sliced.ts";
+import { allHold, type KeySpace, type Outcome } from "./txn.ts";
 
 export type LongRequest = RangeRequest | TxnRequest | HashKvRequest;
 
@@ -97,13 +97,7 @@ function* readTxn(store: Store, request: TxnRequest, counts: KeyCounts): Sliced<
   const revision = store.currentRevision;
   // Checked now: the answer must not depend on a compaction between two slices.
   const refusals = { success: refusalOf(store, request.success), failure: refusalOf(store, request.failure) };
-  let succeeded = true;
-  for (const compare of request.compares) {
-    const evaluation = evaluate(compare);
-    yield* store.forEachAt(compare, revision, evaluation.visit);
-    succeeded = evaluation.holds();
-    if (!succeeded) break;
-  }
+  const succeeded = yield* allHold(store, request.compares, revision);
   const branch = succeeded ? "success" : "failure";
   const refusal = refusals[branch];
   if (refusal !== undefined) return { ok: false, refusal };

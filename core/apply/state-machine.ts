@@ -3,8 +3,8 @@
  * answers and changes. The same entries lead to the same state on every member. So the result of an entry never depends
  * on a clock (except the primary's lease timers), on the backend's size, or on this member's compaction progress.
  *
- * Each entry writes its index, and its term when that has changed, in the same backend batch as its data. So after a
- * crash the backend itself shows where to continue, and no entry is applied twice.
+ * Each entry writes its index, and its term when that has changed, in the same backend batch as its last change. So
+ * after a crash the backend itself shows where to continue, and no entry is applied twice.
  */
 import { assert, unreachable } from "../assert.ts";
 import { refusalOfCall } from "../auth/access.ts";
@@ -39,6 +39,7 @@ import type {
   RangeAnswer,
   RangeRequest,
 } from "../request.ts";
+import { costOf, finish, type Sliced } from "../sliced.ts";
 import { Alarms } from "./alarms.ts";
 import { ClusterVersion } from "./cluster-version.ts";
 import {
@@ -54,7 +55,7 @@ import {
 import { beginRead, type LongRequest } from "./long-read.ts";
 import { Membership } from "./membership.ts";
 import { isReadOnly } from "./quota-cost.ts";
-import { applyDeleteRange, applyPut, applyTxn, type KeySpace } from "./txn.ts";
+import { applyDeleteRange, applyPut, applyTxn, type KeySpace, type Outcome } from "./txn.ts";
 
 const consistentIndexKey = utf8Encode("consistent_index");
 const termKey = utf8Encode("term");
@@ -100,6 +101,7 @@ export class StateMachine {
   readonly #space: KeySpace;
   #index: LogIndex = noIndex;
   #term: Term = noTerm;
+  #isApplying = false;
 
   constructor({ backend, config, bootstrapMembers }: StateMachineOptions) {
     this.#backend = backend;
@@ -135,8 +137,25 @@ export class StateMachine {
     return this.#term;
   }
 
-  /** Applies the entry after {@link appliedIndex}. Only the primary's lease timers use `nowMs`. */
+  /** True between two slices of an entry. Keys show the state before it, but the key lists of leases are incomplete. */
+  get isApplying(): boolean {
+    return this.#isApplying;
+  }
+
+  /** Like {@link begin}, but does all the work now. */
   apply(entry: Entry, nowMs: number): Applied {
+    const begun = this.begin(entry, nowMs);
+    return "changes" in begun ? begun : finish(begun);
+  }
+
+  /**
+   * Applies the entry after {@link appliedIndex}. Only the primary's lease timers use `nowMs`.
+   *
+   * @returns the result, or the work for an entry that can cover many keys. That entry counts as applied when the work
+   *   is complete. If a step ends before that, call `store.suspend`.
+   */
+  begin(entry: Entry, nowMs: number): Applied | Sliced<Applied> {
+    assert(!this.#isApplying, "an entry begins after the previous one is complete", entry.index);
     assert(
       entry.index === this.#index + 1,
       "entries are applied one after the other, each once",
@@ -144,14 +163,16 @@ export class StateMachine {
       this.#index,
     );
     assert(entry.term >= this.#term, "terms of applied entries never go back", entry.term, this.#term);
-    this.#index = entry.index;
-    this.#backend.put("meta", consistentIndexKey, bytesOfCount(entry.index));
-    if (entry.term !== this.#term) {
-      this.#term = entry.term;
-      this.#backend.put("meta", termKey, bytesOfCount(entry.term));
+    if (entry.kind === "empty") {
+      this.#noteApplied(entry);
+      return nothingApplied;
     }
-    if (entry.kind === "empty") return nothingApplied;
     const { id, identity = anonymous, request } = decodeCommand(entry.data);
+    if (request.type === "deleteRange" || request.type === "txn" || request.type === "leaseRevoke") {
+      this.#isApplying = true;
+      return this.#applyInSlices(entry, id, identity, request);
+    }
+    this.#noteApplied(entry);
     switch (request.type) {
       case "publishMember": {
         const known = this.membership.publish(request.memberId, request);
@@ -181,24 +202,43 @@ export class StateMachine {
       }
       case "auth":
       case "put":
-      case "deleteRange":
-      case "txn":
       case "compact":
       case "leaseGrant":
-      case "leaseRevoke":
       case "alarm":
       case "leaseCheckpoint":
         assert(entry.kind === "command", "an entry that changes no members is a command");
-        return this.#applyRequest(id, identity, request, nowMs);
+        return this.#complete(id, request, this.#refused(identity, request) ?? this.#carryOut(request, nowMs));
       default:
         return unreachable(request);
     }
   }
 
+  *#applyInSlices(entry: Entry, id: ProposalId, identity: Identity, request: LongWrite): Sliced<Applied> {
+    assert(entry.kind === "command", "an entry that changes no members is a command");
+    let outcome = this.#refused(identity, request);
+    if (request.type === "txn") outcome ??= yield* applyTxn(this.#space, request);
+    else if (request.type === "leaseRevoke") outcome ??= yield* this.#revoke(request);
+    else outcome ??= { ok: true, answer: yield* applyDeleteRange(this.#space, request) };
+    this.#isApplying = false;
+    this.#noteApplied(entry);
+    return this.#complete(id, request, outcome);
+  }
+
+  #noteApplied(entry: Entry): void {
+    this.#index = entry.index;
+    this.#backend.put("meta", consistentIndexKey, bytesOfCount(entry.index));
+    if (entry.term === this.#term) return;
+    this.#term = entry.term;
+    this.#backend.put("meta", termKey, bytesOfCount(entry.term));
+  }
+
   /** Checks alarms before permissions, so a client without permission also learns of a full disk. */
-  #applyRequest(id: ProposalId, identity: Identity, request: StateRequest, nowMs: number): Applied {
+  #refused(identity: Identity, request: StateRequest): Outcome<Answer> | undefined {
     const refusal = this.alarms.refusalOf(request) ?? this.#refusalByAuth(identity, request);
-    const outcome = refusal === undefined ? this.#carryOut(request, nowMs) : refused(refusal);
+    return refusal === undefined ? undefined : refused(refusal);
+  }
+
+  #complete(id: ProposalId, request: StateRequest, outcome: Outcome<Answer> | undefined): Applied {
     const changes = this.store.finish();
     assert(outcome?.ok !== false || changes.length === 0, "a refused request changes nothing");
     const result = outcome?.ok
@@ -243,28 +283,16 @@ export class StateMachine {
     this.store.tick();
   }
 
-  #carryOut(
-    request: StateRequest,
-    nowMs: number,
-  ):
-    | { readonly ok: true; readonly answer: Answer }
-    | { readonly ok: false; readonly refusal: RefusalName }
-    | undefined {
+  #carryOut(request: Exclude<StateRequest, LongWrite>, nowMs: number): Outcome<Answer> | undefined {
     switch (request.type) {
       case "put":
         return applyPut(this.#space, request);
-      case "deleteRange":
-        return { ok: true, answer: applyDeleteRange(this.#space, request) };
-      case "txn":
-        return applyTxn(this.#space, request);
       case "compact": {
         const refusal = this.store.compact(request.revision);
         return refusal === undefined ? { ok: true, answer: { type: "compact" } } : refused(refusal);
       }
       case "leaseGrant":
         return this.#grant(request, nowMs);
-      case "leaseRevoke":
-        return this.#revoke(request);
       case "leaseCheckpoint":
         for (const checkpoint of request.checkpoints) {
           this.lessor.checkpoint(checkpoint.leaseId, checkpoint.remainingTtlSeconds);
@@ -292,16 +320,17 @@ export class StateMachine {
   }
 
   /** Deletes the lease and its keys, in byte order and in one revision. Without keys there is no new revision. */
-  #revoke({ leaseId }: LeaseRevokeRequest) {
+  *#revoke({ leaseId }: LeaseRevokeRequest): Sliced<Outcome<Answer>> {
     if (!this.lessor.has(leaseId)) return refused("leaseNotFound");
-    for (const text of this.lessor.keysOf(leaseId)) {
+    for (const text of yield* this.lessor.sortedKeysOf(leaseId)) {
       const existed = this.store.deleteKey(text, undefined);
       assert(existed, "a key attached to a lease is live");
       this.lessor.detach(text);
       this.counts.deletes += 1;
+      yield costOf(1, text.length);
     }
     this.lessor.remove(leaseId);
-    return { ok: true as const, answer: { type: "leaseRevoke" as const } };
+    return { ok: true, answer: { type: "leaseRevoke" } };
   }
 
   #readMeta(key: Uint8Array): number {
@@ -315,6 +344,9 @@ type StateRequest = Exclude<
   CommandRequest,
   PublishMemberRequest | MemberVersionRequest | ClusterVersionRequest | DowngradeInfoRequest | ConfigurationRequest
 >;
+
+/** Requests that can cover any number of keys. */
+type LongWrite = Extract<StateRequest, { readonly type: "deleteRange" | "txn" | "leaseRevoke" }>;
 
 /** The answer to every accepted Downgrade call. */
 export function downgradeAnswer({ version }: Pick<ClusterVersion, "version">): Answer {

@@ -8,7 +8,8 @@
  *
  * Why compares are evaluated first: with put a=1, then a nested "if a=1 then …", the nested compare must see the old a.
  *
- * The functions here also attach keys to leases and detach them.
+ * The functions here also attach keys to leases and detach them. Deletes and transactions can cover any number of keys,
+ * so they run in slices.
  * Source: etcd v3 API, KV.Put, KV.DeleteRange, KV.Txn.
  */
 import { assert, unreachable } from "../assert.ts";
@@ -27,12 +28,12 @@ import type {
   KeyValue,
   PutAnswer,
   PutRequest,
-  RangeAnswer,
   TxnAnswer,
   TxnOperation,
   TxnRequest,
   TxnResponse,
 } from "../request.ts";
+import { costOf, type Sliced } from "../sliced.ts";
 
 /** The state that a write reads and changes. */
 export interface KeySpace {
@@ -57,38 +58,32 @@ export function applyPut(space: KeySpace, request: PutRequest): Outcome<PutAnswe
   return refusal === undefined ? { ok: true, answer: put(space, request) } : { ok: false, refusal };
 }
 
-export function applyDeleteRange(space: KeySpace, request: DeleteRangeRequest): DeleteRangeAnswer {
+export function* applyDeleteRange(space: KeySpace, request: DeleteRangeRequest): Sliced<DeleteRangeAnswer> {
   const { store, lessor } = space;
   space.counts.deletes += 1;
   const prevKvs: KeyValue[] = [];
-  const first = store.changeCount;
-  const deleted = store.deleteRange(request, request.prevKv ? prevKvs : undefined);
-  if (lessor.hasAttachments) {
-    for (let position = first; position < store.changeCount; position++) {
-      lessor.detach(textOfBytes(store.changedKey(position)));
-    }
-  }
+  const deleted = yield* store.deleteRange(request, request.prevKv ? prevKvs : undefined, (text) =>
+    lessor.detach(text),
+  );
   return { type: "deleteRange", deleted, prevKvs };
 }
 
-export function applyTxn(space: KeySpace, request: TxnRequest): Outcome<TxnAnswer> {
-  const path = choosePath(space.store, request);
+export function* applyTxn(space: KeySpace, request: TxnRequest): Sliced<Outcome<TxnAnswer>> {
+  const path = yield* choosePath(space.store, request);
   const refusal = refusalOfPath(space, request, path);
   if (refusal !== undefined) return { ok: false, refusal };
-  const { counts } = space;
-  const before = counts.ranges + counts.puts + counts.deletes;
-  const answer = runPath(space, request, path);
-  if (counts.ranges + counts.puts + counts.deletes > before + 1) counts.txns += 1;
+  const answer = yield* runPath(space, request, path);
+  if (operationCount(answer) > 1) space.counts.txns += 1;
   return { ok: true, answer };
 }
 
 // ---- pass 1: compares ------------------------------------------------------------------------------------------
 
-function choosePath(store: Store, request: TxnRequest): Path {
-  const succeeded = request.compares.every((compare) => holds(store, compare));
+function* choosePath(store: Store, request: TxnRequest): Sliced<Path> {
+  const succeeded = yield* allHold(store, request.compares, store.currentRevision);
   const nested: Path[] = [];
   for (const operation of branchOf(request, succeeded)) {
-    if (operation.type === "txn") nested.push(choosePath(store, operation));
+    if (operation.type === "txn") nested.push(yield* choosePath(store, operation));
   }
   return { succeeded, nested };
 }
@@ -96,17 +91,21 @@ function choosePath(store: Store, request: TxnRequest): Path {
 const branchOf = (request: TxnRequest, succeeded: boolean): readonly TxnOperation[] =>
   succeeded ? request.success : request.failure;
 
-function holds(store: Store, compare: Compare): boolean {
-  const evaluation = evaluate(compare);
-  store.forEach(compare, evaluation.visit);
-  return evaluation.holds();
+/** Whether all compares hold at that revision. */
+export function* allHold(store: Store, compares: readonly Compare[], revision: Revision): Sliced<boolean> {
+  for (const compare of compares) {
+    const evaluation = evaluate(compare);
+    yield* store.forEachAt(compare, revision, evaluation.visit);
+    if (!evaluation.holds()) return false;
+  }
+  return true;
 }
 
 /**
  * Evaluates a compare. Pass the live keys of its range to `visit` until that returns false. `holds` then returns true
  * when all of them satisfy the compare. Without live keys it evaluates the compare for a missing key.
  */
-export function evaluate(compare: Compare): {
+function evaluate(compare: Compare): {
   readonly visit: (keyValue: KeyValue) => boolean;
   readonly holds: () => boolean;
 } {
@@ -197,43 +196,50 @@ function nestedPath(path: Path, position: number): Path {
 
 // ---- pass 3: running -------------------------------------------------------------------------------------------
 
-function runPath(space: KeySpace, request: TxnRequest, path: Path): TxnAnswer {
+function* runPath(space: KeySpace, request: TxnRequest, path: Path): Sliced<TxnAnswer> {
   const responses: TxnResponse[] = [];
   let nested = 0;
   for (const operation of branchOf(request, path.succeeded)) {
-    if (operation.type === "txn") {
-      // The answer of a nested transaction has an empty header: revision 0.
-      responses.push({ revision: revisionOf(0), answer: runPath(space, operation, nestedPath(path, nested++)) });
-    } else {
-      const answer = run(space, operation);
-      responses.push({ revision: revisionSeen(space), answer });
+    assert(operation.type !== "empty", "an empty operation is refused before it is replicated");
+    switch (operation.type) {
+      case "txn":
+        // The answer of a nested transaction has an empty header: revision 0.
+        responses.push({
+          revision: revisionOf(0),
+          answer: yield* runPath(space, operation, nestedPath(path, nested++)),
+        });
+        break;
+      case "range": {
+        space.counts.ranges += 1;
+        const at = operation.revision > 0 ? operation.revision : space.store.readRevision;
+        responses.push(responseOf(space, yield* space.store.rangeAt(operation, at)));
+        break;
+      }
+      case "put":
+        responses.push(responseOf(space, put(space, operation)));
+        yield costOf(1, operation.key.length + operation.value.length);
+        break;
+      case "deleteRange":
+        responses.push(responseOf(space, yield* applyDeleteRange(space, operation)));
+        break;
+      default:
+        unreachable(operation);
     }
   }
   return { type: "txn", succeeded: path.succeeded, responses };
 }
 
-/** The revision before the transaction until the first change, then the one after it. */
-const revisionSeen = (space: KeySpace): Revision => space.store.readRevision;
+/** A response has the revision before the transaction until the first change, then the one after it. */
+const responseOf = ({ store }: KeySpace, answer: TxnResponse["answer"]): TxnResponse => ({
+  revision: store.readRevision,
+  answer,
+});
 
-function run(
-  space: KeySpace,
-  operation: Exclude<TxnOperation, TxnRequest>,
-): RangeAnswer | PutAnswer | DeleteRangeAnswer {
-  assert(operation.type !== "empty", "an empty operation is refused before it is replicated");
-  switch (operation.type) {
-    case "range": {
-      space.counts.ranges += 1;
-      const result = space.store.range(operation);
-      assert(result.ok, "a range in a transaction was checked before it ran");
-      return result.answer;
-    }
-    case "put":
-      return put(space, operation);
-    case "deleteRange":
-      return applyDeleteRange(space, operation);
-    default:
-      return unreachable(operation);
-  }
+/** Number of operations that ran, without nested transactions themselves. */
+function operationCount({ responses }: TxnAnswer): number {
+  let count = 0;
+  for (const { answer } of responses) count += answer.type === "txn" ? operationCount(answer) : 1;
+  return count;
 }
 
 /** Without `ignoreLease`, the key is then attached to the request's lease, or to none if that is 0. */

@@ -17,11 +17,11 @@
  */
 import { assert, at } from "../assert.ts";
 import { bytesOfId } from "../byte-io.ts";
-import { bytesOfText } from "../bytes.ts";
 import { type MemberConfig, memberConfigFields } from "../config.ts";
 import { type LeaseCounts, newLeaseCounts, noteGrant } from "../counts.ts";
 import { compareIds, type LeaseId, noLease } from "../ids.ts";
 import type { Backend } from "../ports.ts";
+import { type Sliced, sortSliced } from "../sliced.ts";
 import { type Expiry, ExpiryQueue } from "./expiry-queue.ts";
 import { decodeLease, encodeLease } from "./lease-record.ts";
 
@@ -126,10 +126,14 @@ export class Lessor {
     return { ok: true, ttlSeconds: lease.ttlSeconds };
   }
 
-  /** Keys attached to the lease, as texts in byte order. A revoke deletes them in this order. */
-  keysOf(leaseId: LeaseId): readonly string[] {
-    const lease = this.#leases.get(leaseId);
-    return lease === undefined ? [] : [...lease.keys].sort(compareTexts);
+  /** Keys attached to the lease, as texts. Their order differs between members. */
+  keysOf(leaseId: LeaseId): string[] {
+    return [...(this.#leases.get(leaseId)?.keys ?? [])];
+  }
+
+  /** The keys that are attached now, in byte order. A revoke deletes them in this order. */
+  sortedKeysOf(leaseId: LeaseId): Sliced<string[]> {
+    return sortSliced(this.keysOf(leaseId), compareTexts);
   }
 
   /** Removes an existing lease. Its keys must be deleted before. */
@@ -232,22 +236,17 @@ export class Lessor {
     return lease.ttlSeconds;
   }
 
-  /**
-   * Remaining time in whole seconds (0 when expired) and the keys in byte order; undefined when the lease is unknown.
-   */
+  /** Remaining time in whole seconds (0 when expired); undefined when the lease is unknown. */
   timeToLive(
     leaseId: LeaseId,
     nowMs: number,
-  ):
-    | { readonly ttlSeconds: number; readonly grantedTtlSeconds: number; readonly keys: readonly Uint8Array[] }
-    | undefined {
+  ): { readonly ttlSeconds: number; readonly grantedTtlSeconds: number } | undefined {
     assert(this.#primary, "only the primary knows the time left of a lease");
     const lease = this.#leases.get(leaseId);
     if (lease === undefined) return undefined;
     return {
       ttlSeconds: Math.max(0, Math.floor((lease.expiryMs - nowMs) / 1_000)),
       grantedTtlSeconds: lease.ttlSeconds,
-      keys: this.keysOf(leaseId).map(bytesOfText),
     };
   }
 

@@ -27,8 +27,14 @@ export interface HistorySource {
    * Returns the changes of at most `revisionsMax` revisions from `from` on, in order and only complete revisions.
    * `next` is the first revision not covered: currentRevision + 1 when the end is reached. `from` must be ≥
    * compactRevision and ≤ currentRevision + 1. Once the changes have `bytesMax` bytes, no further revision is added.
+   * The result ends before a revision with more than `revisionChangesMax` changes, so `next` may equal `from`.
    */
-  changesFrom(from: Revision, revisionsMax: number, bytesMax?: number): History;
+  changesFrom(from: Revision, revisionsMax: number, bytesMax?: number, revisionChangesMax?: number): History;
+  /**
+   * Returns the changes of one revision in order, and reads them only as they are taken. The result is incomplete if
+   * a later revision is compacted meanwhile.
+   */
+  changesAt(revision: Revision): Iterable<Change>;
   /**
    * Like `changesFrom` for these keys only, without reading the changes of other keys. `revisionsMax` counts revisions
    * that changed one of them. Returns undefined when the interval has too many keys.

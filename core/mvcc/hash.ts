@@ -11,9 +11,9 @@
 import { utf8Encode } from "../bytes.ts";
 import { crc32c } from "../crc32c.ts";
 import type { BackendReader } from "../ports.ts";
+import { costOf, finish, keysPerUnit, type Sliced } from "../sliced.ts";
 import { decodeKeyText } from "./key-value.ts";
 import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "./revision.ts";
-import { costOf, finish, keysPerUnit, type Sliced } from "./sliced.ts";
 import type { TreeIndex } from "./tree-index.ts";
 
 const bucketName = utf8Encode("key");

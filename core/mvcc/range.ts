@@ -4,7 +4,7 @@
  */
 import { compareBytes, emptyBytes } from "../bytes.ts";
 import type { KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
-import { type Sliced, sortSliced } from "./sliced.ts";
+import { type Sliced, sortSliced } from "../sliced.ts";
 
 /** Number of key-values, in key order, that the answer needs; Infinity: all. */
 export function fetchLimit(request: RangeRequest): number {

@@ -4,7 +4,8 @@
  *
  * One replicated request consists of any mix of put, delete and read, then `finish`. Its changes share the main
  * revision currentRevision + 1, are numbered from 0, and are visible to its own later reads. A request without changes
- * does not create a revision. Only the state machine calls the writing methods, while it applies an entry.
+ * does not create a revision. Only the state machine calls the writing methods, while it applies an entry. A request
+ * may take several steps; other readers do not see its changes before `finish` (unfinished.ts).
  *
  * Source: etcd v3 API, revision model, KV.Range, KV.Compact.
  */
@@ -16,6 +17,7 @@ import type { RefusalName } from "../errors.ts";
 import { type LeaseId, noLease, type Revision, revisionOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
 import type { KeyRange, KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
+import { costOf, finish, keysPerUnit, type Sliced } from "../sliced.ts";
 import type { Change, History, HistorySource } from "./change.ts";
 import { Compaction } from "./compaction.ts";
 import { type CompactionHash, type HashedState, hashOfHistory, hashOfNothing, RunningHash } from "./hash.ts";
@@ -26,8 +28,8 @@ import { answerRange, fetchLimit, selected, sortRange } from "./range.ts";
 import { RecentReads } from "./recent-reads.ts";
 import { restoreKeys } from "./restore.ts";
 import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "./revision.ts";
-import { costOf, finish, keysPerUnit, type Sliced } from "./sliced.ts";
 import { intervalOf, isSingleKey, type KeyInterval, TreeIndex } from "./tree-index.ts";
+import { markFinished, markUnfinished, removeUnfinished } from "./unfinished.ts";
 
 const noChanges: readonly Change[] = [];
 const firstRevision = 1;
@@ -68,6 +70,10 @@ export class Store implements HistorySource {
   readonly #entriesPerPiece: number;
   /** Changes of the current request. */
   #changes: Change[] = [];
+  /** What `finish` has to do for the current request. */
+  #liveKeysAdded = 0;
+  #resetsHash = false;
+  #isMarked = false;
   #current: Revision = revisionOf(firstRevision);
   /** −1 when never compacted. The first compaction may have revision 0, which differs from −1. */
   #compacted = -1;
@@ -98,7 +104,8 @@ export class Store implements HistorySource {
     this.#index.clear();
     this.#recent.clear();
     this.#running.reset();
-    this.#changes = [];
+    assert(this.#changes.length === 0, "the store is replaced between requests");
+    removeUnfinished(this.#backend);
     this.#compacted = this.#compaction.reload();
     const { newest, liveKeys, leases } = restoreKeys(this.#backend, this.#index);
     this.#liveKeys = liveKeys;
@@ -126,11 +133,6 @@ export class Store implements HistorySource {
     return this.#changes.length === 0 ? this.#current : revisionOf(this.#current + 1);
   }
 
-  /** Number of changes that the current request has made so far. */
-  get changeCount(): number {
-    return this.#changes.length;
-  }
-
   /** Number of keys in memory, live or not. */
   get keyCount(): number {
     return this.#index.size;
@@ -151,17 +153,6 @@ export class Store implements HistorySource {
     return this.#index.get(textOfBytes(key))?.isLive ?? false;
   }
 
-  /**
-   * Visits the live key-values of the range in key order, until the visitor returns false. Includes changes of the
-   * current request.
-   */
-  forEach(range: KeyRange, visit: (keyValue: KeyValue) => boolean): void {
-    const scan = this.#index.scan(intervalOf(range));
-    for (let key = scan.next(); key !== undefined; key = scan.next()) {
-      if (key.isLive && !visit(this.#read(key, key.newest))) return;
-    }
-  }
-
   /** Returns why a read at that revision is refused; undefined when it is allowed. ≤ 0: the current revision. */
   refusalAt(revision: number): RefusalName | undefined {
     if (revision > this.#current) return "futureRevision";
@@ -177,13 +168,13 @@ export class Store implements HistorySource {
     return this.refusalAt(revision);
   }
 
-  /** Reads one range at its revision, or at {@link readRevision} if it names none. */
+  /** Reads one range at its revision, or at the current one if it names none. */
   range(
     request: RangeRequest,
   ): { readonly ok: true; readonly answer: RangeAnswer } | { readonly ok: false; readonly refusal: RefusalName } {
     const refusal = this.refusalAt(request.revision);
     if (refusal !== undefined) return { ok: false, refusal };
-    const at = request.revision > 0 ? request.revision : this.readRevision;
+    const at = request.revision > 0 ? request.revision : this.#current;
     const answer = isSingleKey(request) ? this.#rangeOfKey(request, at) : finish(this.rangeAt(request, at));
     return { ok: true, answer };
   }
@@ -229,7 +220,10 @@ export class Store implements HistorySource {
   *forEachAt(range: KeyRange, at: number, visit: (keyValue: KeyValue) => boolean): Sliced<void> {
     const scan = this.#index.scan(intervalOf(range));
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
-      if (!key.isLiveAt(at)) continue;
+      if (!key.isLiveAt(at)) {
+        yield 1 / keysPerUnit;
+        continue;
+      }
       const keyValue = this.#read(key, key.findAt(at));
       if (!visit(keyValue)) return;
       yield costOf(1, keyValue.key.length + keyValue.value.length);
@@ -263,7 +257,12 @@ export class Store implements HistorySource {
     return this.#read(found, position);
   }
 
-  changesFrom(from: Revision, revisionsMax: number, bytesMax = Number.POSITIVE_INFINITY): History {
+  changesFrom(
+    from: Revision,
+    revisionsMax: number,
+    bytesMax = Number.POSITIVE_INFINITY,
+    revisionChangesMax = Number.POSITIVE_INFINITY,
+  ): History {
     this.#checkHistoryFrom(from);
     const changes: Change[] = [];
     let revisions = 0;
@@ -271,15 +270,21 @@ export class Store implements HistorySource {
     let main = -1;
     let next = this.#current + 1;
     let seen = 0;
+    let before = { seen, changes: 0 };
     this.#backend.scan("key", { from: encodeRevision(from, 0, false), to: undefined }, (key, value) => {
       const keyMain = mainRevisionOf(key);
       if (keyMain !== main) {
-        if (revisions === revisionsMax || bytes >= bytesMax || seen >= historyChangesMax) {
+        if (keyMain > this.#current || revisions === revisionsMax || bytes >= bytesMax || seen >= historyChangesMax) {
           next = keyMain;
           return false;
         }
         revisions += 1;
         main = keyMain;
+        before = { seen, changes: changes.length };
+      } else if (seen - before.seen >= revisionChangesMax) {
+        changes.length = before.changes;
+        next = main;
+        return false;
       }
       seen += 1;
       bytes += value.length;
@@ -288,6 +293,22 @@ export class Store implements HistorySource {
       return true;
     });
     return { changes, next: revisionOf(next) };
+  }
+
+  *changesAt(revision: Revision): Generator<Change, void> {
+    const to = encodeRevision(revision + 1, 0, false);
+    for (let subRevision = 0; revision >= this.#compacted; ) {
+      const piece: Change[] = [];
+      this.#backend.scan("key", { from: encodeRevision(revision, subRevision, false), to }, (key, value) => {
+        piece.push(changeOf(key, value));
+        return piece.length < this.#entriesPerPiece;
+      });
+      if (piece.length === 0) return;
+      for (const change of piece) {
+        subRevision = change.subRevision + 1;
+        if (revision > this.#compacted || this.#isKept(change)) yield change;
+      }
+    }
   }
 
   changesOf(keys: KeyInterval, from: Revision, revisionsMax: number, bytesMax: number): History | undefined {
@@ -300,7 +321,9 @@ export class Store implements HistorySource {
     let last = -1;
     for (const { main, sub, isTombstone: deletes } of found.locations) {
       if (main !== last) {
-        if (revisions === revisionsMax || bytes >= bytesMax) return { changes, next: revisionOf(main) };
+        if (main > this.#current || revisions === revisionsMax || bytes >= bytesMax) {
+          return { changes, next: revisionOf(main) };
+        }
         revisions += 1;
         last = main;
       }
@@ -317,7 +340,6 @@ export class Store implements HistorySource {
   #checkHistoryFrom(from: Revision): void {
     assert(from >= this.#compacted, "history is read from the compact revision on", from, this.#compacted);
     assert(from <= this.#current + 1, "history is read up to the next revision", from, this.#current);
-    assert(this.#changes.length === 0, "history is read between requests");
   }
 
   /** CRC-32C of the history up to that revision; 0: the current one. Reads every stored revision. */
@@ -365,7 +387,7 @@ export class Store implements HistorySource {
       this.#index.add(found);
     }
     if (found.isLive) this.#resetHashBefore(found);
-    else this.#liveKeys += 1;
+    else this.#liveKeysAdded += 1;
     const main = this.#current + 1;
     const subRevision = this.#changes.length;
     found.put(main, subRevision);
@@ -385,16 +407,21 @@ export class Store implements HistorySource {
    * Deletes the live keys of the range in ascending order.
    *
    * @param removed receives the deleted key-values; undefined: they are not read
+   * @param onDeleted receives each deleted key as a text
    * @returns the number of deleted keys
    */
-  deleteRange(range: KeyRange, removed: KeyValue[] | undefined): number {
-    if (isSingleKey(range)) return this.deleteKey(textOfBytes(range.key), removed) ? 1 : 0;
+  *deleteRange(range: KeyRange, removed: KeyValue[] | undefined, onDeleted: (text: string) => void): Sliced<number> {
     let deleted = 0;
     const scan = this.#index.scan(intervalOf(range));
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
-      if (!key.isLive) continue;
+      if (!key.isLive) {
+        yield 1 / keysPerUnit;
+        continue;
+      }
       this.#deleteLive(key, removed);
+      onDeleted(key.text);
       deleted += 1;
+      yield costOf(1, key.text.length + (removed?.at(-1)?.value.length ?? 0));
     }
     return deleted;
   }
@@ -407,11 +434,11 @@ export class Store implements HistorySource {
     return true;
   }
 
-  /** Key of the n-th change of the current request, counted from 0. */
-  changedKey(position: number): Uint8Array {
-    const change = this.#changes[position];
-    assert(change !== undefined, "a change is looked at after it was made", position);
-    return change.keyValue.key;
+  /** The current request continues in a later step, so the world may commit the changes made so far. */
+  suspend(): void {
+    if (this.#isMarked || this.#changes.length === 0) return;
+    this.#isMarked = true;
+    markUnfinished(this.#backend, this.#current + 1);
   }
 
   /** Ends the current request. Returns its changes, which share one revision; empty when it changed nothing. */
@@ -420,6 +447,12 @@ export class Store implements HistorySource {
     const changes = this.#changes;
     this.#changes = [];
     this.#current = revisionOf(this.#current + 1);
+    this.#liveKeys += this.#liveKeysAdded;
+    this.#liveKeysAdded = 0;
+    if (this.#resetsHash) this.#running.reset();
+    this.#resetsHash = false;
+    if (this.#isMarked) markFinished(this.#backend);
+    this.#isMarked = false;
     return changes;
   }
 
@@ -452,7 +485,6 @@ export class Store implements HistorySource {
 
   /** Runs one bounded step of the current compaction, unless the pause after the previous step has not ended. */
   tick(): void {
-    assert(this.#changes.length === 0, "compaction works between requests");
     if (!this.#compaction.isPending || this.#isHeld) return;
     this.#ticksToPiece -= 1;
     if (this.#ticksToPiece > 0) return;
@@ -483,7 +515,7 @@ export class Store implements HistorySource {
   #deleteLive(key: KeyIndex, removed: KeyValue[] | undefined): void {
     if (removed !== undefined) removed.push(this.#read(key, key.newest));
     this.#resetHashBefore(key);
-    this.#liveKeys -= 1;
+    this.#liveKeysAdded -= 1;
     const main = this.#current + 1;
     const subRevision = this.#changes.length;
     key.tombstone(main, subRevision);
@@ -497,7 +529,7 @@ export class Store implements HistorySource {
    * counts.
    */
   #resetHashBefore(key: KeyIndex): void {
-    if (key.mainAt(key.newest) <= this.#compacted) this.#running.reset();
+    if (key.mainAt(key.newest) <= this.#compacted) this.#resetsHash = true;
   }
 
   /**

@@ -103,6 +103,21 @@ export class Reads {
     return served;
   }
 
+  /** Removes and returns the proven reads that need not wait until their read index is applied. */
+  takeProven(isReady: (read: Read) => boolean): readonly Read[] {
+    const taken: Read[] = [];
+    this.#proven = this.#proven.flatMap(({ readIndex, reads }) => {
+      const kept: WaitingRead[] = [];
+      for (const waiting of reads) {
+        if (isReady(waiting.read)) taken.push(waiting.read);
+        else kept.push(waiting);
+      }
+      return kept.length === 0 ? [] : [{ readIndex, reads: kept }];
+    });
+    this.#count -= taken.length;
+    return taken;
+  }
+
   /** Keeps a ready read for a later step. @returns false when too many wait already */
   postpone(read: RequestedRead, nowMs: number): boolean {
     if (this.#postponed.size >= this.#config.proposalsMax) return false;

@@ -16,11 +16,13 @@ import { assert } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
 import { indexOf, type LogIndex, type MemberId, type Term, type WriteId } from "../ids.ts";
+import { openAppliedView } from "../mvcc/unfinished.ts";
 import type { Backend } from "../ports.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
 import type { Raft } from "../raft/raft.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../storage/snapshot.ts";
 import type { WatchHub } from "../watch/hub.ts";
+import type { Applier } from "./applier.ts";
 import type { LogWriter } from "./log-writer.ts";
 import type { Outbox } from "./outbox.ts";
 
@@ -42,6 +44,7 @@ export class Snapshots {
   readonly #outbox: Outbox;
   readonly #logWriter: LogWriter;
   readonly #hub: WatchHub;
+  readonly #applier: Applier;
   readonly #out: SnapshotOutbox;
   readonly #in: SnapshotInbox;
   #sync: BackendSync | undefined;
@@ -59,6 +62,7 @@ export class Snapshots {
     readonly outbox: Outbox;
     readonly writer: LogWriter;
     readonly hub: WatchHub;
+    readonly applier: Applier;
   }) {
     const { id, machine, backend, config } = options;
     this.#raft = options.raft;
@@ -67,6 +71,7 @@ export class Snapshots {
     this.#outbox = options.outbox;
     this.#logWriter = options.writer;
     this.#hub = options.hub;
+    this.#applier = options.applier;
     // Counted from the start of the log, not from the start of the member: a member that restarts often must compact
     // too.
     const begins = options.raft.firstIndex - 1 + config.snapshotCatchUpEntries;
@@ -75,7 +80,7 @@ export class Snapshots {
       config,
       id,
       openView: () => ({
-        view: backend.openView(),
+        view: openAppliedView(backend),
         index: machine.appliedIndex,
         term: machine.appliedTerm,
         configuration: machine.membership.configuration,
@@ -137,7 +142,7 @@ export class Snapshots {
   receive(chunk: SnapshotChunk): void {
     if (!this.#raft.acceptSnapshotMessage(chunk)) return;
     // Only one change of the backend at a time. The leader sends the chunk again.
-    if (this.#sync !== undefined) return;
+    if (this.#sync !== undefined || this.#applier.isBusy || this.#hub.isNotifying) return;
     const { reply, complete } = this.#in.receive(chunk);
     if (reply !== undefined) this.#outbox.send({ ...reply, term: this.#raft.term });
     if (complete === undefined) return;

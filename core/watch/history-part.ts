@@ -14,7 +14,7 @@ import { compareRanges, covers, eventWithPrevious, plainEvent, type WatchedRange
 /** Limits of one part: those of one reply. */
 export type HistoryBounds = Pick<
   MemberConfig,
-  "watchRevisionsPerReplyMax" | "watchBytesPerReplyMax" | "watchStreamBytesMax"
+  "watchRevisionsPerReplyMax" | "watchBytesPerReplyMax" | "watchStreamBytesMax" | "keysPerStepMax"
 >;
 
 export class HistoryPart {
@@ -79,6 +79,7 @@ export class HistoryParts<Stream> {
   /** The latest part with all keys, and the latest part with only a few keys. */
   #whole: HistoryPart | undefined;
   #ofKeys: { readonly range: WatchedRange; readonly from: Revision; readonly part: HistoryPart } | undefined;
+  #largeRevision: Revision | undefined;
 
   constructor(source: HistorySource, bounds: HistoryBounds) {
     this.#source = source;
@@ -87,9 +88,9 @@ export class HistoryParts<Stream> {
 
   /**
    * Returns the next part for the watch, and whether it was read just now. The watch's next revision must be neither
-   * compacted nor in the future.
+   * compacted nor in the future. Returns undefined when that revision has too many changes for one step.
    */
-  next(watcher: Watcher<Stream>): { readonly part: HistoryPart; readonly isFresh: boolean } {
+  next(watcher: Watcher<Stream>): { readonly part: HistoryPart; readonly isFresh: boolean } | undefined {
     const { next: from, range } = watcher;
     const known = this.#ofKeys;
     if (known !== undefined && known.from === from && compareRanges(known.range, range) === 0)
@@ -100,8 +101,13 @@ export class HistoryParts<Stream> {
       return { part, isFresh: true };
     }
     if (this.#whole?.begins(from) === true) return { part: this.#whole, isFresh: false };
-    const { watchRevisionsPerReplyMax } = this.#bounds;
-    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax);
+    if (from === this.#largeRevision) return undefined;
+    const { watchRevisionsPerReplyMax, keysPerStepMax } = this.#bounds;
+    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax, keysPerStepMax);
+    if (read.next === from) {
+      this.#largeRevision = from;
+      return undefined;
+    }
     this.#whole = new HistoryPart(this.#source, from, read);
     return { part: this.#whole, isFresh: true };
   }

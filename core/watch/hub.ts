@@ -12,17 +12,18 @@
  * revision is sent twice, out of order, or in two parts. Source: etcd v3 API, Watch.
  */
 import { assert, at, unreachable } from "../assert.ts";
-import { textOfBytes } from "../bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import type { WatchCounts } from "../counts.ts";
 import { type RefusalName, refusals } from "../errors.ts";
 import { type Revision, revisionOf, type StreamId, type WatchId, watchIdOf } from "../ids.ts";
 import type { Change, HistorySource } from "../mvcc/change.ts";
 import type { StreamRequest, WatchCreateRequest, WatchEvent } from "../request.ts";
+import { restOfStep, type Sliced, SlicedQueue } from "../sliced.ts";
+import { Collector } from "./collector.ts";
 import { type HistoryBounds, type HistoryPart, HistoryParts } from "./history-part.ts";
 import { insertBySerial, positionBySerial, RangeIndex, removeBySerial } from "./range-index.ts";
 import { type ReplyBounds, type StreamBuffer, WatchReplies, type WatchReplyBody } from "./replies.ts";
-import { compareRanges, eventWithPrevious, plainEvent, rangeOf, Watcher } from "./watcher.ts";
+import { compareRanges, rangeOf, Watcher } from "./watcher.ts";
 
 export type WatchRequest = Exclude<StreamRequest, { readonly type: "leaseKeepAlive" }>;
 type WatchConfig = HistoryBounds &
@@ -66,7 +67,7 @@ export class WatchHub {
   readonly #synced = new RangeIndex<Watcher<WatchStream>>();
   /** In order of serial. */
   readonly #behind: Watcher<WatchStream>[] = [];
-  /** Last revision passed to `notify`. Synced watches have received everything up to it. */
+  /** Last revision passed to `notify`. Synced watches have received everything up to it, unless `isNotifying`. */
   #revision: Revision;
   #lastSerial = 0;
   /** Watches of all streams, including those cancelled by a compaction, because their ids are kept. */
@@ -85,9 +86,12 @@ export class WatchHub {
   /** Earliest time at which a progress notice can be due. Streams opened since the last tick have no time yet. */
   #progressDueMs = Number.POSITIVE_INFINITY;
   #opened: WatchStream[] = [];
-  // Lists reused by `notify`; empty between calls.
-  readonly #found: (readonly Watcher<WatchStream>[])[] = [];
-  readonly #notified: Watcher<WatchStream>[] = [];
+  readonly #collector: Collector<WatchStream>;
+  /** Revisions with more than `keysPerStepMax` changes: at most one for the synced watches and one for those behind. */
+  readonly work: SlicedQueue;
+  #isNotifying = false;
+  /** The large revision that is being read. Watches that are behind at this revision wait for it. */
+  #largeRevision: Revision | undefined;
 
   constructor(options: {
     readonly source: HistorySource;
@@ -97,6 +101,8 @@ export class WatchHub {
     this.#source = options.source;
     this.#config = options.config;
     this.#replies = new WatchReplies(options);
+    this.#collector = new Collector(options.source, this.#synced);
+    this.work = new SlicedQueue(options.config.keysPerStepMax);
     this.#revision = options.source.currentRevision;
   }
 
@@ -169,21 +175,26 @@ export class WatchHub {
    */
   notify(changes: readonly Change[], revision: Revision): void {
     if (changes.length === 0) return;
-    assert(revision > this.#revision, "revisions are handed out in order", revision, this.#revision);
+    assert(
+      revision > this.#revision && !this.#isNotifying,
+      "revisions are handed out in order",
+      revision,
+      this.#revision,
+    );
     this.#revision = revision;
     if (this.#synced.isEmpty) return;
-    for (const change of changes) this.#collect(change, revision);
-    const notified = this.#notified;
-    if (!ascends(notified)) notified.sort((a, b) => a.serial - b.serial);
-    for (const watcher of notified) {
-      const events = watcher.collected as WatchEvent[];
-      watcher.collected = undefined;
-      if (this.#replies.hasRoom(watcher.stream)) {
-        watcher.next = revisionOf(revision + 1);
-        this.#sendEvents(watcher, events);
-      } else this.#fallBehind(watcher, revision);
+    if (changes.length > this.#config.keysPerStepMax) {
+      this.#isNotifying = true;
+      this.work.add(this.#notifyInSlices(changes));
+      return;
     }
-    notified.length = 0;
+    for (const change of changes) this.#collector.add(change);
+    this.#collector.flush(this.#deliver);
+  }
+
+  /** True while the synced watches wait for the events of the last revision. The store must not change meanwhile. */
+  get isNotifying(): boolean {
+    return this.#isNotifying;
   }
 
   /** Serves the watches that are behind, and sends progress notices, each at its interval. */
@@ -201,7 +212,7 @@ export class WatchHub {
     }
     for (const stream of this.#opened) this.#planProgress(stream, nowMs);
     this.#opened = [];
-    if (nowMs < this.#progressDueMs) return;
+    if (nowMs < this.#progressDueMs || this.#isNotifying) return;
     this.#progressDueMs = Number.POSITIVE_INFINITY;
     for (const stream of this.#streamsInOrder) {
       if (nowMs >= stream.progressDueMs) {
@@ -305,31 +316,21 @@ export class WatchHub {
 
   // ---- synced watches ----------------------------------------------------------------------------------------
 
-  /** Adds the change to the collected events of every synced watch that wants it. */
-  #collect(change: Change, revision: Revision): void {
-    const found = this.#found;
-    this.#synced.find(textOfBytes(change.keyValue.key), found);
-    let plain: WatchEvent | undefined;
-    let withPrevious: WatchEvent | undefined;
-    for (const watchers of found) {
-      for (const watcher of watchers) {
-        if (revision < watcher.next || !watcher.wants(change)) continue;
-        let event: WatchEvent;
-        if (watcher.wantsPrevious) {
-          withPrevious ??= eventWithPrevious(change, this.#source);
-          event = withPrevious;
-        } else {
-          plain ??= plainEvent(change);
-          event = plain;
-        }
-        if (watcher.collected === undefined) {
-          watcher.collected = [event];
-          this.#notified.push(watcher);
-        } else watcher.collected.push(event);
-      }
-    }
-    found.length = 0;
+  /** A watch that becomes synced meanwhile begins after this revision, so it receives no part of it. */
+  *#notifyInSlices(changes: readonly Change[]): Sliced<void> {
+    for (const change of changes) yield this.#collector.add(change);
+    this.#collector.flush(this.#deliver);
+    this.#isNotifying = false;
+    for (const stream of this.#streamsInOrder) this.#maybeReportProgress(stream);
   }
+
+  readonly #deliver = (watcher: Watcher<WatchStream>, events: readonly WatchEvent[]): void => {
+    const revision = this.#revision;
+    if (this.#replies.hasRoom(watcher.stream)) {
+      watcher.next = revisionOf(revision + 1);
+      this.#sendEvents(watcher, events);
+    } else this.#fallBehind(watcher, revision);
+  };
 
   /** @returns the size of the keys and values sent */
   #sendEvents(watcher: Watcher<WatchStream>, events: readonly WatchEvent[]): number {
@@ -408,12 +409,39 @@ export class WatchHub {
   }
 
   #serve(watcher: Watcher<WatchStream>, parts: HistoryParts<WatchStream>): void {
-    const { part, isFresh } = parts.next(watcher);
+    const found = watcher.next === this.#largeRevision ? undefined : parts.next(watcher);
+    if (found === undefined) {
+      watcher.isSearching = false;
+      if (this.#largeRevision !== undefined) return;
+      this.#largeRevision = watcher.next;
+      this.work.add(this.#serveInSlices(watcher.next));
+      return;
+    }
+    const { part, isFresh } = found;
     const events = part.eventsFor(watcher);
     watcher.next = part.next;
     watcher.isSearching = events.length === 0;
     if (isFresh) this.#countUnwanted(part, events.length);
     if (events.length > 0) this.#sentBytes += this.#sendEvents(watcher, events);
+  }
+
+  /** Reads a large revision once for all watches that need it next, then lets them continue. */
+  *#serveInSlices(revision: Revision): Sliced<void> {
+    // The rest of the round may bring more watches to this revision.
+    yield restOfStep;
+    const waiting = this.#behind.filter(({ next }) => next === revision);
+    const index = new RangeIndex<Watcher<WatchStream>>();
+    for (const watcher of waiting) index.add(watcher);
+    const collector = new Collector(this.#source, index);
+    for (const change of this.#source.changesAt(revision)) yield collector.add(change);
+    const isComplete = revision >= this.#source.compactRevision;
+    if (isComplete) for (const watcher of waiting) watcher.next = revisionOf(revision + 1);
+    collector.flush((watcher, events) => {
+      if (isComplete && this.#replies.hasRoom(watcher.stream)) this.#sentBytes += this.#sendEvents(watcher, events);
+      else watcher.next = revision;
+    });
+    this.#largeRevision = undefined;
+    this.#catchUp(waiting.slice(0, this.#config.watchersPerCatchUpMax), 0);
   }
 
   #countUnwanted(part: HistoryPart, wanted: number): void {
@@ -468,7 +496,7 @@ export class WatchHub {
    * the client must ask again. A stream without watches gets no answer.
    */
   #maybeReportProgress(stream: WatchStream): void {
-    if (!stream.progressAsked) return;
+    if (!stream.progressAsked || this.#isNotifying) return;
     if (stream.live === 0) stream.progressAsked = false;
     else if (stream.behind === 0 && this.#replies.hasRoom(stream)) {
       stream.progressAsked = false;
@@ -520,12 +548,4 @@ function positionById(streams: readonly WatchStream[], streamId: StreamId): numb
   let position = streams.length;
   while (position > 0 && at(streams, position - 1).id >= streamId) position--;
   return position;
-}
-
-function ascends(watchers: readonly { readonly serial: number }[]): boolean {
-  for (let position = 1; position < watchers.length; position++) {
-    const [before, after] = [watchers[position - 1], watchers[position]];
-    if (before !== undefined && after !== undefined && before.serial >= after.serial) return false;
-  }
-  return true;
 }

@@ -5,8 +5,8 @@
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { assert } from "../assert.ts";
 import type { StreamKind } from "../input.ts";
-import type { Sliced } from "../mvcc/sliced.ts";
 import type { Answer, Header, Request, StreamReply, StreamRequest } from "../request.ts";
+import type { Sliced } from "../sliced.ts";
 import * as auth from "./auth.ts";
 import * as cluster from "./cluster.ts";
 import * as rpc from "./gen/etcdserverpb/rpc_pb.ts";
@@ -14,7 +14,7 @@ import * as ours from "./gen/faultlinepb/cluster_pb.ts";
 import { headerFromWire, headerToWire } from "./key-value.ts";
 import * as kv from "./kv.ts";
 import * as kvFast from "./kv-fast.ts";
-import { encodeRangeSliced, encodeTxnSliced } from "./kv-sliced.ts";
+import { encodeKvSliced, encodeLeaseKeysSliced } from "./large-answers.ts";
 import * as lease from "./lease.ts";
 import type { ServerFacts } from "./maintenance.ts";
 import * as maintenance from "./maintenance.ts";
@@ -158,7 +158,7 @@ export const unaryCalls: { readonly [Type in Request["type"]]: UnaryCall } = {
     answerFromWire: kv.rangeAnswerFromWire,
     decodeFast: kvFast.decodeRange,
     encodeFast: kvFast.encodeRangeAnswer,
-    encodeSliced: encodeRangeSliced,
+    encodeSliced: encodeKvSliced,
   }),
   put: unary({
     path: "/etcdserverpb.KV/Put",
@@ -181,6 +181,7 @@ export const unaryCalls: { readonly [Type in Request["type"]]: UnaryCall } = {
     requestToWire: kv.deleteRangeToWire,
     answerToWire: (answer, header) => kv.deleteRangeAnswerToWire(answer, headerToWire(header)),
     answerFromWire: kv.deleteRangeAnswerFromWire,
+    encodeSliced: encodeKvSliced,
   }),
   txn: unary({
     path: "/etcdserverpb.KV/Txn",
@@ -191,7 +192,7 @@ export const unaryCalls: { readonly [Type in Request["type"]]: UnaryCall } = {
     requestToWire: kv.txnToWire,
     answerToWire: (answer, header) => kv.txnAnswerToWire(answer, headerToWire(header)),
     answerFromWire: kv.txnAnswerFromWire,
-    encodeSliced: encodeTxnSliced,
+    encodeSliced: encodeKvSliced,
   }),
   compact: unary({
     path: "/etcdserverpb.KV/Compact",
@@ -232,6 +233,7 @@ export const unaryCalls: { readonly [Type in Request["type"]]: UnaryCall } = {
     requestToWire: lease.leaseTimeToLiveToWire,
     answerToWire: lease.leaseTimeToLiveAnswerToWire,
     answerFromWire: lease.leaseTimeToLiveAnswerFromWire,
+    encodeSliced: encodeLeaseKeysSliced,
   }),
   leaseLeases: unary({
     path: "/etcdserverpb.Lease/LeaseLeases",

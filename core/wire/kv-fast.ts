@@ -236,10 +236,10 @@ export const keyValueLength = (keyValue: KeyValue): number =>
   stringLength(keyValue.value) +
   wideLength(keyValue.lease);
 
-/** Field 2 of both answers. */
-export function writeKeyValue(writer: ByteWriter, keyValue: KeyValue): void {
+/** @param field 2 in the answers of Put and Range */
+export function writeKeyValue(writer: ByteWriter, keyValue: KeyValue, field = 2): void {
   const { key, createRevision, modRevision, version, value, lease } = keyValue;
-  writer.byte(bytesField(2));
+  writer.byte(bytesField(field));
   writer.varint(keyValueLength(keyValue));
   writeString(writer, 1, key);
   writeNumber(writer, 2, createRevision);

@@ -15,6 +15,7 @@ import { isTombstone, mainRevisionOf, subRevisionOf } from "../../core/mvcc/revi
 import type { Entry } from "../../core/raft/message.ts";
 import type { RangeRequest, TxnRequest } from "../../core/request.ts";
 import { refusalOfRequest } from "../../core/server/requests/validate.ts";
+import { finish } from "../../core/sliced.ts";
 import { readAtOnce } from "../kit/member-kit.ts";
 import { MemoryBackend } from "../kit/memory-backend.ts";
 import { plain } from "../kit/plain.ts";
@@ -238,7 +239,9 @@ class Trio {
     expect(this.machine.runningHash()).toEqual(this.through.runningHash());
     expect(this.machine.lessor.leaseIds).toEqual(this.through.lessor.leaseIds);
     for (const leaseId of this.machine.lessor.leaseIds) {
-      expect(this.machine.lessor.keysOf(leaseId)).toEqual(this.through.lessor.keysOf(leaseId));
+      expect(finish(this.machine.lessor.sortedKeysOf(leaseId))).toEqual(
+        finish(this.through.lessor.sortedKeysOf(leaseId)),
+      );
     }
     expect(this.machine.membership.records).toEqual(this.through.membership.records);
     expect(this.machine.alarms.records).toEqual(this.through.alarms.records);
@@ -305,7 +308,9 @@ describe("the state machine", () => {
         trio.compareMachines();
         for (const leaseId of trio.machine.lessor.leaseIds) {
           const attached = trio.slow.stateAt(trio.slow.current).filter(({ lease }) => lease === leaseId);
-          expect(trio.machine.lessor.keysOf(leaseId)).toEqual(attached.map(({ key }) => textOfBytes(key)));
+          expect(finish(trio.machine.lessor.sortedKeysOf(leaseId))).toEqual(
+            attached.map(({ key }) => textOfBytes(key)),
+          );
         }
       }),
       { numRuns: 300 },

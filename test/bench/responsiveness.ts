@@ -1,17 +1,18 @@
 /*
  * Measures how long large requests block a leader: the longest time in which it sent nothing to the other members, and
- * the longest put, while a client reads everything, requests hashes, saves a snapshot, watches from the first revision or
- * defragments. Proxies in front of the peer ports note when the leader sends. Its heartbeats are 10 ms apart.
+ * the longest put, while a client reads everything, requests hashes, saves a snapshot, watches from the first revision,
+ * defragments, or deletes everything. Proxies in front of the peer ports note when the leader sends.
+ * Its heartbeats are 10 ms apart.
  *
  *     npx tsc -b && node --import tsx test/bench/responsiveness.ts [--keys 300000] [--value 64] [--rounds 2]
- *         [--calls get,txn,hashkv,hash,json,snapshot,watch,defragment] [--dist <other checkout>/dist/faultline.js]
+ *         [--calls get,watch,delete,...] [--dist <other checkout>/dist/faultline.js]
  *
  * Our cluster and a stock etcd, or with --dist another build of Faultline, are measured in turns.
  */
 import { request } from "node:http";
 import { connect, createServer, type Server as ProxyServer, type Socket } from "node:net";
 import { parseArgs } from "node:util";
-import { bytesOfText, type Request, type StreamRequest } from "../../core/index.ts";
+import { bytesOfText, leaseIdOf, type Request, type StreamRequest } from "../../core/index.ts";
 import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
 import {
   BenchClient,
@@ -34,7 +35,7 @@ const { values } = parseArgs({
     keys: { type: "string", default: "300000" },
     value: { type: "string", default: "64" },
     rounds: { type: "string", default: "2" },
-    calls: { type: "string", default: "get,txn,hashkv,hash,json,snapshot,watch,defragment" },
+    calls: { type: "string" },
     dist: { type: "string" },
   },
 });
@@ -147,13 +148,16 @@ function readAsJson({ clientPort }: Server): Promise<void> {
 const watchRequest = {
   ...{ type: "watchCreate", ...everything, startRevision: 1, watchId: 0n },
   ...{ progressNotify: false, noPut: false, noDelete: false, prevKv: false, fragment: false },
-} as StreamRequest;
+} as Extract<StreamRequest, { readonly type: "watchCreate" }>;
+const leaseId = leaseIdOf(1n);
 const maintenance = "/etcdserverpb.Maintenance";
 const noFields = new Uint8Array(0);
 
 const calls: {
   readonly [name: string]: {
     readonly what: string;
+    /** Deletes the keys, so it is measured once. */
+    readonly empties?: true;
     readonly run: (client: BenchClient, server: Server) => Promise<unknown>;
   };
 } = {
@@ -174,6 +178,30 @@ const calls: {
     run: (client) => receive(client, streamCalls.watch.path, streamCalls.watch.encodeRequest(watchRequest), lastKey),
   },
   defragment: { what: "a defragmentation", run: (client) => receive(client, `${maintenance}/Defragment`, noFields) },
+  "lease-keys": {
+    what: "a list of all keys of a lease",
+    run: (client) => ask(client, { type: "leaseTimeToLive", leaseId, keys: true }),
+  },
+  delete: {
+    what: "a watched delete of all keys, with previous values",
+    empties: true,
+    async run(client) {
+      const { path, encodeRequest } = streamCalls.watch;
+      const watched = receive(
+        client,
+        path,
+        encodeRequest({ ...watchRequest, startRevision: 0, prevKv: true }),
+        lastKey,
+      );
+      await pause(100);
+      await Promise.all([watched, ask(client, { type: "deleteRange", ...everything, prevKv: true })]);
+    },
+  },
+  revoke: {
+    what: "a revoke of a lease with all keys",
+    empties: true,
+    run: (client) => ask(client, { type: "leaseRevoke", leaseId }),
+  },
 };
 
 // ---- measurement -----------------------------------------------------------------------------------------------
@@ -187,23 +215,33 @@ interface Figures {
 interface Measured {
   readonly cluster: Cluster;
   readonly proxies: PeerProxies;
+  isFilled: boolean;
 }
 
 async function start(target: Target): Promise<Measured> {
   const proxies = new PeerProxies();
   const flags = ["--heartbeat-interval", "10", "--election-timeout", "1000"];
   const cluster = await startCluster(target, 3, flags, (port) => proxies.open(port));
-  const { clientPort } = await leaderOf(cluster);
-  await fillByTransactions(clientPort, Number(values.keys), Number(values.value));
-  const client = new BenchClient(clientPort);
-  await client.ask(putOf(lastKey, noFields));
-  client.close();
-  return { cluster, proxies };
+  return { cluster, proxies, isFilled: false };
 }
 
-async function measure({ cluster, proxies }: Measured, name: string): Promise<Figures> {
+async function fill(cluster: Cluster): Promise<void> {
+  const { clientPort } = await leaderOf(cluster);
+  const client = new BenchClient(clientPort);
+  const { answer: listed } = await client.ask({ type: "leaseLeases" });
+  if (listed.type === "leaseLeases" && listed.leaseIds.length === 0)
+    await client.ask({ type: "leaseGrant", leaseId, ttlSeconds: 36_000 });
+  await fillByTransactions(clientPort, Number(values.keys), Number(values.value), leaseId);
+  await client.ask(putOf(lastKey, noFields));
+  client.close();
+}
+
+async function measure(measured: Measured, name: string): Promise<Figures> {
+  const { cluster, proxies } = measured;
   const call = calls[name];
   if (call === undefined) throw new Error(`no call is named "${name}"; there are: ${Object.keys(calls).join(", ")}`);
+  if (!measured.isFilled) await fill(cluster);
+  measured.isFilled = call.empties !== true;
   const leader = await leaderOf(cluster);
   proxies.leaderPort = leader.peerPort;
   const [caller, writer] = [new BenchClient(leader.clientPort), new BenchClient(leader.clientPort)];
@@ -234,9 +272,10 @@ const other: Target =
 const started: Measured[] = [];
 try {
   for (const target of [ours, other]) started.push(await start(target));
-  for (const name of values.calls.split(",")) {
+  for (const name of values.calls?.split(",") ?? Object.keys(calls)) {
     const worst = started.map(() => ({ silenceMs: 0, putMs: 0, tookMs: 0 }));
-    for (let round = 0; round < Number(values.rounds); round++) {
+    const rounds = calls[name]?.empties === true ? 1 : Number(values.rounds);
+    for (let round = 0; round < rounds; round++) {
       for (const [position, measured] of started.entries()) {
         const figures = await measure(measured, name);
         const known = worst[position];

@@ -259,7 +259,7 @@ export async function fill(port: number, keys: number, valueBytes: number): Prom
 }
 
 /** Puts `keys` different keys in transactions of 100, which takes less time than single puts. */
-export async function fillByTransactions(port: number, keys: number, valueBytes: number): Promise<void> {
+export async function fillByTransactions(port: number, keys: number, valueBytes: number, lease = 0n): Promise<void> {
   const client = new BenchClient(port);
   const value = new Uint8Array(valueBytes).fill(0x76);
   const perTransaction = 100;
@@ -269,7 +269,7 @@ export async function fillByTransactions(port: number, keys: number, valueBytes:
       for (let from = next; from < keys; from = next) {
         next += perTransaction;
         const success = Array.from({ length: perTransaction }, (_none, number) => {
-          return putOf(`key/${String(from + number).padStart(9, "0")}`, value);
+          return { ...putOf(`key/${String(from + number).padStart(9, "0")}`, value), lease };
         });
         await client.ask({ type: "txn", compares: [], success, failure: [] } as Request, 60_000);
       }

@@ -4,7 +4,7 @@ import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { type LeaseId, leaseIdOf } from "../../core/ids.ts";
 import { decodeLease, encodeLease } from "../../core/lease/lease-record.ts";
 import { Lessor, revokeRetryMs } from "../../core/lease/lessor.ts";
-import { bytes } from "../kit/member-kit.ts";
+import { finish } from "../../core/sliced.ts";
 import { MemoryBackend } from "../kit/memory-backend.ts";
 import { leaseIds } from "../kit/request-arbitraries.ts";
 
@@ -117,7 +117,7 @@ describe("the lessor", () => {
       }
       case "revoke": {
         if (!lessor.has(step.leaseId)) return;
-        const keys = lessor.keysOf(step.leaseId);
+        const keys = finish(lessor.sortedKeysOf(step.leaseId));
         for (const key of keys) lessor.detach(key);
         lessor.remove(step.leaseId);
         expect(keys).toEqual(naive.revoke(step.leaseId));
@@ -237,12 +237,11 @@ describe("the lessor", () => {
       ]),
     );
     expect(after.leaseIds).toEqual([id(-7)]);
-    expect(after.keysOf(id(-7))).toEqual(["a", "b"]);
+    expect(finish(after.sortedKeysOf(id(-7)))).toEqual(["a", "b"]);
     after.promote(0, 0);
     expect(after.timeToLive(id(-7), 0)).toEqual({
       ttlSeconds: 11,
       grantedTtlSeconds: 40,
-      keys: [bytes("a"), bytes("b")],
     });
   });
 

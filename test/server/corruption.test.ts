@@ -130,3 +130,15 @@ describe("before serving clients", () => {
     expect(cluster.members.map(published)).toEqual([2, 2, 2]);
   });
 });
+
+test("hashes that take many steps find the changed member and no other, although keys are written meanwhile", () => {
+  const cluster = clusterOf({ corruptCheckMs: 3_000, keysPerStepMax: 1, readEntriesPerStepMax: 1 });
+  const { leader } = cluster;
+  const changed = cluster.followers.slice(0, 1);
+  for (const each of changed) flip(each, 3);
+  for (let ticks = 0; ticks < 40 && !leader.running.hasPostponed; ticks++) cluster.pass(100);
+  expect([leader.running.hasPostponed, leader.outputCounts.get("hashQuery")]).toEqual([true, undefined]);
+  accepted(cluster.call(leader, putOf("k3", "new")));
+  cluster.pass(2_000);
+  expect(leader.running.alarms).toEqual(changed.map((each) => ({ alarm: "corrupt", memberId: each.running.raft.id })));
+});

@@ -98,7 +98,7 @@ const modules: readonly (readonly string[])[] = [
     "counts",
     "ports",
     "incarnation",
-    "member-identity",
+    "sliced",
     "request",
   ],
   ["raft", "mvcc", "lease", "auth"],

@@ -41,6 +41,9 @@ export class ListStore implements HistorySource {
   changesFrom(from: Revision, revisionsMax: number, bytesMax = Number.POSITIVE_INFINITY): History {
     return this.#part(from, revisionsMax, bytesMax, () => true);
   }
+  changesAt(revision: Revision): Iterable<Change> {
+    return this.changes.filter(({ keyValue }) => keyValue.modRevision === revision);
+  }
   changesOf(keys: KeyInterval, from: Revision, revisionsMax: number, bytesMax: number): History | undefined {
     const { keysOfPartMax } = this;
     const isIn = (key: string): boolean => key >= keys.from && (keys.to === undefined || key < keys.to);

@@ -34,6 +34,7 @@ function beside(member: TestMachine, config: Partial<MemberConfig> = {}) {
       return store.compactRevision;
     },
     changesFrom: (from, revisionsMax, bytesMax) => count(store.changesFrom(from, revisionsMax, bytesMax)),
+    changesAt: (revision) => store.changesAt(revision),
     changesOf: (keys, from, revisionsMax, bytesMax) => count(store.changesOf(keys, from, revisionsMax, bytesMax)),
     valueAt: (key, revision) => store.valueAt(key, revision),
   };

@@ -6,6 +6,7 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
+  type Answer,
   clusterIdOf,
   finish,
   type Header,
@@ -16,12 +17,15 @@ import {
   type RangeRequest,
   revisionOf,
   termOf,
+  type WatchReply,
+  watchIdOf,
 } from "../../core/index.ts";
+import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
 import * as rpc from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { headerToWire } from "../../core/wire/key-value.ts";
 import { putAnswerToWire, putFromWire, rangeAnswerToWire, rangeFromWire, txnAnswerToWire } from "../../core/wire/kv.ts";
 import { decodePut, decodeRange, encodePutAnswer, encodeRangeAnswer } from "../../core/wire/kv-fast.ts";
-import { encodeRangeSliced, encodeTxnSliced } from "../../core/wire/kv-sliced.ts";
+import { encodeKvSliced, encodeWatchSliced } from "../../core/wire/large-answers.ts";
 
 const runs = { numRuns: 300 };
 const bytes = fc.oneof(fc.uint8Array({ maxLength: 12 }), fc.uint8Array({ minLength: 126, maxLength: 300 }));
@@ -163,7 +167,7 @@ describe("large answers that are encoded in slices equal those of the generated 
   test("range", () => {
     fc.assert(
       fc.property(header, large, (head, answer) => {
-        const work = encodeRangeSliced(head, answer);
+        const work = encodeKvSliced(head, answer);
         expect(work?.next().done).toBe(false);
         const expected = toBinary(rpc.RangeResponseSchema, rangeAnswerToWire(answer, headerToWire(head)));
         expect(Buffer.from(finish(work as NonNullable<typeof work>)).equals(expected)).toBe(true);
@@ -178,17 +182,60 @@ describe("large answers that are encoded in slices equal those of the generated 
         const responses = ranges.map((answer) => ({ revision: head.revision, answer }));
         const answer = { type: "txn" as const, succeeded, responses };
         const expected = toBinary(rpc.TxnResponseSchema, txnAnswerToWire(answer, headerToWire(head)));
-        const work = encodeTxnSliced(head, answer);
+        const work = encodeKvSliced(head, answer);
         expect(Buffer.from(finish(work as NonNullable<typeof work>)).equals(expected)).toBe(true);
       }),
       few,
     );
   });
 
-  test("small answers, and those of transactions that write, are encoded in one step", () => {
+  test("delete, transaction that writes, and keys of a lease", () => {
+    const facts = { version: "", storageVersion: "", quotaBytes: 0 };
+    fc.assert(
+      fc.property(header, large, (head, { keyValues }) => {
+        const deleted = { type: "deleteRange", deleted: keyValues.length, prevKvs: keyValues } as const;
+        const put = { type: "put", prevKv: keyValues[0] } as const;
+        const responses = [deleted, put].map((answer) => ({ revision: head.revision, answer }));
+        const nested = { revision: revisionOf(0), answer: { type: "txn", succeeded: false, responses } } as const;
+        const keys = keyValues.map(({ key }) => key);
+        const answers: Answer[] = [
+          deleted,
+          { type: "txn", succeeded: true, responses: [nested] },
+          { type: "leaseTimeToLive", leaseId: leaseIdOf(-3n), ttlSeconds: 4, grantedTtlSeconds: 9, keys },
+        ];
+        for (const answer of answers) {
+          const call = unaryCalls[answer.type];
+          const work = call.encodeSliced(head, answer);
+          expect(work && Buffer.compare(finish(work), call.encodeAnswer(head, answer, facts))).toBe(0);
+        }
+      }),
+      { numRuns: 5, seed: 1 },
+    );
+  });
+
+  test("watch events", () => {
+    fc.assert(
+      fc.property(header, large, fc.boolean(), (head, { keyValues }, fragment) => {
+        const reply: WatchReply = {
+          ...{ type: "watch", header: head, watchId: watchIdOf(7n), created: false, canceled: false },
+          ...{ compactRevision: 0, cancelReason: "", fragment },
+          events: keyValues.map((keyValue, at) => ({
+            type: at % 2 === 0 ? "put" : "delete",
+            keyValue,
+            prevKv: keyValues[at - 9],
+          })),
+        };
+        const work = encodeWatchSliced(reply);
+        expect(work && Buffer.compare(finish(work), streamCalls.watch.encodeReply(reply))).toBe(0);
+      }),
+      { numRuns: 5, seed: 1 },
+    );
+  });
+
+  test("small answers are encoded in one step", () => {
     const head = { clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), revision: revisionOf(1), raftTerm: termOf(1) };
-    expect(encodeRangeSliced(head, { type: "range", keyValues: [], more: false, count: 9 })).toBeUndefined();
+    expect(encodeKvSliced(head, { type: "range", keyValues: [], more: false, count: 9 })).toBeUndefined();
     const responses = [{ revision: revisionOf(1), answer: { type: "put" as const, prevKv: undefined } }];
-    expect(encodeTxnSliced(head, { type: "txn", succeeded: true, responses })).toBeUndefined();
+    expect(encodeKvSliced(head, { type: "txn", succeeded: true, responses })).toBeUndefined();
   });
 });

@@ -21,9 +21,11 @@ import {
   streamIdOf,
 } from "../../../core/index.ts";
 import { callsByPath, type StreamCall, type UnaryCall } from "../../../core/wire/calls.ts";
+import { encodeWatchSliced } from "../../../core/wire/large-answers.ts";
 import type { ServerFacts } from "../../../core/wire/maintenance.ts";
 import { finishInSlices } from "../backend/turn-budget.ts";
 import { Fragments } from "./fragments.ts";
+import { SendQueue } from "./send-queue.ts";
 import { SharedReplies } from "./shared-replies.ts";
 
 /** A gRPC status other than OK. */
@@ -101,6 +103,7 @@ interface Stream {
   readonly call: StreamCall;
   readonly to: StreamAnswers;
   readonly fragments: Fragments;
+  readonly queue: SendQueue;
   /** Keep-alive requests without a response. A half-closed stream ends when there are none. */
   unanswered: number;
   halfClosed: boolean;
@@ -190,7 +193,11 @@ export class CallBridge {
     this.#lastStream += 1;
     const streamId = streamIdOf(this.#lastStream);
     const fragments = new Fragments(this.#options.fragmentBytesMax ?? Number.MAX_SAFE_INTEGER);
-    this.#streams.set(streamId, { call, to, fragments, unanswered: 0, halfClosed: false });
+    const queue = new SendQueue((error) => {
+      this.#close(streamId);
+      to.end(tooLarge(error));
+    });
+    this.#streams.set(streamId, { call, to, fragments, queue, unanswered: 0, halfClosed: false });
     this.#options.submit({
       type: "streamOpened",
       streamId,
@@ -236,6 +243,7 @@ export class CallBridge {
   }
 
   #close(streamId: StreamId): void {
+    this.#streams.get(streamId)?.queue.clear();
     if (!this.#streams.delete(streamId)) return;
     this.#options.submit({ type: "streamClosed", streamId });
   }
@@ -276,14 +284,9 @@ export class CallBridge {
       if (bytes !== undefined) waiting.to.answer(bytes);
       this.#noteIdle();
     };
-    // Fails when the answer is larger than any buffer can be.
     const fail = (error: unknown): void => {
       if (!this.#waiting.delete(requestId)) return;
-      const text = error instanceof Error ? error.message : String(error);
-      waiting.to.fail({
-        code: rpcCodeNumbers.RESOURCE_EXHAUSTED,
-        text: `grpc: the response cannot be encoded: ${text}`,
-      });
+      waiting.to.fail(tooLarge(error));
       this.#noteIdle();
     };
     finishInSlices(work, isWanted).then(answer).catch(fail);
@@ -301,9 +304,12 @@ export class CallBridge {
       const pieces = stream.fragments.split(reply);
       const last = pieces.length - 1;
       for (let position = 0; position <= last; position++) {
-        const bytes = this.#sharedReplies.bytesOf(pieces[position] ?? reply, stream.call.encodeReply);
+        const piece = pieces[position] ?? reply;
         // The member counts replies, not fragments.
-        stream.to.send(bytes, position === last ? () => this.#noteDrained(streamId) : nothing);
+        const taken = position === last ? () => this.#noteDrained(streamId) : nothing;
+        const sliced = encodeWatchSliced(piece);
+        if (sliced !== undefined) stream.queue.addSliced(sliced, (bytes) => stream.to.send(bytes, taken));
+        else stream.queue.add(() => stream.to.send(this.#sharedReplies.bytesOf(piece, stream.call.encodeReply), taken));
       }
       return;
     }
@@ -317,6 +323,8 @@ export class CallBridge {
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
     this.#streams.delete(streamId);
+    // The client continues a watch after the last event that it has received.
+    stream.queue.clear();
     stream.to.end(refusal === undefined ? undefined : statusOf(refusal));
   }
 
@@ -355,7 +363,10 @@ export class CallBridge {
     this.#stopped = true;
     for (const { to } of this.#waiting.values()) to.fail(statusOf("stopped"));
     this.#waiting.clear();
-    for (const { to } of this.#streams.values()) to.end(statusOf("stopped"));
+    for (const { to, queue } of this.#streams.values()) {
+      queue.clear();
+      to.end(statusOf("stopped"));
+    }
     this.#streams.clear();
     this.#noteIdle();
   }
@@ -366,6 +377,12 @@ export class CallBridge {
 }
 
 const nothing = (): void => {};
+
+/** Encoding fails when the response is larger than any buffer can be. */
+const tooLarge = (error: unknown): CallStatus => ({
+  code: rpcCodeNumbers.RESOURCE_EXHAUSTED,
+  text: `grpc: the response cannot be encoded: ${error instanceof Error ? error.message : String(error)}`,
+});
 
 function unknownMethod(path: string): CallStatus {
   const [, service = "", method = ""] = path.split("/");

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
-import { assert, type ClusterId, type Member, type MemberId } from "../../../core/index.ts";
+import { assert, type ClusterId, type Member, type MemberId, openAppliedView } from "../../../core/index.ts";
 import {
   DefragmentRequestSchema,
   DefragmentResponseSchema,
@@ -52,7 +52,7 @@ export function maintenanceService(options: MaintenanceOptions): [string, LocalS
   const hashes = new BackendHash({
     appliedIndex: () => member.appliedIndex,
     header: () => headerToWire({ memberId, clusterId, revision: member.currentRevision, raftTerm: member.raft.term }),
-    openView: () => backend.openView(),
+    openView: () => openAppliedView(backend),
   });
   let snapshots = 0;
   return [
@@ -101,7 +101,7 @@ async function sendSnapshot(
 ): Promise<void> {
   const { configuration } = member.raft;
   const version = storageVersion;
-  const view = backend.openView();
+  const view = openAppliedView(backend);
   try {
     const checkClient = (): void => {
       if (isGone()) throw new ClientGone();

@@ -10,10 +10,12 @@
  * Source: etcd lifecycle, Corruption checks.
  */
 import type { StateMachine } from "../../apply/state-machine.ts";
+import { assert } from "../../assert.ts";
 import type { MemberConfig } from "../../config.ts";
 import { compareIds, hexOf, type LogIndex, type MemberId } from "../../ids.ts";
 import type { HashMessage } from "../../peer/message.ts";
 import type { Raft } from "../../raft/raft.ts";
+import { type Sliced, SlicedQueue } from "../../sliced.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Proposals } from "../proposals.ts";
 import { type HashSample, unknownMember, wrongMembers } from "./hash-verdict.ts";
@@ -57,14 +59,21 @@ export class CorruptionCheck {
   #mayServe: boolean;
   /** Queries about entries that this member has not applied yet, by the member that asks. */
   readonly #waiting = new Map<MemberId, HashQuery>();
+  /** Hashes that take several steps, and the members that wait for them. */
+  readonly work: SlicedQueue;
+  readonly #askers = new Set<MemberId>();
+  /** Time of the last tick. */
+  #nowMs: number;
 
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
     const { config, machine, nowMs } = options;
+    this.work = new SlicedQueue(config.keysPerStepMax);
+    this.#nowMs = nowMs;
     this.#comparedMs = nowMs;
     this.#compactionsComparedMs = nowMs;
     this.#mayServe = !config.initialCorruptCheck || machine.appliedIndex === 0 || this.#others().length === 0;
-    if (!this.#mayServe) this.#begin("beforeServing", machine.store.currentRevision, nowMs);
+    if (!this.#mayServe) this.#begin("beforeServing", machine.store.currentRevision);
   }
 
   /** False until the comparison before serving is complete. */
@@ -75,23 +84,24 @@ export class CorruptionCheck {
   /** @returns why this member must stop, or undefined */
   tick(nowMs: number): string | undefined {
     const { raft, config, machine } = this.#options;
+    this.#nowMs = nowMs;
     const round = this.#round;
     if (round !== undefined) {
       if (nowMs - round.startedMs >= config.requestTimeoutMs) return this.#end(round);
       if (nowMs - round.askedMs >= retryMs) this.#ask(round, nowMs);
       return undefined;
     }
-    if (raft.role !== "leader" || !machine.lessor.isPrimary) return undefined;
+    if (raft.role !== "leader" || !machine.lessor.isPrimary || this.#askers.has(raft.id)) return undefined;
     if (config.corruptCheckMs > 0 && nowMs - this.#comparedMs >= config.corruptCheckMs) {
       this.#comparedMs = nowMs;
-      this.#begin("byLeader", machine.store.currentRevision, nowMs);
+      this.#begin("byLeader", machine.store.currentRevision);
     } else if (
       config.compactHashCheckMs > 0 &&
       nowMs - this.#compactionsComparedMs >= config.compactHashCheckMs &&
       machine.store.compactionHashes.length > 0
     ) {
       this.#compactionsComparedMs = nowMs;
-      this.#begin("byLeader", 0, nowMs);
+      this.#begin("byLeader", 0);
     }
     return undefined;
   }
@@ -115,20 +125,23 @@ export class CorruptionCheck {
     }
   }
 
-  #begin(purpose: Round["purpose"], revision: number, nowMs: number): void {
+  /** The round begins when this member's own hash is complete, so that the others have the whole timeout for theirs. */
+  #begin(purpose: Round["purpose"], revision: number): void {
     const { machine, raft } = this.#options;
-    this.#lastCallId += 1;
-    const sample = this.#ownSample(revision);
-    this.#round = {
-      purpose,
-      callId: this.#lastCallId,
-      index: machine.appliedIndex,
-      revision,
-      startedMs: nowMs,
-      askedMs: nowMs,
-      samples: new Map([[raft.id, sample]]),
-    };
-    this.#ask(this.#round, nowMs);
+    const index = machine.appliedIndex;
+    this.#sampleFor(raft.id, revision, (sample) => {
+      this.#lastCallId += 1;
+      this.#round = {
+        purpose,
+        callId: this.#lastCallId,
+        index,
+        revision,
+        startedMs: this.#nowMs,
+        askedMs: this.#nowMs,
+        samples: new Map([[raft.id, sample]]),
+      };
+      this.#ask(this.#round, this.#nowMs);
+    });
   }
 
   #ask(round: Round, nowMs: number): void {
@@ -142,8 +155,9 @@ export class CorruptionCheck {
   }
 
   #answer({ from, to, callId, incarnation, revision }: HashQuery): void {
-    const { memberId: _own, ...sample } = this.#ownSample(revision);
-    this.#options.outbox.send({ type: "hashReply", from: to, to: from, callId, incarnation, ...sample });
+    this.#sampleFor(from, revision, ({ memberId: _own, ...sample }) =>
+      this.#options.outbox.send({ type: "hashReply", from: to, to: from, callId, incarnation, ...sample }),
+    );
   }
 
   #noteReply(reply: HashReply): string | undefined {
@@ -196,18 +210,41 @@ export class CorruptionCheck {
     }
   }
 
-  #ownSample(revision: number): HashSample {
+  /** Does nothing while a sample for that member is in progress: members repeat their queries. */
+  #sampleFor(asker: MemberId, revision: number, onSample: (sample: HashSample) => void): void {
+    if (this.#askers.has(asker)) return;
+    this.#askers.add(asker);
+    this.work.add(
+      this.#ownSample(revision, (sample) => {
+        this.#askers.delete(asker);
+        onSample(sample);
+      }),
+    );
+  }
+
+  /** The sample shows the state at which the hash began. */
+  *#ownSample(revision: number, onSample: (sample: HashSample) => void): Sliced<void> {
     const { machine, raft } = this.#options;
     const { store, appliedIndex } = machine;
-    const hashed = revision === 0 ? undefined : store.hashKv(revision);
-    return {
+    const state = {
       memberId: raft.id,
       appliedIndex,
       currentRevision: store.currentRevision,
       compactRevision: store.compactedTo,
-      hash: hashed?.ok ? hashed.hash : undefined,
       compactions: store.compactionHashes.slice(),
     };
+    const begun = revision === 0 ? undefined : machine.beginRead({ type: "hashKv", revision });
+    if (begun?.ok !== true) return onSample({ ...state, hash: undefined });
+    while (begun.read.isCurrent) {
+      const { cost, outcome } = begun.read.advance(1);
+      if (outcome !== undefined) {
+        assert(outcome.ok && outcome.answer.type === "hashKv", "a hash that has begun is not refused");
+        return onSample({ ...state, hash: outcome.answer.hash });
+      }
+      yield cost;
+    }
+    // A snapshot has replaced the store.
+    yield* this.#ownSample(revision, onSample);
   }
 
   /** In id order. */

@@ -7,20 +7,23 @@
  * A renewal of a checkpointed lease also waits until the checkpoint is reset through the log. Calls of one stream are
  * answered in the order in which they arrived.
  */
+import { decodeCommand } from "../../apply/command.ts";
 import { unreachable } from "../../assert.ts";
 import { refusalOfShownKeys } from "../../auth/access.ts";
 import type { AuthStore } from "../../auth/auth-store.ts";
 import { anonymous, type Identity } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import type { RefusalName } from "../../errors.ts";
-import type { LeaseId, MemberId, RequestId, Revision, StreamId } from "../../ids.ts";
+import { indexOf, type LeaseId, type MemberId, type RequestId, type Revision, type StreamId } from "../../ids.ts";
 import type { Lessor } from "../../lease/lessor.ts";
 import type { LeaseForward } from "../../peer/message.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { LeaseTimeToLiveRequest } from "../../request.ts";
+import type { SlicedQueue } from "../../sliced.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Proposals } from "../proposals.ts";
-import type { LeaseQuery, Reads } from "../reads.ts";
+import type { LeaseQuery, Read, Reads } from "../reads.ts";
+import { LeaseQueries, type LeaseState } from "./lease-queries.ts";
 
 type Caller =
   | { readonly type: "stream"; readonly streamId: StreamId }
@@ -63,6 +66,7 @@ interface LeaseCallsOptions {
   /** The state machine's lessor and revision. Read at each use, because a snapshot replaces them. */
   readonly state: {
     readonly lessor: Lessor;
+    readonly isApplying: boolean;
     readonly auth: AuthStore;
     readonly store: { readonly currentRevision: Revision };
   };
@@ -76,9 +80,14 @@ export class LeaseCalls {
   readonly #streams = new Map<StreamId, KeepAliveStream>();
   /** Each is kept for at most `readRetryMs`; then its renewals are requested again. */
   readonly #resets = new Map<LeaseId, Reset>();
+  readonly #queries: LeaseQueries;
+  /** Key lists that take several steps. */
+  readonly work: SlicedQueue;
 
   constructor(options: LeaseCallsOptions) {
     this.#options = options;
+    this.#queries = new LeaseQueries(options.state, options.config);
+    this.work = this.#queries.work;
   }
 
   openStream(streamId: StreamId): void {
@@ -119,16 +128,38 @@ export class LeaseCalls {
       if (reset !== undefined) reset.callIds.push(callId);
       else this.#finishRenewal(call, lessor.renew(call.leaseId, nowMs), nowMs);
     } else {
-      this.#finishQuery(call, this.#timeLeft(call.leaseId, nowMs));
+      this.#queries.read(call, nowMs, (lease) => {
+        if (lease === undefined) call.askedMember = undefined;
+        else if (this.#calls.has(callId)) this.#finishQuery(call, lease);
+      });
     }
   }
 
   /**
-   * Time left and keys of a lease. At least a millisecond counts as passed since the grant, so that the time is below the
-   * granted one even in the same millisecond, as it always is in etcd.
+   * Serves the proven renewals although committed entries are not applied yet. Otherwise leases would expire during a
+   * long write. A renewal still waits if such an entry may grant its lease, or revokes it: another member may have
+   * acknowledged that entry already.
    */
-  #timeLeft(leaseId: LeaseId, nowMs: number): ReturnType<Lessor["timeToLive"]> & object {
-    return this.#options.state.lessor.timeToLive(leaseId, nowMs + 1) ?? unknownLease;
+  renewEarly(nowMs: number): void {
+    const { raft, reads, state, config } = this.#options;
+    if (!config.fastKeepAlive || !state.lessor.isPrimary) return;
+    let revoked: ReadonlySet<LeaseId> | undefined;
+    const isReady = (read: Read): boolean => {
+      const leaseId = this.#renewedBy(read);
+      if (leaseId === undefined || !state.lessor.has(leaseId)) return false;
+      revoked ??= unappliedRevokes(raft);
+      return !revoked.has(leaseId);
+    };
+    for (const read of reads.takeProven(isReady)) {
+      if (read.type === "leaseCall") this.serve(read.callId, nowMs);
+      else if (read.type === "leasePeer") this.servePeer(read.query, nowMs);
+    }
+  }
+
+  #renewedBy(read: Read): LeaseId | undefined {
+    if (read.type === "leasePeer") return read.query.type === "leaseRenew" ? read.query.leaseId : undefined;
+    const call = read.type === "leaseCall" ? this.#calls.get(read.callId) : undefined;
+    return call?.caller.type === "stream" ? call.leaseId : undefined;
   }
 
   /** The leadership proof for another member's query is complete. Answers it if this member leads. */
@@ -150,14 +181,15 @@ export class LeaseCalls {
       this.#options.outbox.send({ type: "leaseRenewReply", ...address, ttlSeconds });
       return;
     }
-    const lease = lessor.isPrimary ? this.#timeLeft(query.leaseId, nowMs) : undefined;
-    this.#options.outbox.send({
-      type: "leaseQueryReply",
-      ...address,
-      ttlSeconds: lease?.ttlSeconds,
-      grantedTtlSeconds: lease?.grantedTtlSeconds ?? 0,
-      keys: lease !== undefined && query.keys ? lease.keys : [],
-    });
+    this.#queries.read(query, nowMs, (lease) =>
+      this.#options.outbox.send({
+        type: "leaseQueryReply",
+        ...address,
+        ttlSeconds: lease?.ttlSeconds,
+        grantedTtlSeconds: lease?.grantedTtlSeconds ?? 0,
+        keys: lease?.keys ?? [],
+      }),
+    );
   }
 
   handlePeer(message: LeaseForward, nowMs: number): void {
@@ -205,6 +237,7 @@ export class LeaseCalls {
 
   tick(nowMs: number): void {
     const { config } = this.#options;
+    this.#queries.tick(nowMs);
     for (const [leaseId, reset] of this.#resets) {
       if (nowMs - reset.requestedMs < config.readRetryMs) continue;
       this.#resets.delete(leaseId);
@@ -327,9 +360,14 @@ export class LeaseCalls {
   }
 }
 
-interface LeaseState {
-  readonly ttlSeconds: number;
-  readonly grantedTtlSeconds: number;
-  readonly keys: readonly Uint8Array[];
+/** The leases that committed entries revoke, as far as these are not applied yet. */
+function unappliedRevokes(raft: Raft): ReadonlySet<LeaseId> {
+  const revoked = new Set<LeaseId>();
+  for (let index = raft.appliedIndex + 1; index <= raft.commitIndex; index++) {
+    const entry = raft.entryAt(indexOf(index));
+    if (entry?.kind !== "command") continue;
+    const { request } = decodeCommand(entry.data);
+    if (request.type === "leaseRevoke") revoked.add(request.leaseId);
+  }
+  return revoked;
 }
-const unknownLease: LeaseState = { ttlSeconds: -1, grantedTtlSeconds: 0, keys: [] };

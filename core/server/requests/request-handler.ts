@@ -322,9 +322,8 @@ export class RequestHandler {
     if (requireLeader && raft.leaderId === undefined) return "noLeader";
     const refusal = refusalOfRequest(request, config);
     if (refusal !== undefined) return refusal;
-    if (raft.commitIndex - machine.appliedIndex > config.applyLagEntriesMax && isWrite(request))
-      return "tooManyRequests";
-    return undefined;
+    const lagMax = config.applyLagEntriesMax * (config.priorityRevokes && request.type === "leaseRevoke" ? 2 : 1);
+    return raft.commitIndex - machine.appliedIndex > lagMax && isWrite(request) ? "tooManyRequests" : undefined;
   }
 
   #read(requestId: RequestId, request: Request, { credential, nowMs }: AcceptedCall): void {

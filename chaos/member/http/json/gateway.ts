@@ -8,7 +8,7 @@ import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallStatus } from "../../calls/call-bridge.ts";
 import type { CallTarget } from "../../calls/call-router.ts";
 import type { Method } from "../../calls/service-definitions.ts";
-import { badRequest, bytesOfJson, errorBody, internal, jsonOfBytes, largeJsonOf, optionsOf } from "./messages.ts";
+import { badRequest, bytesOfJson, errorBody, internal, largeJsonOf, openJsonStream, optionsOf } from "./messages.ts";
 import { jsonRoutes } from "./routes.ts";
 import { JsonValues } from "./values.ts";
 
@@ -144,11 +144,12 @@ function serveStream(
     waiting = [];
     for (const each of taken) each();
   });
-  const stream = target.open(route.path, optionsOf(request), {
-    send(bytes, taken) {
+  const stream = openJsonStream(target, route, optionsOf(request), {
+    send(pieces, taken) {
       if (ended) return;
       begin(200);
-      if (response.write(`{"result":${jsonOfBytes(route, bytes)}}\n`)) taken();
+      // Some clients expect one whole response in each chunk.
+      if (response.write(Buffer.concat([...pieces, Buffer.from("\n")]))) taken();
       else waiting.push(taken);
     },
     end,

@@ -6,7 +6,9 @@ import type { IncomingMessage } from "node:http";
 import { fromJson, type JsonValue, toBinary } from "@bufbuild/protobuf";
 import { finish, rpcCodeNumbers } from "../../../../core/index.ts";
 import { finishInSlices } from "../../backend/turn-budget.ts";
-import { type CallOptions, type CallStatus, credentialOf } from "../../calls/call-bridge.ts";
+import { type CallOptions, type CallStatus, credentialOf, type OpenStream } from "../../calls/call-bridge.ts";
+import type { CallTarget } from "../../calls/call-router.ts";
+import { SendQueue } from "../../calls/send-queue.ts";
 import type { Method } from "../../calls/service-definitions.ts";
 import { refuseRepeats } from "./repeats.ts";
 import { jsonOf } from "./text.ts";
@@ -18,9 +20,6 @@ export function bytesOfJson(route: Method, text: string): Uint8Array {
   refuseRepeats(route.input, text);
   return toBinary(route.input, fromJson(route.input, value as JsonValue, { ignoreUnknownFields: true }));
 }
-
-/** Returns a response as JSON text. For responses of bounded size; see {@link largeJsonOf}. */
-export const jsonOfBytes = (route: Method, bytes: Uint8Array): string => finish(jsonOf(route.output, bytes)).join("");
 
 /**
  * Converts a response of any size in slices.
@@ -36,6 +35,39 @@ export async function largeJsonOf(
   return bytes.length <= smallBytesMax ? finish(work) : finishInSlices(work, isWanted);
 }
 
+/** Opens a stream whose responses arrive in order as pieces of JSON text. Large ones are converted in slices. */
+export function openJsonStream(
+  target: CallTarget,
+  route: Method,
+  options: CallOptions,
+  to: { send(pieces: readonly Buffer[], taken: () => void): void; end(status: CallStatus | undefined): void },
+): OpenStream | undefined {
+  const queue = new SendQueue((error) => {
+    stream?.gone();
+    to.end(internal(error));
+  });
+  const stream = target.open(route.path, options, {
+    send(bytes, taken) {
+      const work = jsonOf(route.output, bytes);
+      const send = (pieces: readonly Buffer[]): void => to.send([resultStart, ...pieces, resultEnd], taken);
+      if (bytes.length > smallBytesMax) queue.addSliced(work, send);
+      else queue.add(() => send(finish(work)));
+    },
+    end: (status) => queue.add(() => to.end(status)),
+  });
+  if (stream === undefined) return undefined;
+  return {
+    message: (bytes) => stream.message(bytes),
+    halfClosed: () => stream.halfClosed(),
+    gone() {
+      queue.clear();
+      stream.gone();
+    },
+  };
+}
+
+const resultStart = Buffer.from('{"result":');
+const resultEnd = Buffer.from("}");
 const smallBytesMax = 64 * 1024;
 
 export function optionsOf({ headers }: Pick<IncomingMessage, "headers">): CallOptions {

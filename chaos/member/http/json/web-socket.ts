@@ -10,7 +10,7 @@ import { rpcCodeNumbers } from "../../../../core/index.ts";
 import type { CallOptions, CallStatus } from "../../calls/call-bridge.ts";
 import type { Method } from "../../calls/service-definitions.ts";
 import type { JsonGatewayOptions } from "./gateway.ts";
-import { badRequest, bytesOfJson, errorBody, internal, jsonOfBytes, largeJsonOf, optionsOf } from "./messages.ts";
+import { badRequest, bytesOfJson, errorBody, internal, largeJsonOf, openJsonStream, optionsOf } from "./messages.ts";
 import { jsonRoutes } from "./routes.ts";
 import { JsonValues } from "./values.ts";
 
@@ -25,7 +25,7 @@ interface Call {
 interface Answers {
   readonly isEnded: boolean;
   /** @param taken called when the response has left this process's buffers */
-  send(text: string, taken: () => void): void;
+  send(text: Buffer, taken: () => void): void;
   end(last?: string | Buffer): void;
 }
 
@@ -78,7 +78,7 @@ function serveCall(
     },
     send(text, taken) {
       if (ended) return;
-      webSocket.send(text, (error) => {
+      webSocket.send(text, { binary: false }, (error) => {
         if (error === undefined || error === null) taken();
       });
     },
@@ -149,8 +149,8 @@ function unaryCall({ target }: JsonGatewayOptions, route: Method, options: CallO
 }
 
 function streamCall({ target }: JsonGatewayOptions, route: Method, options: CallOptions, to: Answers): Call {
-  const stream = target.open(route.path, options, {
-    send: (bytes, taken) => to.send(`{"result":${jsonOfBytes(route, bytes)}}`, taken),
+  const stream = openJsonStream(target, route, options, {
+    send: (pieces, taken) => to.send(Buffer.concat(pieces), taken),
     end: (status) => to.end(status === undefined ? undefined : errorLine(status)),
   });
   return {

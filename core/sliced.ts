@@ -22,9 +22,48 @@ export function finish<Result>(work: Sliced<Result>): Result {
   return piece.value;
 }
 
+/** Does work in the order of its arrival. It continues in the next step when the cost of a step reaches `costMax`. */
+export class SlicedQueue {
+  readonly #costMax: number;
+  readonly #waiting: Sliced<void>[] = [];
+  #cost = 0;
+
+  constructor(costMax: number) {
+    this.#costMax = costMax;
+  }
+
+  /** Includes the work in progress. */
+  get size(): number {
+    return this.#waiting.length;
+  }
+
+  /** Adds work. It begins at once if no other work waits, so small work is complete when this returns. */
+  add(work: Sliced<void>): void {
+    this.#waiting.push(work);
+    if (this.#waiting.length === 1) this.#run();
+  }
+
+  /** Uses the rest of this step's limit. Call it once, at the end of each step. */
+  endStep(): void {
+    if (this.#waiting.length > 0) this.#run();
+    this.#cost = 0;
+  }
+
+  #run(): void {
+    for (let work = this.#waiting[0]; work !== undefined && this.#cost < this.#costMax; work = this.#waiting[0]) {
+      const piece = work.next();
+      if (piece.done === true) this.#waiting.shift();
+      else this.#cost += piece.value;
+    }
+  }
+}
+
+/** Work yields this cost to wait for the next step. */
+export const restOfStep = Number.POSITIVE_INFINITY;
+
 /** Items in one piece of {@link sortSliced}. */
 const itemsPerPiece = 512;
-/** Sorting or merging one item takes about this part of the time that reading an entry takes. */
+/** Comparing two items takes about this part of the time that reading an entry takes. */
 const costPerItem = 1 / 32;
 
 /** Returns the items in the order of `compare`; equal items keep their order. May sort the list in place. */
@@ -33,7 +72,7 @@ export function* sortSliced<Item>(items: Item[], compare: (a: Item, b: Item) => 
   let runs: Item[][] = [];
   for (let from = 0; from < items.length; from += itemsPerPiece) {
     runs.push(items.slice(from, from + itemsPerPiece).sort(compare));
-    yield itemsPerPiece * costPerItem;
+    yield itemsPerPiece * Math.log2(itemsPerPiece) * costPerItem;
   }
   while (runs.length > 1) {
     const merged: Item[][] = [];

@@ -1,7 +1,7 @@
 /*
  * Name, ids and addresses of a member, as clients and other members see them.
  */
-import type { ClusterId, MemberId } from "./ids.ts";
+import type { ClusterId, MemberId } from "../ids.ts";
 
 export interface MemberIdentity {
   readonly name: string;

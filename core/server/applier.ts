@@ -1,0 +1,85 @@
+/*
+ * Applies committed entries in order, up to `keysPerStepMax` keys in one step. A delete of 300,000 keys takes seconds.
+ * Between its slices the member sends heartbeats, appends to its log and serves reads of the state before the delete.
+ */
+import type { Applied, StateMachine } from "../apply/state-machine.ts";
+import type { MemberConfig } from "../config.ts";
+import type { Entry } from "../raft/message.ts";
+import type { Sliced } from "../sliced.ts";
+import type { WatchHub } from "../watch/hub.ts";
+
+interface ApplierOptions {
+  readonly machine: StateMachine;
+  readonly hub: Pick<WatchHub, "isNotifying">;
+  readonly config: Pick<MemberConfig, "keysPerStepMax">;
+  readonly onApplied: (entry: Entry, applied: Applied) => void;
+}
+
+/** `applyLagEntriesMax` bounds the entries that wait, because writes are refused above it. */
+export class Applier {
+  readonly #options: ApplierOptions;
+  /** Committed entries in batches, and the position of the next entry in the first batch. */
+  readonly #batches: (readonly Entry[])[] = [];
+  #position = 0;
+  /** The rest of the next entry, if an earlier step began it. */
+  #suspended: Sliced<Applied> | undefined;
+  /** Without a limit during the start, when the member has nothing else to do. */
+  #costLeft = Number.POSITIVE_INFINITY;
+
+  constructor(options: ApplierOptions) {
+    this.#options = options;
+  }
+
+  /** True while committed entries wait for a later step. */
+  get isBusy(): boolean {
+    return this.#batches.length > 0;
+  }
+
+  beginStep(): void {
+    this.#costLeft = this.#options.config.keysPerStepMax;
+  }
+
+  /** @param committed at least one entry */
+  add(committed: readonly Entry[]): void {
+    this.#batches.push(committed);
+  }
+
+  /** Applies entries until this step has done enough. Returns true when it completed at least one. */
+  advance(nowMs: number): boolean {
+    const { machine, hub, onApplied } = this.#options;
+    const before = machine.appliedIndex;
+    // Watches receive revisions in order, so an entry waits for the events of the previous one.
+    while (this.#costLeft > 0 && !hub.isNotifying) {
+      const batch = this.#batches[0];
+      const entry = batch?.[this.#position];
+      if (batch === undefined || entry === undefined) break;
+      const begun = this.#suspended ?? machine.begin(entry, nowMs);
+      const applied = "changes" in begun ? begun : this.#run(begun);
+      if (applied === undefined) break;
+      this.#costLeft -= 1;
+      this.#position += 1;
+      if (this.#position === batch.length) {
+        this.#batches.shift();
+        this.#position = 0;
+      }
+      onApplied(entry, applied);
+    }
+    return machine.appliedIndex > before;
+  }
+
+  #run(work: Sliced<Applied>): Applied | undefined {
+    while (this.#costLeft > 0) {
+      const piece = work.next();
+      if (piece.done === true) {
+        // The step ends between two entries. Otherwise work that waits for that moment might never see it.
+        if (this.#suspended !== undefined) this.#costLeft = 0;
+        this.#suspended = undefined;
+        return piece.value;
+      }
+      this.#costLeft -= piece.value;
+    }
+    this.#suspended = work;
+    this.#options.machine.store.suspend();
+    return undefined;
+  }
+}
