@@ -37,7 +37,12 @@ export function operationText(operation: Operation): string {
         .filter((word) => word !== "")
         .join(" ");
     case "put":
-      return `put ${quoteBytes(operation.key)} = ${quoteBytes(operation.value)}${operation.lease ? ` lease ${operation.lease}` : ""}`;
+      return [
+        `put ${quoteBytes(operation.key)}`,
+        operation.ignoreValue ? " keeping its value" : ` = ${quoteBytes(operation.value)}`,
+        operation.ignoreLease ? " keeping its lease" : "",
+        operation.lease ? ` lease ${operation.lease}` : "",
+      ].join("");
     case "deleteRange":
       return `delete ${rangeText(operation)}`;
     case "txn": {

@@ -70,3 +70,6 @@ export function durationText(durationMs: number): string {
 
 /** 1234567 → 1,234,567, the same in every locale. */
 export const countText = (count: number): string => String(Math.round(count)).replace(/\B(?=(\d{3})+$)/g, ",");
+
+/** A time of the history: 1.250 s. */
+export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(3)} s`;

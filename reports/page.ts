@@ -13,7 +13,7 @@ import type { RunResult } from "../scenarios/run.ts";
 import { script } from "./assets/script.ts";
 import { style } from "./assets/style.ts";
 import { operationText, returnText, watchText } from "./describe.ts";
-import { countText, durationText, escapeHtml, htmlTable } from "./html.ts";
+import { countText, durationText, escapeHtml, htmlTable, secondsText } from "./html.ts";
 import { figuresOf, longestWriteGap } from "./summary.ts";
 import { type OperationPair, pairOperations, type Timeline, timelineOf } from "./timeline.ts";
 import { faultRows, findingOf, repeatLine, worstFirst } from "./verdict.ts";
@@ -33,6 +33,7 @@ export function pageOf(run: RunResult): string {
     `<title>${escapeHtml(`${run.verdict}: ${run.scenario} seed ${run.seed}`)}</title>`,
     `<style>${style}</style></head><body><main>`,
     headOf(run),
+    storySection(run),
     verdictSection(run.checks),
     evidenceSection(run, pairs),
     timeSection(timeline),
@@ -91,6 +92,7 @@ function headOf(run: RunResult): string {
 /** What the reader can run next. `plan.json` is in the directory of the page. */
 function commandsOf(run: RunResult): readonly (readonly [purpose: string, command: string])[] {
   const again = ["run it again", repeatLine(run)] as const;
+  if (run.story !== undefined) return [again];
   if (run.world === "real") {
     const network = run.network === undefined ? "" : ` --network ${run.network}`;
     const command = `faultline drill --plan plan.json --target ${run.target}${network}`;
@@ -98,6 +100,23 @@ function commandsOf(run: RunResult): readonly (readonly [purpose: string, comman
   }
   if (run.verdict !== "violated") return [again];
   return [again, ["find a smaller plan that fails, in the directory of this page", "faultline shrink plan.json"]];
+}
+
+/** The steps that lead to the failure of a program. */
+function storySection({ story }: RunResult): string {
+  if (story === undefined) return "";
+  const columns = [{ title: "at", look: "number" }, { title: "step", look: "name" }, { title: "event" }] as const;
+  const rows = story.map(({ atMs, kind, text, call, watch }) => {
+    const id = call ?? watch;
+    const step = id === undefined ? `<b>${escapeHtml(kind)}</b>` : linkTo(`${kind}-${id}`, `${kind} ${id}`);
+    return [
+      secondsText(atMs),
+      step,
+      `<span${kind === "error" ? ' class="word violated"' : ""}>${escapeHtml(text)}</span>`,
+    ];
+  });
+  const note = "These are all faults of the run, and the operations that most likely explain the failure.";
+  return `<h2 id="story">What happened</h2>\n${htmlTable(columns, rows)}\n<p class="quiet">${note}</p>`;
 }
 
 // ---- verdicts ---------------------------------------------------------------------------------------------------
@@ -190,7 +209,7 @@ function violationBlock(check: CheckResult, violation: Violation, { pairOfId, wa
       .slice(0, evidenceShownMax)
       .map(({ call, returned }) => [
         linkTo(`call-${call.id}`, `call ${call.id}`),
-        `client ${call.client}`,
+        escapeHtml(call.caller ?? `client ${call.client}`),
         escapeHtml(call.member),
         secondsText(call.atMs),
         returned === undefined ? "–" : secondsText(returned.atMs),
@@ -201,7 +220,7 @@ function violationBlock(check: CheckResult, violation: Violation, { pairOfId, wa
       .slice(0, evidenceShownMax)
       .map((open) => [
         linkTo(`watch-${open.watch}`, `watch ${open.watch}`),
-        `client ${open.client}`,
+        escapeHtml(open.caller ?? `client ${open.client}`),
         escapeHtml(open.member),
         secondsText(open.atMs),
         "",
@@ -223,8 +242,6 @@ function violationBlock(check: CheckResult, violation: Violation, { pairOfId, wa
 
 /** A link to the timeline; page/links.ts follows it. */
 const linkTo = (hash: string, text: string): string => `<a href="#${hash}" data-follow>${text}</a>`;
-
-const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(3)} s`;
 
 // ---- timeline ---------------------------------------------------------------------------------------------------
 

@@ -118,14 +118,21 @@ const outcomeNumbers = { ok: 0, failed: 1, unknown: 2 } as const;
  * may still take effect. The new number continues the old lane, so that a long run does not get ever more lanes.
  */
 function clientLanes(pairs: readonly OperationPair[], endMs: number, evidence: ReadonlySet<number>): ClientLane[] {
-  const lanes: { clients: number[]; operations: OperationRow[]; retiredAtMs: number | undefined }[] = [];
+  const lanes: {
+    caller: string | undefined;
+    clients: number[];
+    operations: OperationRow[];
+    retiredAtMs: number | undefined;
+  }[] = [];
   const laneOfClient = new Map<number, (typeof lanes)[number]>();
   for (const { call, returned } of pairs) {
     let lane = laneOfClient.get(call.client);
     if (lane === undefined) {
-      lane = lanes.find(({ retiredAtMs }) => retiredAtMs !== undefined && retiredAtMs <= call.atMs);
+      lane = lanes.find(
+        ({ caller, retiredAtMs }) => caller === call.caller && retiredAtMs !== undefined && retiredAtMs <= call.atMs,
+      );
       if (lane === undefined) {
-        lane = { clients: [], operations: [], retiredAtMs: undefined };
+        lane = { caller: call.caller, clients: [], operations: [], retiredAtMs: undefined };
         lanes.push(lane);
       }
       lane.clients.push(call.client);
@@ -147,7 +154,13 @@ function clientLanes(pairs: readonly OperationPair[], endMs: number, evidence: R
     ]);
     if (outcome === 2) lane.retiredAtMs = toMs;
   }
-  return lanes.map(({ clients, operations }) => ({ label: rangeLabel("client", clients), operations }));
+  // The lanes of one client of a program stand together.
+  const callers = [...new Set(lanes.map(({ caller }) => caller))];
+  lanes.sort((a, b) => callers.indexOf(a.caller) - callers.indexOf(b.caller));
+  return lanes.map(({ caller, clients, operations }) => ({
+    label: caller ?? rangeLabel("client", clients),
+    operations,
+  }));
 }
 
 function watchLanes(history: readonly HistoryEvent[], endMs: number, evidence: ReadonlySet<number>): WatchLane[] {
@@ -161,12 +174,15 @@ function watchLanes(history: readonly HistoryEvent[], endMs: number, evidence: R
     } else if (event.type === "watchReply") replies.get(event.watch)?.push(event);
     else if (event.type === "watchEnd") ends.set(event.watch, event);
   }
-  const lanes: { clients: number[]; watches: WatchRow[] }[] = [];
+  const lanes: { caller: string | undefined; clients: number[]; watches: WatchRow[] }[] = [];
   const laneOfWatch = new Map<number, (typeof lanes)[number]>();
   for (const open of opens) {
     let lane = open.resumes === undefined ? undefined : laneOfWatch.get(open.resumes);
+    if (open.caller !== undefined) {
+      lane = lanes.find(({ caller, watches }) => caller === open.caller && (watches.at(-1)?.[2] ?? 0) <= open.atMs);
+    }
     if (lane === undefined) {
-      lane = { clients: [], watches: [] };
+      lane = { caller: open.caller, clients: [], watches: [] };
       lanes.push(lane);
     }
     if (!lane.clients.includes(open.client)) lane.clients.push(open.client);
@@ -184,7 +200,7 @@ function watchLanes(history: readonly HistoryEvent[], endMs: number, evidence: R
       (replies.get(open.watch) ?? []).map(markOf),
     ]);
   }
-  return lanes.map(({ clients, watches }) => ({ label: rangeLabel("watch", clients), watches }));
+  return lanes.map(({ caller, clients, watches }) => ({ label: caller ?? rangeLabel("watch", clients), watches }));
 }
 
 function markOf(reply: WatchReplyEvent): ReplyMark {

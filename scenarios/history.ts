@@ -50,6 +50,9 @@ export interface PutOperation {
   readonly value: string;
   readonly lease?: string;
   readonly prevKv?: boolean;
+  /** The key must exist, and keeps its value or its lease. Only programs under test send these. */
+  readonly ignoreValue?: true;
+  readonly ignoreLease?: true;
 }
 export interface DeleteRangeOperation {
   readonly op: "deleteRange";
@@ -153,6 +156,8 @@ export interface CallEvent {
   readonly user?: string;
   /** Id of the login that returned the token of this call. Absent: the client authenticated with a certificate. */
   readonly login?: number;
+  /** The name of the client in a program under test. One such client uses several client numbers. */
+  readonly caller?: string;
 }
 export type ReturnEvent = {
   readonly type: "return";
@@ -197,6 +202,8 @@ export interface WatchOpenEvent {
   readonly noDelete: boolean;
   readonly progressNotify: boolean;
   readonly resumes?: number;
+  /** As for a call. */
+  readonly caller?: string;
 }
 export interface WatchReplyEvent {
   readonly type: "watchReply";

@@ -192,10 +192,11 @@ const faultFields: { readonly [Name in keyof typeof faultMeanings]: Fields } = {
   healAll: {},
 };
 const faultName = oneOfTexts(Object.keys(faultMeanings));
-const fault = byTag(
-  "fault",
-  Object.fromEntries(Object.entries(faultFields).map(([key, own]) => [key, objectOf({ fault: faultName, ...own })])),
+/** By the name of the fault. */
+export const faultShapes: Fields = Object.fromEntries(
+  Object.entries(faultFields).map(([key, own]) => [key, objectOf({ fault: faultName, ...own })]),
 );
+const fault = byTag("fault", faultShapes);
 
 // ---- members, clients, the whole -------------------------------------------------------------------------------
 

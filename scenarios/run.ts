@@ -29,6 +29,19 @@ export interface RunResult {
   readonly tooBusy?: string;
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
+  /** For a failed program: its faults and the operations that most likely explain the failure, in the order of time. */
+  readonly story?: readonly StoryStep[];
+  /** The directory with the logs of real members, while the run has no directory of its own. */
+  readonly memberLogs?: string;
+}
+
+export interface StoryStep {
+  readonly atMs: number;
+  readonly kind: "fault" | "call" | "watch" | "lease" | "error";
+  readonly text: string;
+  /** The call or watch of the history that the step describes. */
+  readonly call?: number;
+  readonly watch?: number;
 }
 
 /** Contents of `verdict.json` in a run directory. */

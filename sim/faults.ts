@@ -43,7 +43,7 @@ export class Faults {
   readonly #seed: number;
   readonly #drifts: readonly number[];
   readonly #copies = new Map<string, { readonly host: MemberHost; readonly copy: DiskCopy }>();
-  #made = 0;
+  #salt = 0;
 
   constructor(options: {
     readonly world: FaultWorld;
@@ -58,8 +58,9 @@ export class Faults {
     this.#drifts = options.driftsPpm;
   }
 
-  make(fault: Fault): void {
-    this.#made += 1;
+  /** @param salt determines the random details of the fault. Default: the next number after the previous salt */
+  make(fault: Fault, salt = this.#salt + 1): void {
+    this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
     const { hosts, detail, skipped } = this.#make(fault);
     this.#recorder.record({
@@ -79,7 +80,7 @@ export class Faults {
       case "kill":
         return this.#each(fault.target, (host) => {
           if (!host.isUp) return "it is already stopped";
-          const randomValue = combine32(this.#seed, this.#made);
+          const randomValue = combine32(this.#seed, this.#salt);
           if ((randomValue & 1) === 0) host.kill(fault, "killed");
           else host.killWithinStep({ afterOutputs: (randomValue >>> 1) % outputsMax, powerLoss: fault.powerLoss });
           return undefined;
@@ -192,7 +193,7 @@ export class Faults {
       case "flipValue": {
         const host = this.#resolve(fault.target);
         if (host === undefined) return { hosts: [], skipped: `there is no ${fault.target}` };
-        const place = host.disk.backend.flipValue(combine32(this.#seed, this.#made));
+        const place = host.disk.backend.flipValue(combine32(this.#seed, this.#salt));
         if (place !== undefined) this.#world.invariants.dataChanged(host.slot);
         return place === undefined
           ? { hosts: [host], skipped: "it stores nothing yet" }
@@ -291,7 +292,7 @@ export class Faults {
     }
     if (target === "leader") return leader;
     const followers = hosts.filter((host) => host.isUp && host !== leader);
-    return followers[combine32(this.#seed ^ 0xf0110, this.#made) % Math.max(1, followers.length)];
+    return followers[combine32(this.#seed ^ 0xf0110, this.#salt) % Math.max(1, followers.length)];
   }
 
   #slotsOf(names: readonly string[]): readonly number[] {

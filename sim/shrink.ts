@@ -1,9 +1,9 @@
 /*
  * Makes a failing plan smaller while it keeps failing in the same way. It removes faults, clients, calls, watches and
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
- * Source: delta debugging (Zeller, Hildebrandt 2002).
  */
 import type { Plan } from "../scenarios/plan.ts";
+import { shrinkItems } from "./shrink-items.ts";
 
 export interface ShrinkOptions {
   /** True when the plan still fails in the same way. */
@@ -43,31 +43,26 @@ const passes: readonly Pass[] = [
   resetOptions,
 ];
 
-/** Removes faults only. */
-export function shrinkFaults(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+function shrinkFaults(plan: Plan, options: ShrinkOptions): Promise<Plan> {
   return shrinkList(plan, options, plan.faults, (faults) => ({ ...plan, faults }));
 }
 
-/** Removes runs of items, from half of the list down to single items, as long as the plan still fails. */
+/** Removes items of one list as long as the plan still fails. */
 async function shrinkList<Item>(
   plan: Plan,
   options: ShrinkOptions,
   items: readonly Item[],
   rebuild: (items: readonly Item[]) => Plan,
 ): Promise<Plan> {
-  let kept = items;
   let smallest = plan;
-  for (let size = Math.max(1, kept.length >> 1); size >= 1 && kept.length > 0; size >>= 1) {
-    for (let from = 0; from < kept.length && options.mayGoOn(); ) {
-      const fewer = [...kept.slice(0, from), ...kept.slice(from + size)];
-      const candidate = rebuild(fewer);
-      if (await options.fails(candidate)) {
-        kept = fewer;
-        smallest = candidate;
-        options.onSmaller?.(smallest);
-      } else from += size;
-    }
-  }
+  const fails = async (fewer: readonly Item[]): Promise<boolean> => {
+    const candidate = rebuild(fewer);
+    if (!(await options.fails(candidate))) return false;
+    smallest = candidate;
+    options.onSmaller?.(smallest);
+    return true;
+  };
+  await shrinkItems(items, { fails, mayGoOn: options.mayGoOn });
   return smallest;
 }
 

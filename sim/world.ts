@@ -18,6 +18,7 @@ import {
   type StreamReply,
   unreachable,
 } from "../core/index.ts";
+import type { Fault } from "../scenarios/faults.ts";
 import type { HistoryEvent } from "../scenarios/history.ts";
 import type { Plan, PlannedClient } from "../scenarios/plan.ts";
 import { isMembershipFault } from "../scenarios/session/operator.ts";
@@ -79,6 +80,7 @@ export class World implements HostWorld<MemberHost> {
   readonly #endUs: number;
   #broken: BrokenInvariant | undefined;
   #over = false;
+  #isOperatorAwake = false;
   #lastEvent: ScheduledEvent | undefined;
 
   constructor(plan: Plan, options: WorldOptions) {
@@ -129,6 +131,15 @@ export class World implements HostWorld<MemberHost> {
   /** Ends the fault phase now instead of at its planned time: the cluster is healed and must accept writes again. */
   endFaults(): void {
     this.#carryOut(this.#phases.endFaults(this.#nowMs));
+  }
+
+  /** Makes a fault now; it need not be part of the plan. @param salt see {@link Faults.make} */
+  makeFault(fault: Fault, salt?: number): void {
+    this.#faults.make(fault, salt);
+    for (const { from, to, processNumber, message } of this.network.takeReleased()) {
+      this.schedule.add(this.timeUs, messageOrder, kinds.peerMessage, to, processNumber, from, message);
+    }
+    if (!this.#isOperatorAwake && isForOperator(fault)) this.#wakeOperator();
   }
 
   /** Starts a client that is not part of the plan. */
@@ -304,10 +315,7 @@ export class World implements HostWorld<MemberHost> {
     for (const output of outputs) {
       switch (output.type) {
         case "fault":
-          this.#faults.make(output.fault);
-          for (const { from, to, processNumber, message } of this.network.takeReleased()) {
-            this.schedule.add(this.timeUs, messageOrder, kinds.peerMessage, to, processNumber, from, message);
-          }
+          this.makeFault(output.fault);
           break;
         case "stopClients":
           this.#sessions.stopClients();
@@ -340,6 +348,7 @@ export class World implements HostWorld<MemberHost> {
   }
 
   #wakeOperator(): void {
+    this.#isOperatorAwake = true;
     this.operator.wake();
     const order = kindOrders[kinds.phases] ?? 0;
     const atUs = this.timeUs + operatorEveryMs * 1_000;
@@ -450,5 +459,7 @@ const messageOrder = kindOrders[kinds.peerMessage] ?? 0;
 
 /** Whether the plan contains membership changes, or faults after which alarms must be disarmed. */
 const needsOperator = ({ faults, members }: Plan): boolean =>
-  members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) ||
-  faults.some(({ fault }) => isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms");
+  members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) || faults.some(({ fault }) => isForOperator(fault));
+
+const isForOperator = (fault: Fault): boolean =>
+  isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms";

@@ -229,7 +229,7 @@ function callOptionsOf(settings: CallSettings): CallOptions {
  * Both the server and the channel report UNAVAILABLE; only the text tells them apart. If the channel never connected,
  * it uses a fixed text. Refusals of the server begin with the name of an etcd package.
  */
-function failureOf(error: ServiceError): CallFailure {
+export function failureOf(error: ServiceError): CallFailure {
   const text = error.details;
   if (error.code === statusNumbers.UNAVAILABLE && !/^(etcdserver|raft|lease|mvcc|auth)\b/.test(text)) {
     const reason = /^No connection established\. Last error: (.*)\. Resolution note:/s.exec(text)?.[1];

@@ -24,6 +24,14 @@ import { RoleObserver } from "./roles.ts";
 import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
 import { type Target, targetName } from "./target.ts";
 
+/** A running drill, for code that makes its own calls and faults. */
+export interface DrillStage {
+  readonly cluster: Cluster;
+  readonly recorder: Recorder;
+  readonly nowMs: () => number;
+  readonly makeFault: (fault: Fault) => Promise<void>;
+}
+
 export interface DrillOptions {
   readonly plan: Plan;
   readonly target: Target;
@@ -36,6 +44,8 @@ export interface DrillOptions {
   readonly network: NetworkKind;
   /** The faults that this machine supports. */
   readonly capabilities: Capabilities;
+  /** Runs first, when the cluster serves. Returns the plan for the rest of the run. */
+  readonly prologue?: (stage: DrillStage) => Promise<Plan>;
 }
 
 /**
@@ -147,14 +157,16 @@ class DrillRun {
       this.#alarms = new AlarmObserver({ cluster, nowMs: this.#nowMs, record });
       this.#alarms.begin();
     }
+    const makeFault = (fault: Fault) => this.#makeFault(fault, cluster);
+    const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
     return runPlan({
-      plan: this.#plan,
+      plan: rest ?? this.#plan,
       recorder: this.#recorder,
       members: cluster.names,
       clients: cluster.clients,
       servesClients: (member) => cluster.servesClients(member),
       nowMs: this.#nowMs,
-      makeFault: (fault) => this.#makeFault(fault, cluster),
+      makeFault,
       signal: this.#options.signal,
     });
   }

@@ -6,7 +6,15 @@ import type { HistoryKeyValue, OperationAnswer } from "../history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
 import { kvText } from "./linearizable/key-values.ts";
 import { opText } from "./operations/operation-text.ts";
-import { answerWrote, type CompactHistory, mayWrite, type Op, type Step } from "./operations/operations.ts";
+import {
+  answerWrote,
+  type CompactHistory,
+  keepsLease,
+  keepsValue,
+  mayWrite,
+  type Op,
+  type Step,
+} from "./operations/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 /**
@@ -18,7 +26,9 @@ interface LastWrite {
   readonly op: Op;
   /** undefined: deleted. */
   readonly value: string | undefined;
-  readonly lease: string;
+  /** The put kept the previous value, so `value` has no meaning. */
+  readonly keptValue?: boolean;
+  readonly mayExpire: boolean;
 }
 interface FinalRead {
   readonly op: Op;
@@ -59,10 +69,10 @@ function lostWrite(history: CompactHistory, key: number, write: LastWrite, read:
   if (read.op.revision < revision) return lost(`an older state with ${kvText(shown)}`);
   if (shown !== undefined) {
     if (shown.modRevision < revision) return lost(kvText(shown));
-    if (shown.modRevision === revision && shown.value !== write.value) return lost(kvText(shown));
+    if (shown.modRevision === revision && !write.keptValue && shown.value !== write.value) return lost(kvText(shown));
     return undefined;
   }
-  if (write.value === undefined || write.lease !== "0") return undefined;
+  if (write.value === undefined || write.mayExpire) return undefined;
   const remover = history.ops.some((op) => op.outcome === "unknown" && op.role === "ordered" && removes(op.step, key));
   return remover ? undefined : lost("no such key, although no operation can have deleted it");
 }
@@ -89,7 +99,8 @@ function* replacedWrites(history: CompactHistory): Generator<Violation> {
     const op = writers[kv.modRevision];
     if (op === undefined || op.step.kind !== "put" || kv.modRevision <= 0) return undefined;
     const { source } = op.step;
-    if (source.op !== "put" || (source.key === kv.key && source.value === kv.value)) return undefined;
+    if (source.op !== "put" || (source.key === kv.key && (keepsValue(op.step) || source.value === kv.value)))
+      return undefined;
     const isWatch = typeof seen === "number";
     return {
       rule: "lost-write",
@@ -126,11 +137,13 @@ function lastWrites(history: CompactHistory): (LastWrite | undefined)[] {
     if (other === undefined || other.op.revision <= write.op.revision) last[key] = write;
   };
   const visit = (op: Op, step: Step, answer: OperationAnswer): void => {
-    if (step.kind === "put") note(step.low, { op, value: step.value, lease: step.lease });
-    else if (step.kind === "delete" && answerWrote(answer) === true) {
+    if (step.kind === "put") {
+      const mayExpire = step.lease !== "0" || keepsLease(step);
+      note(step.low, { op, value: step.value, keptValue: keepsValue(step), mayExpire });
+    } else if (step.kind === "delete" && answerWrote(answer) === true) {
       // The answer does not say which keys of the range existed. Recording all of them is safe, because it only
       // explains why a key is absent.
-      for (let key = step.low; key < step.high; key++) note(key, { op, value: undefined, lease: "0" });
+      for (let key = step.low; key < step.high; key++) note(key, { op, value: undefined, mayExpire: false });
     } else if (answer.op === "txn" && step.txn !== undefined) {
       (answer.succeeded ? step.txn.success : step.txn.failure).forEach((inner, position) => {
         const response = answer.responses[position];

@@ -6,7 +6,15 @@
 import type { HistoryKeyValue, OperationAnswer } from "../history.ts";
 import { ReplayStore } from "./linearizable/replay-store.ts";
 import type { Order } from "./linearizable/verify-order.ts";
-import { type CompactHistory, compareText, type Op, type Step, unreported } from "./operations/operations.ts";
+import {
+  type CompactHistory,
+  compareText,
+  keepsLease,
+  keepsValue,
+  type Op,
+  type Step,
+  unreported,
+} from "./operations/operations.ts";
 
 export interface LogChange {
   readonly key: string;
@@ -86,6 +94,7 @@ function fromAnswers(history: CompactHistory): RevisionLog {
 /** @returns whether these are all changes of the operation */
 function describe(step: Step, answer: OperationAnswer, revision: number, into: LogChange[]): boolean {
   const { source } = step;
+  if (keepsValue(step) || keepsLease(step)) return false;
   if (source.op === "put" && answer.op === "put") {
     const kv: HistoryKeyValue = {
       key: source.key,

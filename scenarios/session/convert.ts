@@ -168,8 +168,8 @@ function putRequestOf(operation: PutOperation): PutRequest {
     value: bytesOfText(operation.value),
     lease: operation.lease === undefined ? noLease : leaseIdOf(BigInt(operation.lease)),
     prevKv: operation.prevKv === true,
-    ignoreValue: false,
-    ignoreLease: false,
+    ignoreValue: operation.ignoreValue === true,
+    ignoreLease: operation.ignoreLease === true,
   };
 }
 

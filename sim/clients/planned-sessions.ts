@@ -27,8 +27,8 @@ export class PlannedSessions {
   readonly #links: ClientLinks;
   readonly #recorder: Recorder;
   readonly #members: readonly string[];
-  /** User of the final reads: root may read every key. Undefined when the plan's clients use no authentication. */
-  readonly #finalUser: string | undefined;
+  /** User of the final reads: root may read every key. Undefined when the clients use no authentication. */
+  #finalUser: string | undefined;
   readonly #sessions = new Map<CallerId, Session>();
 
   constructor(options: {
@@ -42,7 +42,6 @@ export class PlannedSessions {
     this.#links = options.links;
     this.#recorder = recorder;
     this.#members = plan.members.map((member) => member.name);
-    this.#finalUser = plan.clients.some(({ user }) => user !== undefined) ? "root" : undefined;
     for (const client of plan.clients) this.#addClient(client);
     for (const watch of plan.watches) {
       const session = new WatchSession({ watch, members: this.#members, recorder });
@@ -86,6 +85,7 @@ export class PlannedSessions {
   }
 
   #addClient(client: PlannedClient): CallerId {
+    if (client.user !== undefined) this.#finalUser = "root";
     const session = new ClientSession({ client, members: this.#members, recorder: this.#recorder });
     return this.#add(client.client, { kind: "client", requireLeader: client.requireLeader === true, session });
   }

@@ -7,6 +7,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile } from "../../reports/text-file.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import { parsePlan } from "../../scenarios/plan-format.ts";
+import { programScenario } from "../../scenarios/program/program-cluster.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): Plan {
@@ -15,5 +16,8 @@ export function readPlan(path: string): Plan {
   if (!existsSync(file)) throw new UsageError(`${path} contains no plan.json: give the directory of a run`);
   const reading = parsePlan(readTextFile(file));
   if (!reading.ok) throw new UsageError(`${file}: ${reading.error}`);
+  if (reading.plan.scenario === programScenario) {
+    throw new UsageError(`${file} is a run of simulate() and needs its program; use the command in its report.html`);
+  }
   return reading.plan;
 }

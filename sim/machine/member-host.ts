@@ -50,6 +50,8 @@ export class MemberHost {
   processNumber = 0;
   member: SimMember | undefined;
   paused = false;
+  /** True once the member list has contained the name and URLs of this member. A real member then opens its port. */
+  hasPublished = false;
   /** Whether the machine's member belongs to the cluster. */
   #belongs: "notYet" | "member" | "removed";
   /** Last ids of the current process's requests and streams. */
@@ -428,6 +430,7 @@ export class MemberHost {
 
   #note(event: MemberEvent): void {
     if (event.type === "roleChanged") this.#world.roleChanged(this, event.role, event.term);
+    else if (event.type === "published") this.hasPublished = true;
     else if (event.type === "autoCompaction") this.#world.compactedByItself(this, event.revision, event.retention);
     else if (event.type === "protocolViolation") this.#world.memberFailed(this, "impossible-word", event.what);
     else if (event.type === "alarmsChanged") this.#world.alarmsChanged(this, event.alarms);

@@ -1,177 +1,129 @@
 /*
- * One run of a program against a simulated cluster. The program's clock and the cluster's schedule advance together:
- * time moves only while the program waits for a timer or a reply.
+ * One run of a program against a cluster of either world: its clients, its faults, its time limit and its outcome.
  */
-import { startMember } from "../../core/index.ts";
-import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { PlannedFault } from "../../scenarios/faults.ts";
-import type { HistoryEvent } from "../../scenarios/history.ts";
-import type { Plan, PlannedClient } from "../../scenarios/plan.ts";
-import { roundTrip } from "../codec-round-trip.ts";
+import { assert } from "../../core/index.ts";
+import type { Plan } from "../../scenarios/plan.ts";
+import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
+import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import type { Transport } from "../../scenarios/program/transport.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
-import { resultOf } from "../runner.ts";
-import { World } from "../world.ts";
-import { CallHistory } from "./call-history.ts";
-import { simulatedChannel } from "./channel.ts";
-import type { CallContext } from "./grpc-call.ts";
-import { ProgramClient } from "./program-client.ts";
-import { programWaits, realWorkNow, VirtualTime } from "./virtual-time.ts";
+import type { ClientOptions } from "./client/channel.ts";
+import { Clients } from "./client/clients.ts";
+import { MisuseError } from "./errors.ts";
+import { FaultDriver } from "./fault-driver.ts";
+import { sleep } from "./operator-client.ts";
+import { catchUncaught } from "./sandbox/uncaught.ts";
 
-/** What the program gets. */
+/** The argument of the program. */
 export interface Simulation {
   readonly seed: number;
-  /** Options for `new Etcd3(…)`. `grpcOptions` alone serves any client built on @grpc/grpc-js. */
-  connect(): { readonly hosts: string[]; readonly grpcOptions: object };
+  /**
+   * Returns the options of a client on a machine of its own: `new Etcd3(connect())`.
+   *
+   * @param name of the machine, in faults and reports. Default: "client 1", "client 2", …
+   */
+  connect(name?: string): ClientOptions;
   sleep(ms: number): Promise<void>;
+  /** Repairs all faults and makes no further ones. Resolves when every member serves again. */
+  heal(): Promise<void>;
 }
-export type Program = (simulation: Simulation) => Promise<unknown>;
+export type Program<Result = unknown> = (simulation: Simulation) => Result | PromiseLike<Result>;
 
-export interface SimulatedRun {
-  readonly seed: number;
-  /** What the program threw; undefined when it ended well. */
-  readonly error: unknown;
-  readonly result: unknown;
-  readonly checks: readonly CheckResult[];
-  /** Hash over every event: equal for equal runs. */
-  readonly digest: string;
-  readonly history: readonly HistoryEvent[];
-  readonly faults: readonly PlannedFault[];
-  readonly simulatedMs: number;
-  readonly wallMs: number;
-}
-
-interface Outcome {
-  readonly result?: unknown;
-  readonly error?: unknown;
+/** The input of one run. */
+export interface Trial<Result> {
+  readonly program: Program<Result>;
+  /** The cluster and its checks. */
+  readonly plan: Plan;
+  readonly faults: readonly ProgramFault[];
+  readonly limitMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly withServices: (transport: Transport) => Transport;
 }
 
-/** Links of the program's clients are numbered from here; planned clients have small numbers. */
-const firstLink = 1_000_000;
+export type Outcome<Result> = { readonly result: Result } | { readonly error: unknown };
 
-/**
- * Runs the program, heals the cluster, and checks the history.
- *
- * @param limitMs simulated time after which the program has failed
- */
-export async function runProgram(plan: Plan, program: Program, limitMs: number): Promise<SimulatedRun> {
-  const startedMs = performance.now();
-  // The fault phase lasts until the program ends, so its planned length is the longest possible.
-  const phases = { ...plan.phases, safetyMs: limitMs + 1_000 };
-  const world = new World({ ...plan, phases }, { startMember, recode: roundTrip });
-  const { result, error } = await new ProgramRun(world, limitMs).run(program);
-  world.endFaults();
-  world.startClient(progressClient(world));
-  world.run();
-  const judged = resultOf(world, { startedMs });
-  return {
-    seed: plan.seed,
-    error,
-    result,
-    checks: judged.checks,
-    digest: `${world.digest}`,
-    history: judged.history,
-    faults: plan.faults,
-    simulatedMs: nowMsOf(world),
-    wallMs: performance.now() - startedMs,
-  };
+export interface TrialResult<Result> {
+  readonly outcome: Outcome<Result>;
+  /** The faults that began before the program ended. */
+  readonly faults: readonly ProgramFault[];
+  readonly endedMs: number;
+  readonly run: RunResult;
 }
 
-const nowMsOf = (world: World): number => Math.floor(world.timeUs / 1_000);
+export class ProgramRun<Result> {
+  /** Resolves at the first result or error. All calls and faults have stopped by then. */
+  readonly ended: Promise<void>;
+  #outcome: Outcome<Result> | undefined;
+  readonly #trial: Trial<Result>;
+  readonly #clients: Clients;
+  readonly #faults: FaultDriver;
+  readonly #elapsedMs: () => number;
+  #endedMs = 0;
+  #resolve: () => void = () => {};
+  #restoreHandlers: () => void = () => {};
 
-class ProgramRun {
-  readonly #world: World;
-  readonly #limitMs: number;
-  readonly #random: SimRandom;
-  readonly #time: VirtualTime;
-  readonly #openCalls: CallContext["openCalls"] = new Set();
-  #clients = 0;
-  /** A result reached the program, which must run before time moves on. */
-  #hasResult = false;
-  #outcome: Outcome | undefined;
-
-  constructor(world: World, limitMs: number) {
-    this.#world = world;
-    this.#limitMs = limitMs;
-    this.#random = new SimRandom(world.plan.seed, 0x9609);
-    this.#time = new VirtualTime(this.#random.fork("Math.random"));
+  constructor(trial: Trial<Result>, cluster: ProgramCluster) {
+    this.#trial = trial;
+    const startMs = cluster.nowMs();
+    this.#elapsedMs = () => cluster.nowMs() - startMs;
+    const random = new SimRandom(trial.plan.seed).fork("program/leases");
+    this.#clients = new Clients({ cluster, random, withServices: trial.withServices });
+    this.#faults = new FaultDriver(cluster, this.#clients, this.fail);
+    this.ended = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
   }
 
-  async run(program: Program): Promise<Outcome> {
-    const realBefore = realWorkNow().length;
-    const fail = (error: unknown): void => this.#end({ error: error ?? new Error("the program threw undefined") });
-    process.on("unhandledRejection", fail);
-    try {
-      const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-      const simulation = { seed: this.#world.plan.seed, connect: () => this.#connect(), sleep };
-      program(simulation).then((result) => this.#end({ result }), fail);
-      for (;;) {
-        await programWaits();
-        if (this.#outcome !== undefined || this.#world.isOver) return this.#outcome ?? {};
-        const real = realWorkNow();
-        if (real.length > realBefore) {
-          fail(new Error(`the program uses files, sockets, processes or threads: ${real.join(", ")}`));
-        } else if (nowMsOf(this.#world) > this.#limitMs) {
-          fail(new Error(`the program did not end within ${this.#limitMs} ms of simulated time`));
-        } else this.#advance();
-      }
-    } finally {
-      process.off("unhandledRejection", fail);
-      for (const call of this.#openCalls) call.abandon();
-      this.#time.restore();
-    }
+  get isOver(): boolean {
+    return this.#outcome !== undefined;
   }
 
-  #end(outcome: Outcome): void {
-    this.#outcome ??= outcome;
+  get hasReturned(): boolean {
+    return this.#outcome !== undefined && "result" in this.#outcome;
   }
 
-  #connect(): ReturnType<Simulation["connect"]> {
-    const world = this.#world;
-    const members = world.plan.members.map(({ name }) => name);
-    const link = firstLink + this.#clients++;
-    const beforeResult = (): void => {
-      this.#time.moveTo(nowMsOf(world));
-      this.#hasResult = true;
+  resultWith(run: RunResult): TrialResult<Result> {
+    assert(this.#outcome !== undefined, "a run has a result only after its program has ended");
+    return { outcome: this.#outcome, faults: this.#faults.made, endedMs: this.#endedMs, run };
+  }
+
+  start(): void {
+    const { program, plan, faults, limitMs, signal } = this.#trial;
+    this.#restoreHandlers = catchUncaught(this.fail);
+    signal?.addEventListener("abort", this.fail);
+    const remedy = "end its loops, give its calls a deadline, import its modules before simulate(), or raise limitMs";
+    setTimeout(() => this.fail(new Error(`the program did not end within ${limitMs} ms; ${remedy}`)), limitMs);
+    const simulation: Simulation = {
+      seed: plan.seed,
+      connect: (name) => this.#clients.connect(name),
+      sleep: (ms) => {
+        if (ms >= 0) return sleep(Math.min(ms, limitMs));
+        throw new MisuseError(`sleep(${ms}): give a number of milliseconds that is not negative`);
+      },
+      heal: () => this.#faults.heal(),
     };
-    const context = {
-      client: new ProgramClient({ links: world.links, link, beforeResult }),
-      history: new CallHistory({ recorder: world.recorder, nowMs: () => nowMsOf(world) }),
-      openCalls: this.#openCalls,
-      members,
-      random: this.#random.fork(`leases/${link}`),
-      isOver: () => this.#outcome !== undefined,
-    };
-    return {
-      hosts: members.map((name) => `${name}:2379`),
-      grpcOptions: { channelFactoryOverride: (address: string) => simulatedChannel({ ...context, address }) },
-    };
+    const run = async (): Promise<void> => this.#end({ result: await program(simulation) });
+    run().catch(this.fail);
+    if (!this.isOver) this.#faults.start(faults);
   }
 
-  /** Runs the cluster until a result reaches the program or the program's next timer is due; then runs that timer. */
-  #advance(): void {
-    const world = this.#world;
-    const timerUs = this.#time.nextTimerMs * 1_000;
-    // A program that waits for a reply that never comes has no timer: it ends at the limit.
-    const untilUs = Math.min(timerUs, (this.#limitMs + 1) * 1_000);
-    this.#hasResult = false;
-    while (!world.isOver && (world.schedule.nextTimeUs ?? untilUs) < untilUs) {
-      world.stepEvent();
-      if (this.#hasResult) return;
-    }
-    if (world.isOver) return;
-    world.timeUs = Math.max(world.timeUs, untilUs);
-    if (timerUs <= untilUs) this.#time.runNextTimer();
-  }
-}
+  readonly fail = (error: unknown): void => this.#end({ error });
 
-/** Writes until a write succeeds, because the healed cluster must accept writes again. */
-function progressClient({ recorder, plan, timeUs }: World): PlannedClient {
-  const everyMs = 200;
-  const startMs = Math.floor(timeUs / 1_000);
-  const calls = Array.from({ length: Math.ceil(plan.phases.progressBoundMs / everyMs) }, (_none, count) => ({
-    id: recorder.freshCall(),
-    atMs: startMs + count * everyMs,
-    operation: { op: "put", key: "faultline/progress", value: "" } as const,
-  }));
-  return { client: recorder.freshClient(), home: 0, timeoutMs: 2_000, failover: true, calls };
+  /** Call this when no code of the program can run any more. */
+  close(): void {
+    this.#trial.signal?.removeEventListener("abort", this.fail);
+    this.#restoreHandlers();
+    this.#clients.close();
+  }
+
+  #end(outcome: Outcome<Result>): void {
+    // An error replaces a result: Node reports an unhandled rejection only after the program may have returned.
+    if (this.#outcome !== undefined && "error" in this.#outcome) return;
+    this.#outcome = outcome;
+    this.#endedMs = this.#elapsedMs();
+    this.#faults.stop();
+    this.#clients.abandon();
+    this.#resolve();
+  }
 }

@@ -1,99 +1,112 @@
 /*
- * Runs a program that uses an etcd client against a simulated cluster, once for each seed. For the first seed that fails,
- * it searches for the fewest faults that still make the program fail.
+ * Runs a program that uses an etcd client once for each seed, and explains the first seed that fails.
  */
-import { standardChecks } from "../../scenarios/checks.ts";
-import type { PlannedFault } from "../../scenarios/faults.ts";
-import { generatePlan } from "../../scenarios/generate-plan.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { scenario } from "../../scenarios/scenario.ts";
-import { type FaultClass, isolation, kills, partitions, pauses, swarmOf } from "../../scenarios/swarm.ts";
-import { SimRandom } from "../random.ts";
-import { shrinkFaults } from "../shrink.ts";
-import { type Program, runProgram, type SimulatedRun } from "./run-program.ts";
+import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import type { Transport } from "../../scenarios/program/transport.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import type { Release } from "../clients/simulated-transport.ts";
+import { redirectGrpcChannels } from "./client/channel.ts";
+import { MisuseError, SimulationFailure } from "./errors.ts";
+import { type Failure, failureOf, shrinkFailure } from "./failure.ts";
+import { faultsOf, planOf, type Settings, type SimulateOptions, settingsOf } from "./options.ts";
+import { type RealWorld, runReal } from "./real-run.ts";
+import type { Program, TrialResult } from "./run-program.ts";
+import { assertRealTimers } from "./sandbox/virtual-time.ts";
+import { runSimulated } from "./simulated-run.ts";
 
-const faultClasses = { partitions: [isolation, partitions], crashes: [kills], pauses: [pauses] } as const;
-
-export interface SimulateOptions {
-  /** The number of seeds, counted from 1, or the seeds themselves. */
-  readonly seeds: number | readonly number[];
-  /** Default: 3. */
-  readonly members?: number;
-  /** Kinds of faults to generate, or faults with their times. Default: none. */
-  readonly faults?: readonly (keyof typeof faultClasses)[] | readonly PlannedFault[];
-  /** Generated faults begin within this simulated time. Default: 60,000. */
-  readonly faultsForMs?: number;
-  /** A program that runs longer than this simulated time has failed. Default: 600,000. */
-  readonly limitMs?: number;
+/** A run in which the program returned and all checks hold. */
+export interface SimulatedRun<Result = unknown> extends RunResult {
+  /** The value that the program returned. */
+  readonly result: Result;
+  /** The faults that began before the program ended. */
+  readonly faults: readonly ProgramFault[];
 }
 
-/** @throws Error for the first seed that fails, with the fewest faults found that still make it fail */
-export async function simulate(options: SimulateOptions, program: Program): Promise<readonly SimulatedRun[]> {
-  const { seeds, limitMs = 600_000 } = options;
-  const runs: SimulatedRun[] = [];
-  for (const seed of typeof seeds === "number" ? Array.from({ length: seeds }, (_none, at) => at + 1) : seeds) {
-    const plan = planOf(options, seed);
-    const run = await runProgram(plan, program, limitMs);
-    const failure = failureOf(run);
-    if (failure !== undefined) {
-      throw await explain(plan, failure, (smaller) => runProgram(smaller, program, limitMs));
-    }
-    runs.push(run);
+/** The parts of `simulate` that are outside sim/. The entry point provides them. */
+export interface Environment {
+  readonly release: Release;
+  readonly withServices: (transport: Transport) => Transport;
+  readonly realWorld: (settings: Settings) => Promise<RealWorld>;
+  /** Writes the report below `out`. Returns its path and the message of the error. */
+  readonly explain: (
+    failure: ProgramFailure,
+    out: string,
+  ) => Promise<{ readonly message: string; readonly report: string | undefined }>;
+}
+
+type RunTrial<Result> = (faults: readonly ProgramFault[]) => Promise<TrialResult<Result>>;
+
+/** A simulation owns the timers and the error handlers of the process. */
+let isRunning = false;
+
+export async function simulateIn<Result>(
+  environment: Environment,
+  options: SimulateOptions,
+  program: Program<Result>,
+): Promise<readonly SimulatedRun<Result>[]> {
+  if (typeof program !== "function") {
+    throw new MisuseError("the program is missing; write simulate({ seeds: 100 }, async ({ connect }) => { … })");
+  }
+  const settings = settingsOf(options);
+  if (isRunning) {
+    throw new MisuseError(
+      "another simulation is running in this thread; await each simulate(), and do not use test.concurrent. If an earlier test timed out, raise its timeout or pass its signal as options.signal",
+    );
+  }
+  assertRealTimers();
+  isRunning = true;
+  try {
+    redirectGrpcChannels();
+    return await runSeeds(environment, settings, program);
+  } finally {
+    isRunning = false;
+  }
+}
+
+async function runSeeds<Result>(
+  environment: Environment,
+  settings: Settings,
+  program: Program<Result>,
+): Promise<readonly SimulatedRun<Result>[]> {
+  const { limitMs, signal, selected } = settings;
+  const { withServices, release } = environment;
+  const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);
+  const runs: SimulatedRun<Result>[] = [];
+  for (const seed of settings.seeds) {
+    const runTrial: RunTrial<Result> = async (faults) => {
+      signal?.throwIfAborted();
+      const trial = { program, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
+      const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
+      signal?.throwIfAborted();
+      return { ...done, run: { ...done.run, plan: planOf(settings, seed, done.faults) } };
+    };
+    const all = faultsOf(settings, seed);
+    const done = await runTrial(all.filter((_fault, position) => selected?.includes(position) ?? true));
+    const failure = failureOf(done);
+    if (failure?.cause instanceof MisuseError) throw failure.cause;
+    if (failure !== undefined) throw await errorOf(failure, { environment, settings, all, runTrial });
+    if ("result" in done.outcome) runs.push({ ...done.run, result: done.outcome.result, faults: done.faults });
   }
   return runs;
 }
 
-function planOf({ members = 3, faults = [], faultsForMs = 60_000 }: SimulateOptions, seed: number): Plan {
-  const timed = faults.filter((fault) => typeof fault !== "string");
-  const classes = faults.flatMap((fault): readonly FaultClass[] =>
-    typeof fault === "string" ? faultClasses[fault] : [],
-  );
-  const definition = scenario({
-    name: "program",
-    why: "The program's own assertions, and everything that etcd guarantees to its calls.",
-    worlds: ["sim"],
-    cluster: { voters: members, swarm: false },
-    workload: () => ({ clients: [], watches: [] }),
-    faults: (context) => [...timed, ...(classes.length === 0 ? [] : swarmOf(classes, context))],
-    durationMs: { sim: faultsForMs, real: faultsForMs },
-    checks: standardChecks,
-  });
-  return generatePlan(definition, { seed, random: new SimRandom(seed), world: "sim" });
+interface FailedSeed {
+  readonly environment: Environment;
+  readonly settings: Settings;
+  /** All faults of the seed. */
+  readonly all: readonly ProgramFault[];
+  readonly runTrial: RunTrial<unknown>;
 }
 
-interface Failure {
-  /** The class of the error or the name of the check: tells failures with different causes apart. */
-  readonly kind: string;
-  readonly text: string;
-  readonly cause: unknown;
-}
-
-/** Undefined when the program ended without an error and no check found a violation. */
-function failureOf({ error, checks }: SimulatedRun): Failure | undefined {
-  if (error instanceof Error) return { kind: error.constructor.name, text: error.message, cause: error };
-  if (error !== undefined) return { kind: "error", text: String(error), cause: error };
-  const violated = checks.find(({ verdict }) => verdict === "violated");
-  if (violated === undefined) return undefined;
-  const text = `${violated.name}: ${violated.violations[0]?.text ?? violated.detail}`;
-  return { kind: violated.name, text, cause: undefined };
-}
-
-async function explain(plan: Plan, failure: Failure, run: (plan: Plan) => Promise<SimulatedRun>): Promise<Error> {
-  let last = failure;
-  const smallest = await shrinkFaults(plan, {
-    fails: async (smaller) => {
-      const again = failureOf(await run(smaller));
-      if (again?.kind !== failure.kind) return false;
-      last = again;
-      return true;
-    },
-    mayGoOn: () => true,
-  });
-  const lines = [
-    last.text,
-    `fewest faults found, of ${plan.faults.length}:`,
-    ...smallest.faults.map(({ atMs, fault }) => `  ${atMs} ms ${JSON.stringify(fault)}`),
-    `repeat with seeds: [${plan.seed}]`,
-  ];
-  return new Error(lines.join("\n"), { cause: last.cause });
+async function errorOf(first: Failure, { environment, settings, all, runTrial }: FailedSeed): Promise<Error> {
+  const shrinks = settings.shrink && settings.target === "sim" && settings.selected === undefined;
+  const shrunk = shrinks ? await shrinkFailure(first, (faults) => runTrial(faults).then(failureOf)) : undefined;
+  const { run, text, faults, endedMs, cause } = shrunk ?? first;
+  const positions = shrunk?.faults.map((fault) => all.indexOf(fault)) ?? settings.selected;
+  const selection = positions === undefined ? `${run.seed}` : `${run.seed}:${positions.join(",") || "none"}`;
+  const shrinking = !shrinks ? "off" : shrunk === undefined ? "unrepeatable" : "done";
+  const failure = { run, text, faults, endedMs, faultsBefore: first.faults.length, shrinking, selection } as const;
+  const { message, report } = await environment.explain(failure, settings.out);
+  return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
 }

@@ -95,6 +95,17 @@ const checking: Benchmark = {
   },
 };
 
+const programs: Benchmark = {
+  file: "simulate.ts",
+  args: [],
+  reference: "goal",
+  rowsOf: (lines) =>
+    lines.map((line) => {
+      const [ours, reference] = [numberOf(line, "wallMs"), numberOf(line, "goalMs")];
+      return { what: String(line["what"]), unit: "ms", ours, reference, ratio: reference / ours };
+    }),
+};
+
 const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
   "load on three members": load(3),
@@ -108,6 +119,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   snapshot: versusEtcd("snapshot.ts"),
   responsiveness: versusEtcd("responsiveness.ts"),
   simulator,
+  "programs in virtual time": programs,
   checking,
 };
 

@@ -3,7 +3,7 @@
  * ends the search, because no choice of writers for the other revisions removes the contradiction.
  */
 import type { HistoryKeyValue } from "../../history.ts";
-import { type CompactHistory, type Op, unreported } from "../operations/operations.ts";
+import { type CompactHistory, keepsValue, type Op, unreported } from "../operations/operations.ts";
 import type { KeyConstraints } from "./key-constraints.ts";
 import type { RevisionClaims } from "./revision-claims.ts";
 import type { UnknownWrites } from "./unknown-writes.ts";
@@ -62,7 +62,8 @@ export class CertainErrors {
     if (shown.modRevision < written || shown.modRevision > revision) return true;
     const writer = this.#history.ops[this.#claims.writers[shown.modRevision] ?? -1];
     if (writer === undefined && !keysOnly && this.#unknown.thatPut(shown).length === 0) return true;
-    if (writer?.step.kind === "put") return writer.step.low !== key || (!keysOnly && writer.step.value !== shown.value);
+    if (writer?.step.kind === "put")
+      return writer.step.low !== key || (!keysOnly && !keepsValue(writer.step) && writer.step.value !== shown.value);
     return this.#isSteady(key, revision) && shown.modRevision !== written;
   }
 

@@ -11,6 +11,7 @@ import {
   type CompiledCompare,
   type CompiledTxn,
   compareText,
+  contentAfter,
   type Step,
 } from "../operations/operations.ts";
 import { compareBy, compareHolds, kvText, sameOptional } from "./key-values.ts";
@@ -198,6 +199,8 @@ export class ReplayStore {
   #put(step: Step, answer: OperationAnswer | undefined): boolean {
     if (step.lease !== "0" && !this.leaseAlive(step.lease)) return this.#wrong("refused: no such lease", "accepted");
     const old = this.#records[step.low];
+    const content = contentAfter(step, old);
+    if (content === undefined) return this.#wrong("refused: no such key", "accepted");
     if (answer !== undefined) {
       if (answer.op !== "put") return this.#wrong("put", answer.op);
       if (answer.prevKv !== undefined || (step.source.op === "put" && step.source.prevKv === true)) {
@@ -206,11 +209,11 @@ export class ReplayStore {
     }
     this.#write(step.low, {
       key: this.#keys[step.low] as string,
-      value: step.value,
+      value: content.value,
       createRevision: old === undefined ? this.#writing : old.createRevision,
       modRevision: this.#writing,
       version: old === undefined ? 1 : old.version + 1,
-      lease: step.lease,
+      lease: content.lease,
     });
     return true;
   }

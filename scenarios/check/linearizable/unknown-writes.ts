@@ -3,7 +3,7 @@
  * they delete. The search for the writer of an observed revision then tries only those that fit.
  */
 import type { HistoryKeyValue } from "../../history.ts";
-import type { Op, Step } from "../operations/operations.ts";
+import { keepsValue, type Op, type Step } from "../operations/operations.ts";
 import type { Fact } from "./revision-claims.ts";
 
 export class UnknownWrites {
@@ -19,7 +19,9 @@ export class UnknownWrites {
   }
 
   thatPut(kv: { readonly key: string; readonly value: string }): readonly Op[] {
-    return this.#byContent.get(contentKey(kv)) ?? [];
+    const exact = this.#byContent.get(contentKey(kv)) ?? [];
+    const keeping = this.#byContent.get(anyValueKey(kv.key));
+    return keeping === undefined ? exact : [...new Set([...exact, ...keeping])].sort((a, b) => a.index - b.index);
   }
 
   /** @param shown the key-value that was observed, if any; without observations this returns all writes */
@@ -69,12 +71,15 @@ class RemoverIndex {
 const contentKey = (kv: { readonly key: string; readonly value: string }): string =>
   `${kv.key.length}:${kv.key}${kv.value}`;
 
+/** For puts that keep the value: they can write any value. */
+const anyValueKey = (key: string): string => `*${key}`;
+
 /** Returns the unknown writes by the key-values that they may put. */
 function contentIndex(unknown: readonly Op[]): Map<string, Op[]> {
   const index = new Map<string, Op[]>();
   const add = (step: Step, op: Op): void => {
     if (step.source.op === "put") {
-      const key = contentKey(step.source);
+      const key = keepsValue(step) ? anyValueKey(step.source.key) : contentKey(step.source);
       const list = index.get(key);
       if (list === undefined) index.set(key, [op]);
       else if (list.at(-1) !== op) list.push(op);

@@ -183,3 +183,19 @@ export function mayWrite(step: Step): boolean {
       return unreachable(step.kind);
   }
 }
+
+/** Whether the step is a put that keeps the value of its key. Its own `value` then has no meaning. */
+export const keepsValue = ({ source }: Step): boolean => source.op === "put" && source.ignoreValue === true;
+/** Whether the step is a put that keeps the lease of its key. */
+export const keepsLease = ({ source }: Step): boolean => source.op === "put" && source.ignoreLease === true;
+
+interface Content {
+  readonly value: string;
+  readonly lease: string;
+}
+
+/** Returns the value and lease of a key after a put; undefined if the put is refused because the key is missing. */
+export function contentAfter(put: Step, old: Content | undefined): Content | undefined {
+  if (!keepsValue(put) && !keepsLease(put)) return put;
+  return old && { value: keepsValue(put) ? old.value : put.value, lease: keepsLease(put) ? old.lease : put.lease };
+}

@@ -3,7 +3,7 @@
  */
 import { unreachable } from "../../../core/index.ts";
 import type { OperationAnswer } from "../../history.ts";
-import type { CompiledCompare, Op, Step } from "../operations/operations.ts";
+import { type CompiledCompare, keepsLease, keepsValue, type Op, type Step } from "../operations/operations.ts";
 import { anyValue, type Change, type Condition, type KeyValue, noChange } from "./key-operation.ts";
 import { valueText } from "./one-key.ts";
 
@@ -27,7 +27,7 @@ export function reduce(op: Op): Reduced | undefined {
       return { before: is(value), change: noChange, text: `get ${key} → ${valueText(value)}` };
     }
     case "put": {
-      if (step.lease !== "0") return undefined;
+      if (step.lease !== "0" || keepsValue(step) || keepsLease(step)) return undefined;
       const before = step.source.op === "put" && step.source.prevKv === true ? previous(answer) : anyValue;
       const text = `put ${key} ${valueText(step.value)}`;
       return { before, change: { type: "set", value: step.value }, text };
@@ -71,6 +71,7 @@ function reduceTxn({ txn }: Step, answer: OperationAnswer | undefined, key: stri
   if (txn === undefined || compare === undefined || put === undefined) return undefined;
   const isSimple = txn.compares.length === 1 && txn.success.length === 1 && txn.failure.length === 0;
   if (!isSimple || put.kind !== "put" || put.lease !== "0" || put.low !== compare.low) return undefined;
+  if (keepsValue(put) || keepsLease(put)) return undefined;
   if (put.source.op === "put" && put.source.prevKv === true) return undefined;
   const condition = conditionOf(compare);
   if (condition === undefined) return undefined;

@@ -7,7 +7,7 @@
 import { unreachable } from "../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history.ts";
 import { compareHolds } from "../linearizable/key-values.ts";
-import { type CompiledCompare, compareText, type Op, type Step } from "../operations/operations.ts";
+import { type CompiledCompare, compareText, contentAfter, type Op, type Step } from "../operations/operations.ts";
 import type { SearchModel, SearchOperation } from "./search.ts";
 
 /** One step of a group: an operation, or the expiry of a lease. */
@@ -106,7 +106,9 @@ class ValueReplay {
         if (answer !== undefined && step.source.op === "put" && step.source.prevKv === true) {
           if (answer.op !== "put" || answer.prevKv?.value !== old?.value) return false;
         }
-        this.#write(step.low, { value: step.value, lease: step.lease });
+        const content = contentAfter(step, old);
+        if (content === undefined) return false;
+        this.#write(step.low, { value: content.value, lease: content.lease });
         return true;
       }
       case "delete":

@@ -3,6 +3,7 @@
  * scenarios/session/convert.ts.
  */
 import {
+  type Answer,
   type Compare,
   type KeyRange,
   noLease,
@@ -10,17 +11,14 @@ import {
   type TxnOperation,
   textOfBytes,
   unreachable,
-} from "../../core/index.ts";
-import type { CompareOperation, KvOperation, Operation } from "../../scenarios/history.ts";
-
-/** A keep-alive is a request on a stream, not one of core's unary requests. */
-export type ProgramRequest = Request | { readonly type: "leaseKeepAlive"; readonly lease: string };
+} from "../../../core/index.ts";
+import type { CompareOperation, KvOperation, Operation } from "../../../scenarios/history.ts";
 
 /**
- * @returns undefined for requests that only read and that no check covers
- * @throws Error when the history format cannot describe the request
+ * @returns undefined for requests that change neither keys nor leases and that the history cannot describe
+ * @throws Error for a malformed request
  */
-export function operationOf(request: ProgramRequest): Operation | undefined {
+export function operationOf(request: Request): Operation | undefined {
   switch (request.type) {
     case "range":
     case "put":
@@ -35,21 +33,25 @@ export function operationOf(request: ProgramRequest): Operation | undefined {
       return { op: "leaseRevoke", lease: `${request.leaseId}` };
     case "leaseTimeToLive":
       return { op: "leaseTimeToLive", lease: `${request.leaseId}`, keys: request.keys };
-    case "leaseKeepAlive":
-      return { op: "leaseKeepAlive", lease: request.lease };
+    case "status":
+      return { op: "look", at: "status" };
+    case "memberList":
+      return { op: "look", at: request.linearizable ? "membersNow" : "members" };
+    case "leaseLeases":
+      return { op: "look", at: "leases" };
     default:
-      // All other requests only read, and no check covers them.
+      // No check of a program covers users, roles, alarms and membership. Passwords stay out of the history.
       return undefined;
   }
 }
 
-function kvOperationOf(request: TxnOperation): KvOperation | undefined {
+function kvOperationOf(request: TxnOperation): KvOperation {
   switch (request.type) {
     case "range": {
       const { limit, revision, sortOrder, sortTarget, serializable, keysOnly, countOnly } = request;
       const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
       const isFiltered = minModRevision + maxModRevision + minCreateRevision + maxCreateRevision > 0;
-      if (isFiltered || sortOrder === "unknown" || sortTarget === "unknown") return undefined;
+      if (sortOrder === "unknown" || sortTarget === "unknown") throw malformed("a range with an unknown order");
       return {
         op: "range",
         ...rangeOf(request),
@@ -57,19 +59,22 @@ function kvOperationOf(request: TxnOperation): KvOperation | undefined {
         ...(revision > 0 ? { revision } : undefined),
         ...(serializable ? { serializable } : undefined),
         ...(keysOnly ? { keysOnly } : undefined),
-        ...(countOnly ? { countOnly } : undefined),
-        ...(sortOrder === "none" ? undefined : { sortOrder, sortTarget }),
+        // The history has no filters by revision. They do not change `count`, so the count is recorded and checked.
+        ...(countOnly || isFiltered ? { countOnly: true } : undefined),
+        ...(sortOrder === "none" ? undefined : { sortOrder }),
+        ...(sortTarget === "key" ? undefined : { sortTarget }),
       };
     }
     case "put": {
-      if (request.ignoreValue || request.ignoreLease) throw inexpressible("a put that keeps the old value or lease");
-      const { lease, prevKv } = request;
+      const { lease, prevKv, ignoreValue, ignoreLease } = request;
       return {
         op: "put",
         key: textOfBytes(request.key),
         value: textOfBytes(request.value),
         ...(lease === noLease ? undefined : { lease: `${lease}` }),
         ...(prevKv ? { prevKv } : undefined),
+        ...(ignoreValue ? { ignoreValue } : undefined),
+        ...(ignoreLease ? { ignoreLease } : undefined),
       };
     }
     case "deleteRange":
@@ -78,24 +83,18 @@ function kvOperationOf(request: TxnOperation): KvOperation | undefined {
       return {
         op: "txn",
         compares: request.compares.map(compareOf),
-        success: request.success.map(innerOperationOf),
-        failure: request.failure.map(innerOperationOf),
+        success: request.success.map(kvOperationOf),
+        failure: request.failure.map(kvOperationOf),
       };
     case "empty":
-      return undefined;
+      throw malformed("a transaction with an empty operation");
     default:
       return unreachable(request);
   }
 }
 
-function innerOperationOf(request: TxnOperation): KvOperation {
-  const operation = kvOperationOf(request);
-  if (operation === undefined) throw inexpressible("a transaction with a filtered range");
-  return operation;
-}
-
 function compareOf({ result, operand, ...range }: Compare): CompareOperation {
-  if (result === "unknown" || operand.target === "unknown") throw inexpressible("a comparison of an unknown kind");
+  if (result === "unknown" || operand.target === "unknown") throw malformed("a comparison of an unknown kind");
   const { target } = operand;
   const value =
     target === "value" ? textOfBytes(operand.value) : target === "lease" ? `${operand.lease}` : operand.number;
@@ -105,4 +104,16 @@ function compareOf({ result, operand, ...range }: Compare): CompareOperation {
 export const rangeOf = ({ key, rangeEnd }: KeyRange): { readonly key: string; readonly rangeEnd?: string } =>
   rangeEnd === undefined ? { key: textOfBytes(key) } : { key: textOfBytes(key), rangeEnd: textOfBytes(rangeEnd) };
 
-const inexpressible = (what: string): Error => new Error(`the history cannot describe ${what}`);
+const malformed = (what: string): Error => new Error(`the request is ${what}`);
+
+/** Removes the keys from the answers of filtered ranges, which are recorded as counts. */
+export function withoutFilteredKeys<Body extends Answer>(operation: Operation | undefined, answer: Body): Body {
+  if (operation?.op === "range" && operation.countOnly === true) return { ...answer, keyValues: [], more: false };
+  if (operation?.op !== "txn" || answer.type !== "txn") return answer;
+  const branch = answer.succeeded ? operation.success : operation.failure;
+  const responses = answer.responses.map((inner, position) => ({
+    ...inner,
+    answer: withoutFilteredKeys(branch[position], inner.answer),
+  }));
+  return { ...answer, responses };
+}

@@ -1,78 +1,90 @@
 /*
- * Records the calls and watches of a program in the history, so that the standard checks cover them.
+ * Writes the calls and watches of one client to the history, so that the standard checks cover them.
  */
-import type { WatchCreateRequest, WatchReply } from "../../core/index.ts";
-import { outcomeOf, returnEventOf } from "../../scenarios/session/call.ts";
-import { watchReplyEventOf } from "../../scenarios/session/convert.ts";
-import type { Recorder } from "../../scenarios/session/recorder.ts";
-import { operationOf, type ProgramRequest, rangeOf } from "./operation-of-request.ts";
-import type { CallResult } from "./program-client.ts";
+import {
+  type KeepAliveReply,
+  type Reply,
+  rpcCodeNumbers,
+  type WatchCreateRequest,
+  type WatchReply,
+} from "../../../core/index.ts";
+import type { Operation } from "../../../scenarios/history.ts";
+import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
+import { droppedStatus, refusedStatus, type Status } from "../../../scenarios/program/transport.ts";
+import { type CallResult, outcomeOf, returnEventOf } from "../../../scenarios/session/call.ts";
+import { watchReplyEventOf } from "../../../scenarios/session/convert.ts";
+import type { Recorder } from "../../../scenarios/session/recorder.ts";
+import { rangeOf } from "./operation-of-request.ts";
 
-/** A call that waits for its result. Only the first of the two methods that is called has an effect. */
+/** A call that waits for its result. Only the first result is recorded. */
 export interface RecordedCall {
-  readonly id: number;
-  finish(result: CallResult): void;
-  /** The program stopped waiting; the call may still take effect. */
-  giveUp(): void;
+  readonly operation: Operation;
+  replied(reply: Reply | KeepAliveReply): void;
+  failed(status: Status): void;
 }
 
-interface HistoryOptions {
-  readonly recorder: Recorder;
-  readonly nowMs: () => number;
-}
+const codeNames = new Map(Object.entries(rpcCodeNumbers).map(([name, code]) => [code, name]));
 
 export class CallHistory {
-  readonly #options: HistoryOptions;
+  readonly #cluster: ProgramCluster;
+  readonly #caller: string;
   /** Client numbers without a call in flight: the history allows each number one call at a time. */
   readonly #idleClients: number[] = [];
 
-  constructor(options: HistoryOptions) {
-    this.#options = options;
+  constructor(cluster: ProgramCluster, caller: string) {
+    this.#cluster = cluster;
+    this.#caller = caller;
   }
 
-  /** @throws Error when the history format cannot describe the request */
-  call(member: string, request: ProgramRequest): RecordedCall {
-    const { recorder, nowMs } = this.#options;
-    const operation = operationOf(request);
+  call(member: string, operation: Operation): RecordedCall {
+    const { recorder, nowMs } = this.#cluster;
     const id = recorder.freshCall();
-    if (operation === undefined) return { id, finish: () => {}, giveUp: () => {} };
     const client = this.#idleClients.pop() ?? recorder.freshClient();
-    recorder.record({ type: "call", id, client, atMs: nowMs(), member, operation });
+    recorder.record({ type: "call", id, client, atMs: nowMs(), member, operation, caller: this.#caller });
     let isOver = false;
     const finish = (result: CallResult): void => {
       if (isOver) return;
       isOver = true;
-      const atMs = nowMs();
-      const outcome = outcomeOf(operation, { ...result, nowMs: atMs }, recorder.keyValues);
-      recorder.record(returnEventOf(outcome, { id, client, atMs }));
+      const outcome = outcomeOf(operation, result, recorder.keyValues);
+      recorder.record(returnEventOf(outcome, { id, client, atMs: result.nowMs }));
       // A call with an unknown outcome may still take effect, so its client number is not used again.
       if (outcome.kind !== "unknown") this.#idleClients.push(client);
     };
-    return { id, finish, giveUp: () => finish({ type: "connectionLost", callId: id }) };
+    return {
+      operation,
+      replied: (reply) => finish({ type: "reply", callId: id, nowMs: nowMs(), reply }),
+      failed({ code, text }) {
+        if (text === refusedStatus.text) finish({ type: "connectionRefused", callId: id, nowMs: nowMs() });
+        else if (text === droppedStatus.text) finish({ type: "connectionLost", callId: id, nowMs: nowMs() });
+        else finish({ type: "status", callId: id, nowMs: nowMs(), code: codeNames.get(code) ?? "OK", text });
+      },
+    };
   }
 
   watchStream(member: string): WatchStreamHistory {
-    return new WatchStreamHistory(this.#options, member);
+    return new WatchStreamHistory(this.#cluster, { member, caller: this.#caller });
   }
+}
+
+interface StreamEnds {
+  readonly caller: string;
+  readonly member: string;
 }
 
 /** The watches of one stream. A client may put several watches on it; the history records each one by itself. */
 export class WatchStreamHistory {
-  /** Identifies the stream. */
-  readonly id: number;
   readonly #recorder: Recorder;
   readonly #nowMs: () => number;
-  readonly #member: string;
+  readonly #ends: StreamEnds;
   readonly #client: number;
   /** Watches that the member has not confirmed, oldest first. */
   readonly #created: number[] = [];
   readonly #watches = new Map<bigint, number>();
 
-  constructor({ recorder, nowMs }: HistoryOptions, member: string) {
-    this.id = recorder.freshWatch();
+  constructor({ recorder, nowMs }: ProgramCluster, ends: StreamEnds) {
     this.#recorder = recorder;
     this.#nowMs = nowMs;
-    this.#member = member;
+    this.#ends = ends;
     this.#client = recorder.freshClient();
   }
 
@@ -85,7 +97,7 @@ export class WatchStreamHistory {
       watch,
       client: this.#client,
       atMs: this.#nowMs(),
-      member: this.#member,
+      ...this.#ends,
       ...rangeOf(request),
       ...(startRevision > 0 ? { startRevision } : undefined),
       prevKv,

@@ -1,0 +1,51 @@
+/*
+ * Describes the faults of a failed program, one sentence for each.
+ */
+import type { FaultEvent, HistoryEvent } from "../../scenarios/history.ts";
+import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import type { StoryStep } from "../../scenarios/run.ts";
+import { durationText } from "../html.ts";
+
+/** The history tells which member was the leader, which client was selected, and whether the fault was skipped. */
+export function faultSteps(faults: readonly ProgramFault[], history: readonly HistoryEvent[]): StoryStep[] {
+  const events = history.filter((event) => event.type === "fault");
+  return faults.map(({ atMs, fault, forMs }) => {
+    const position = events.findIndex((event) => event.fault === fault.fault && event.atMs >= atMs);
+    const [event] = position < 0 ? [] : events.splice(position, 1);
+    const duration = forMs === undefined ? "" : ` for ${durationText(forMs)}`;
+    const text =
+      event?.result === "done"
+        ? `${faultText(fault, event)}${duration}`
+        : `${fault.fault} is skipped: ${event?.detail ?? "the run ended"}`;
+    return { atMs: event?.atMs ?? atMs, kind: "fault", text };
+  });
+}
+
+function faultText(fault: ProgramFault["fault"], { members, detail }: FaultEvent): string {
+  const member = `${"target" in fault && fault.target === "leader" ? "the leader " : ""}${members.join(", ")}`;
+  switch (fault.fault) {
+    case "cutOff":
+      return `${detail} is silently cut off from all members`;
+    case "disconnect":
+      return `${detail} loses its connections and cannot connect`;
+    case "loseReply":
+      return `${detail} loses its next reply`;
+    case "compact":
+      return "an operator compacts at the current revision";
+    case "kill":
+      return `${member} ${fault.powerLoss ? "loses power" : "crashes"} and is down`;
+    case "killAll":
+      return `all members ${fault.powerLoss ? "lose power" : "crash"} and are down`;
+    case "pause":
+      return `${member} is paused`;
+    case "isolate":
+      return `${member} is cut off from the other members`;
+    case "cutOneWay":
+      return `messages from ${members.join(" to ")} are lost`;
+    case "partition":
+      return `the members are partitioned into ${fault.groups.map((group) => group.join(" ")).join(" | ")}`;
+    default:
+      // No other fault is generated, so the user knows it by this name.
+      return `${fault.fault} ${member} ${detail}`.trim();
+  }
+}

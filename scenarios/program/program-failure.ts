@@ -1,0 +1,31 @@
+/*
+ * A failed run of a program, as `simulate` passes it to the report.
+ */
+import type { RunResult } from "../run.ts";
+import type { ProgramFault } from "./program-faults.ts";
+
+/** The name of the check that fails when the program throws. */
+export const programCheck = "program";
+/** The `caller` of the calls that Faultline makes while the program runs. */
+export const operatorCaller = "operator";
+/** The reason with which the end of the program cancels its open calls. */
+export const endOfProgram = "the program ended";
+/** The environment variable that selects one seed, and optionally some of its faults: `17` or `17:2,5`. */
+export const seedVariable = "FAULTLINE_SEED";
+
+export interface ProgramFailure {
+  /** The failed run with the fewest faults. */
+  readonly run: RunResult;
+  /** The message of the program's error, or the first violation. */
+  readonly text: string;
+  /** The time at which the program ended. */
+  readonly endedMs: number;
+  /** The faults of that run that began before the program ended. */
+  readonly faults: readonly ProgramFault[];
+  /** The number of such faults before shrinking. */
+  readonly faultsBefore: number;
+  /** "unrepeatable": the same plan did not fail a second time. */
+  readonly shrinking: "done" | "off" | "unrepeatable";
+  /** The value of {@link seedVariable} that repeats the run. */
+  readonly selection: string;
+}

@@ -1,0 +1,50 @@
+/*
+ * Carries the gRPC calls of a program under test as bytes. Both worlds provide a transport to their members; recording
+ * and faults of clients are transports that wrap another one. As in gRPC, a unary call is a stream with one message in
+ * each direction.
+ */
+import { type RefusalName, refusals, rpcCodeNumbers } from "../../core/index.ts";
+
+export interface Status {
+  readonly code: number;
+  readonly text: string;
+}
+
+export interface CallHead {
+  /** Position of the member in the plan. */
+  readonly member: number;
+  readonly path: string;
+  /** Metadata `hasleader` and `token`. */
+  readonly requireLeader: boolean;
+  readonly token: string | undefined;
+}
+
+export interface CallListener {
+  /** @param taken to be called when the program has read the message; a member stops sending to a slow reader */
+  message(bytes: Uint8Array, taken: () => void): void;
+  end(status: Status): void;
+}
+
+export interface OpenCall {
+  send(bytes: Uint8Array): void;
+  halfClose(): void;
+  /** The listener is not called afterwards. */
+  cancel(reason: string): void;
+}
+
+/** Opens a call. The listener is not called before this function returns. */
+export type Transport = (head: CallHead, listener: CallListener) => OpenCall;
+
+export const okStatus: Status = { code: 0, text: "OK" };
+/** grpc-js reports this status when the request was not sent. */
+export const refusedStatus: Status = {
+  code: rpcCodeNumbers.UNAVAILABLE,
+  text: "No connection established. Last error: connect ECONNREFUSED",
+};
+/** grpc-js reports this status when the request may have taken effect. */
+export const droppedStatus: Status = { code: rpcCodeNumbers.UNAVAILABLE, text: "Connection dropped" };
+
+export function statusOfRefusal(name: RefusalName): Status {
+  const { code, text } = refusals[name];
+  return { code: rpcCodeNumbers[code], text };
+}

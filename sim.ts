@@ -1,0 +1,36 @@
+/*
+ * The entry point "faultline/sim": runs a program that uses an etcd client under faults (sim/program/README.md). This
+ * file joins the simulator with real processes and reports, which sim/ does not import. Both are loaded on demand.
+ */
+import { etcdVersion, storageVersion } from "./chaos/member/version.ts";
+import { withServices } from "./chaos/program/services.ts";
+import type { SimulateOptions } from "./sim/program/options.ts";
+import type { Program } from "./sim/program/run-program.ts";
+import { type Environment, type SimulatedRun, simulateIn } from "./sim/program/simulate.ts";
+
+export type { ProgramFault, ProgramFaultKind } from "./scenarios/program/program-faults.ts";
+export { at } from "./scenarios/timeline.ts";
+export type { ClientOptions } from "./sim/program/client/channel.ts";
+export { MisuseError, SimulationFailure } from "./sim/program/errors.ts";
+export type { Simulation } from "./sim/program/run-program.ts";
+export type { Program, SimulatedRun, SimulateOptions };
+
+const environment: Environment = {
+  release: { version: etcdVersion, storageVersion },
+  withServices,
+  realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
+  explain: async (failure, out) => (await import("./reports/program/explain.ts")).explain(failure, out),
+};
+
+/**
+ * Runs the program once for each seed against a new cluster, and checks the history of its calls.
+ *
+ * @throws SimulationFailure for the first seed in which the program throws or a check does not hold
+ * @throws MisuseError when the options are wrong, or when the program leaves virtual time
+ */
+export function simulate<Result>(
+  options: SimulateOptions,
+  program: Program<Result>,
+): Promise<readonly SimulatedRun<Result>[]> {
+  return simulateIn(environment, options, program);
+}

@@ -1,0 +1,42 @@
+/*
+ * The errors of `simulate`.
+ */
+import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+
+/** The options or the program cannot be simulated. The message names the remedy. */
+export class MisuseError extends Error {
+  override readonly name = "MisuseError";
+}
+
+interface FailureDetails {
+  readonly seed: number;
+  readonly faults: readonly ProgramFault[];
+  readonly report: string | undefined;
+  readonly cause: unknown;
+}
+
+/** The program threw, or a check did not hold. `cause` is the program's own error. */
+export class SimulationFailure extends Error {
+  override readonly name = "SimulationFailure";
+  /** Private, because test runners print all public fields after the message. */
+  readonly #details: FailureDetails;
+
+  constructor(message: string, details: FailureDetails) {
+    super(message, details.cause === undefined ? {} : { cause: details.cause });
+    this.#details = details;
+  }
+
+  get seed(): number {
+    return this.#details.seed;
+  }
+
+  /** The shortest plan found. With the options `{ seeds: [seed], faults }` it repeats the run. */
+  get faults(): readonly ProgramFault[] {
+    return this.#details.faults;
+  }
+
+  /** Path of report.html; undefined if it could not be written. */
+  get report(): string | undefined {
+    return this.#details.report;
+  }
+}

@@ -1,0 +1,65 @@
+/*
+ * Detects work of the program that ends in real time. Virtual time does not wait for such work, so the run could not
+ * be repeated. Synchronous calls, for example `readFileSync`, are harmless and allowed.
+ */
+import { createHook } from "node:async_hooks";
+import { MisuseError } from "../errors.ts";
+
+const file = "uses a real file; read files and import modules before simulate(), or use the synchronous functions";
+const socket = "uses a real socket; give clients of etcd the options of connect(), and replace other servers by fakes";
+
+/** Problem and remedy, by Node's name for the resource. */
+const escapes: ReadonlyMap<string, string> = new Map([
+  ...["FSREQCALLBACK", "FSREQPROMISE", "FSEVENTWRAP", "STATWATCHER"].map((type) => [type, file] as const),
+  ...[
+    "TCPWRAP",
+    "TCPSERVERWRAP",
+    "UDPWRAP",
+    "PIPECONNECTWRAP",
+    "PIPESERVERWRAP",
+    "GETADDRINFOREQWRAP",
+    "QUERYWRAP",
+  ].map((type) => [type, socket] as const),
+  ["PROCESSWRAP", "starts a real process; replace it by a function"],
+  ["WORKER", "starts a worker thread; call its code directly"],
+  ["Timeout", "uses a real timer; call the global setTimeout, and not a copy that was saved before simulate()"],
+]);
+
+/** @returns a function that ends the detection */
+export function detectEscapes(fail: (error: unknown) => void): () => void {
+  const init = (_id: number, type: string): void => {
+    const problem = type === "PROMISE" ? undefined : escapes.get(type);
+    if (problem === undefined) return;
+    const callers = callersOf(init);
+    const [caller] = callers;
+    // Node and the test runner keep timers of their own, for example to flush the console.
+    if (caller === undefined ? type === "Timeout" : /node_modules[\\/]@?(?:vitest|jest)/.test(caller)) return;
+    const error = new MisuseError(`the program leaves virtual time${placeOf(callers)}: it ${problem}`);
+    // Code in a hook must not create resources, and ending the run does.
+    queueMicrotask(() => fail(error));
+  };
+  const hook = createHook({ init }).enable();
+  return () => hook.disable();
+}
+
+/** Returns the places outside Node from which the function was called, innermost first. */
+export function callersOf(callee: (...parameters: never[]) => unknown): readonly string[] {
+  const { stackTraceLimit } = Error;
+  const holder = { stack: "" };
+  Error.stackTraceLimit = 40;
+  Error.captureStackTrace(holder, callee);
+  Error.stackTraceLimit = stackTraceLimit;
+  return placesOf(holder.stack);
+}
+
+/** Returns `file:line:column` of the frames outside Node. */
+export const placesOf = (stack: string): readonly string[] =>
+  [...stack.matchAll(/^\s+at (?:async )?(?:.*? \()?(.+:\d+:\d+)\)?$/gm)]
+    .map(([, place = ""]) => place)
+    .filter((place) => !place.startsWith("node:"));
+
+/** Returns " at file:line:column", in the user's own code if possible; empty if there is no such place. */
+export function placeOf(places: readonly string[]): string {
+  const place = places.find((caller) => !caller.includes("node_modules")) ?? places[0];
+  return place === undefined ? "" : ` at ${place}`;
+}

@@ -1,0 +1,52 @@
+/*
+ * Derives the random numbers of the program from the seed: `Math.random`, and the functions of `crypto` from which
+ * programs make ids. The numbers are not secure.
+ */
+import crypto from "node:crypto";
+import seedrandom from "seedrandom";
+
+/** Sets properties of an object. @returns a function that restores them */
+export function replace(target: object, values: { readonly [name: string]: unknown }): () => void {
+  const saved = Object.keys(values).map((name) => [name, Object.getOwnPropertyDescriptor(target, name)] as const);
+  Object.assign(target, values);
+  return () => {
+    for (const [name, descriptor] of saved) {
+      if (descriptor === undefined) Reflect.deleteProperty(target, name);
+      else Object.defineProperty(target, name, descriptor);
+    }
+  };
+}
+
+/** @returns functions that restore the real sources */
+export function seedRandomSources(seed: number): readonly (() => void)[] {
+  const next = seedrandom.alea(`${seed}/crypto`);
+  const randomFillSync = <Target extends ArrayBufferView | ArrayBuffer>(target: Target, offset = 0, size?: number) => {
+    const view: ArrayBufferView = ArrayBuffer.isView(target) ? target : new DataView(target);
+    const unit = "BYTES_PER_ELEMENT" in view ? Number(view.BYTES_PER_ELEMENT) : 1;
+    const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+    const end = size === undefined ? bytes.length : (offset + size) * unit;
+    for (let position = offset * unit; position < end; position++) bytes[position] = next.int32();
+    return target;
+  };
+  const randomBytes = (size: number, callback?: unknown) => returnOrCall(randomFillSync(Buffer.alloc(size)), callback);
+  const randomInt = (first: number, ...rest: readonly unknown[]) => {
+    const [min, max] = typeof rest[0] === "number" ? [first, rest[0]] : [0, first];
+    return returnOrCall(min + Math.floor(next.double() * (max - min)), rest.at(-1));
+  };
+  // Version 4: `y` is the variant, one of 8, 9, a and b.
+  const randomUUID = (): string =>
+    "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (digit) =>
+      (digit === "x" ? next.int32() & 15 : 8 + (next.int32() & 3)).toString(16),
+    );
+  return [
+    replace(Math, { random: seedrandom.alea(`${seed}/Math.random`).double }),
+    replace(crypto, { randomBytes, randomFillSync, randomInt, randomUUID }),
+    replace(crypto.webcrypto, { getRandomValues: randomFillSync, randomUUID }),
+  ];
+}
+
+function returnOrCall<Value>(value: Value, callback: unknown): Value | undefined {
+  if (typeof callback !== "function") return value;
+  process.nextTick(callback, null, value);
+  return undefined;
+}

@@ -1,0 +1,38 @@
+/*
+ * Measures `simulate` as it is installed, so `npm run build` comes first. Prints one JSON object for each figure.
+ *
+ *     node --import tsx test/bench/simulate.ts
+ */
+import { execFileSync } from "node:child_process";
+
+/** Runs in a new process without the TypeScript loader. The 200 seeds include the warm-up of V8, as in a test. */
+const measurement = `
+const measure = async (what, goalMs, count, work) => {
+  const [startedMs, cpu] = [performance.now(), process.cpuUsage()];
+  const result = await work();
+  const { user, system } = process.cpuUsage(cpu);
+  const [wallMs, cpuMs] = [(performance.now() - startedMs) / count, (user + system) / 1000 / count];
+  console.log(JSON.stringify({ what, goalMs, wallMs, cpuMs }));
+  return result;
+};
+const { simulate } = await measure('import "faultline/sim"', 150, 1, () => import("faultline/sim"));
+const { Etcd3 } = await import("etcd3");
+const faults = ["partitions", "crashes", "pauses"];
+await measure("200 seeds of 50 calls of etcd3, with faults and checks", 5000, 1, () =>
+  simulate({ seeds: 200, faults }, async ({ connect }) => {
+    const etcd = new Etcd3(connect());
+    for (let call = 0; call < 50; call++) {
+      const key = "key/" + (call % 5);
+      await Promise.allSettled([call % 2 === 0 ? etcd.put(key).value(call) : etcd.get(key)]);
+    }
+  }),
+);
+await measure("a cluster of three members: start, final reads and checks", 5, 200, () =>
+  simulate({ seeds: 200 }, () => {}),
+);
+`;
+
+execFileSync(process.execPath, ["--input-type=module", "--eval", measurement], {
+  cwd: import.meta.dirname,
+  stdio: "inherit",
+});
