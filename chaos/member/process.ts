@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { decodePeerMessage, encodePeerMessage, type Member, type MemberEvent } from "../../core/index.ts";
 import { watchHeap } from "./backend/heap-limit.ts";
+import { type StartedCore, startCore } from "./bootstrap/core-start.ts";
 import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
 import { addedMemberId, writeIdentity } from "./bootstrap/identity.ts";
 import { advanceTicks } from "./bootstrap/tick-advance.ts";
@@ -12,7 +13,6 @@ import { CallBridge } from "./calls/call-bridge.ts";
 import { Passwords } from "./calls/passwords.ts";
 import type { SignedTokens } from "./calls/signed-tokens.ts";
 import type { MemberClock } from "./clock.ts";
-import { type StartedCore, startCore } from "./core-start.ts";
 import type { DurableRecord } from "./disk/durable-record.ts";
 import { LogDisk } from "./disk.ts";
 import { exitCodeOf, exitCodes, stopTexts } from "./exit-codes.ts";

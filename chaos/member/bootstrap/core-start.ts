@@ -8,19 +8,19 @@ import {
   type MemberStarted,
   type Output,
   startMember,
-} from "../../core/index.ts";
-import { backendRemedy } from "./backend/lmdb-environment.ts";
-import type { LmdbBackend } from "./backend.ts";
-import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
-import { warnAboutPeerUrlMismatch } from "./bootstrap/peer-url-mismatch.ts";
-import { MemberClock } from "./clock.ts";
-import { DurableRecord, endOfLog } from "./disk/durable-record.ts";
-import { rewriteDoubtful } from "./disk.ts";
-import type { MemberFlags } from "./flags/flags.ts";
-import type { Log } from "./log/log.ts";
-import { realRandom } from "./random.ts";
-import { BackendError, StartError } from "./start-error.ts";
-import { etcdVersion } from "./version.ts";
+} from "../../../core/index.ts";
+import { backendRemedy } from "../backend/lmdb-environment.ts";
+import type { LmdbBackend } from "../backend.ts";
+import { MemberClock } from "../clock.ts";
+import { DurableRecord, endOfLog } from "../disk/durable-record.ts";
+import { rewriteDoubtful } from "../disk.ts";
+import type { MemberFlags } from "../flags/flags.ts";
+import type { Log } from "../log/log.ts";
+import { realRandom } from "../random.ts";
+import { BackendError, StartError } from "../start-error.ts";
+import { etcdVersion } from "../version.ts";
+import type { OpenedDirectory } from "./data-directory.ts";
+import { warnAboutPeerUrlMismatch } from "./peer-url-mismatch.ts";
 
 export interface StartedCore {
   readonly member: Member;
