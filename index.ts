@@ -1,9 +1,25 @@
 /*
  * The entry point `faultline`: real clusters and members for tests and programs. See chaos/cluster/README.md.
  */
+import type { MemberOptions } from "./chaos/cluster/membership/member-options.ts";
+import type { EmbeddedMember, ListedMember } from "./chaos/cluster/membership/start-member.ts";
+
+export type { Credentials } from "./chaos/cluster/admin-client.ts";
 export type { Certificates } from "./chaos/cluster/certificates.ts";
 export type { ClientOptions, Cluster, ClusterLink, ClusterMember } from "./chaos/cluster/cluster.ts";
 export { ClusterError, OptionError } from "./chaos/cluster/cluster-error.ts";
 export type { ClusterOptions } from "./chaos/cluster/options.ts";
 export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";
+export type { Log } from "./chaos/member/log/log.ts";
+export type { EmbeddedMember, ListedMember, MemberOptions };
+
+/**
+ * Starts a member inside this process. It resolves when the member serves; with `join`, when it is a voter of that
+ * cluster. The server's code is loaded with the first call.
+ *
+ * @throws ClusterError with the member's log; the member does not run then
+ */
+export async function startMember(options: MemberOptions = {}): Promise<EmbeddedMember> {
+  return (await import("./chaos/cluster/membership/start-member.ts")).startMember(options);
+}

@@ -21,7 +21,7 @@ export function crashReason(logFile: string): string | undefined {
   return shortened(messageOf(telling));
 }
 
-const excerptLines = 12;
+export const excerptLines = 12;
 
 /** The last lines of a log, indented for an error message. */
 export function logExcerpt(lines: readonly string[]): string {

@@ -4,7 +4,7 @@
  */
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
-import { requestOf } from "../../scenarios/session/convert.ts";
+import { plainRange } from "../client/plain-range.ts";
 import { AdminClient, CallError, within } from "./admin-client.ts";
 import { ClusterError } from "./cluster-error.ts";
 import { crashReason } from "./crash-reason.ts";
@@ -12,7 +12,7 @@ import type { LocalMember, LocalMembers } from "./local-members.ts";
 import type { ClusterSettings } from "./options.ts";
 import { requestsFor, type Users } from "./users.ts";
 
-const read = requestOf({ op: "range", key: "health", countOnly: true });
+const read = { ...plainRange, key: Buffer.from("health"), countOnly: true };
 const askEveryMs = 25;
 
 export class Readiness {

@@ -4,17 +4,13 @@
  */
 import { exitCodes } from "./exit-codes.ts";
 import type { Environment } from "./flags/flag-sources.ts";
-import { type MemberFlags, readFlags } from "./flags/flags.ts";
+import { readFlags } from "./flags/flags.ts";
+import { type MemberSetup, RunningMember } from "./lifecycle.ts";
 import { type Log, openLog } from "./log/log.ts";
-import { nativeLibraryProblem } from "./native-library.ts";
-import { ClientAddresses } from "./ports/client-addresses.ts";
-import { descriptorLimit, descriptorProblem } from "./ports/file-descriptors.ts";
-import type { MemberProcess } from "./process.ts";
 import { BackendError, LogError, StartError } from "./start-error.ts";
 import { etcdVersion } from "./version.ts";
 
 const lingerMs = 1_000;
-const restartLoopMs = 10_000;
 
 const versionLines = [
   `etcd Version: ${etcdVersion}`,
@@ -24,14 +20,20 @@ const versionLines = [
 ];
 
 /**
- * Runs one member until it stops.
- *
  * @returns the exit code
  */
 export async function run(argv: readonly string[]): Promise<number> {
+  if (argv[0] === "join" || argv[0] === "leave") {
+    return (await import("../cluster/membership/command.ts")).run(argv, serve);
+  }
   if (argv.some((word) => /^--?members(=|$)/.test(word))) {
     return (await import("../cluster/members-command.ts")).run(argv);
   }
+  return serve(argv, RunningMember.start);
+}
+
+/** Runs one member until it stops. */
+async function serve(argv: readonly string[], start: (setup: MemberSetup) => Promise<RunningMember>): Promise<number> {
   const read = readFlags(argv, process.env as Environment, versionLines);
   if (read.kind === "print") {
     process.stdout.write(read.stdout);
@@ -55,14 +57,14 @@ export async function run(argv: readonly string[]): Promise<number> {
   for (const warning of read.warnings) log.warn(warning);
   log.info("Running: ", { args: ["etcd", ...argv] });
   try {
-    return await runMember(read.flags, log);
+    return await endOf(await start({ flags: read.flags, log, environment: process.env }));
   } catch (error) {
     if (!(error instanceof StartError || error instanceof BackendError || error instanceof LogError)) {
       return reportSystemError(error, log);
     }
     const cause = error instanceof StartError ? error.error : error.message;
     // Like etcd, log hints at the flags that are missing most often.
-    if (cause.includes("--initial-cluster")) {
+    if (start === RunningMember.start && cause.includes("--initial-cluster")) {
       log.warn("failed to start", { error: cause });
       log.warn("forgot to set --initial-cluster?");
       log.warn("forgot to set --initial-advertise-peer-urls?");
@@ -116,50 +118,8 @@ function reportSystemError(error: unknown, log: Log): number {
   return exitCode;
 }
 
-/**
- * Starts the member again if it asks for it. A second request within a short time means that another process uses the
- * same id.
- */
-async function runMember(flags: MemberFlags, log: Log): Promise<number> {
-  let isAgain = false;
-  for (;;) {
-    const startedMs = performance.now();
-    const end = await endOf(await startMember(flags, log));
-    if (end !== "again") return end;
-    if (isAgain && performance.now() - startedMs < restartLoopMs) {
-      throw new StartError(
-        "cannot start",
-        "other members repeatedly report a later incarnation of this member: another process runs with the same id",
-      );
-    }
-    isAgain = true;
-  }
-}
-
-/**
- * Binds the addresses for clients, then loads and starts the member. Clients can connect from the first moment, and
- * their calls wait until the member serves.
- */
-async function startMember(flags: MemberFlags, log: Log): Promise<MemberProcess> {
-  const tooFew = descriptorProblem(descriptorLimit());
-  if (tooFew !== undefined) throw new StartError("cannot start", tooFew);
-  const clientAddresses = await ClientAddresses.open(flags, log).catch((error: Error) => {
-    throw new StartError("listen failed", error.message);
-  });
-  try {
-    const { startMemberProcess } = await import("./start.ts").catch((error: unknown) => {
-      const problem = nativeLibraryProblem(error);
-      throw problem === undefined ? error : new StartError("cannot start", problem);
-    });
-    return await startMemberProcess(flags, log, clientAddresses);
-  } catch (error) {
-    clientAddresses.close();
-    throw error;
-  }
-}
-
 /** Waits for a signal or for the end of the member. A signal then ends the process as if it had no handler. */
-async function endOf(member: MemberProcess): Promise<number | "again"> {
+async function endOf(member: RunningMember): Promise<number> {
   let signalled: NodeJS.Signals | undefined;
   const onSignal = (signal: NodeJS.Signals): void => {
     signalled ??= signal;
@@ -167,11 +127,10 @@ async function endOf(member: MemberProcess): Promise<number | "again"> {
   };
   process.on("SIGTERM", onSignal);
   process.on("SIGINT", onSignal);
-  const end = await member.ended;
-  process.off("SIGTERM", onSignal);
-  process.off("SIGINT", onSignal);
-  if (end === "again" && signalled === undefined) return end;
-  const exitCode = end === "again" ? 0 : end;
+  const exitCode = await member.ended.finally(() => {
+    process.off("SIGTERM", onSignal);
+    process.off("SIGINT", onSignal);
+  });
   // Ends the process even if something still keeps the event loop busy.
   setTimeout(() => process.exit(exitCode), lingerMs).unref();
   if (signalled !== undefined && process.pid !== 1) process.kill(process.pid, signalled);

@@ -72,6 +72,7 @@ export class MemberProcess {
   readonly #listeners: Listeners;
   #end: (exitCode: number | "again") => void = () => {};
   #ending = false;
+  #isServing = false;
   #stopTickAdvance: () => void = () => {};
   #stopHeapWatch: () => void = () => {};
 
@@ -138,6 +139,14 @@ export class MemberProcess {
     const { grpc, listeners } = createServers(servers);
     this.#grpc = grpc;
     this.#listeners = listeners;
+  }
+
+  get core(): Pick<Member, "raft" | "members"> {
+    return this.#member;
+  }
+
+  get isServing(): boolean {
+    return this.#isServing && !this.#ending;
   }
 
   // ---- parts ---------------------------------------------------------------------------------------------------
@@ -292,6 +301,7 @@ export class MemberProcess {
     this.#listeners
       .serveClients()
       .then(() => {
+        this.#isServing = true;
         this.#start.log.info("ready to serve client requests");
         this.#start.serviceManager.ready();
       })
@@ -362,7 +372,7 @@ export class MemberProcess {
       tickMs: this.#start.flags.config.tickMs,
     });
     this.#listeners.stopListening();
-    await Promise.race([this.#callBridge.drain(), new Promise((resolve) => setTimeout(resolve, graceMs))]);
+    await Promise.race([this.#callBridge.drain(), new Promise((resolve) => setTimeout(resolve, graceMs).unref())]);
     const exitCode = await this.#close();
     log.info("closed etcd server", urls);
     return exitCode;

@@ -1,6 +1,6 @@
 /*
  * Starts a member in etcd's order: ports, TLS files, discovery, data directory, defragmentation, then the member itself.
- * main.ts loads this file after it has bound the addresses for clients, because loading takes a large part of the start.
+ * lifecycle.ts loads this file after it has bound the addresses for clients, because loading takes a large part of the start.
  */
 import { join } from "node:path";
 import { defragment } from "./backend/defragment.ts";
@@ -11,6 +11,7 @@ import { hasIdentity, memberIdFor } from "./bootstrap/identity.ts";
 import { askRunningCluster, joinRunningCluster } from "./bootstrap/join.ts";
 import { membersFromSrv } from "./bootstrap/srv-discovery.ts";
 import { openSignedTokens } from "./calls/signed-tokens.ts";
+import type { Environment } from "./flags/flag-sources.ts";
 import type { MemberFlags } from "./flags/flags.ts";
 import type { Log } from "./log/log.ts";
 import { probe } from "./ports/bound-address.ts";
@@ -32,13 +33,14 @@ export async function startMemberProcess(
   flags: MemberFlags,
   log: Log,
   clientAddresses: ClientAddresses,
+  environment: Environment,
 ): Promise<MemberProcess> {
   const warning = heapLimitWarning(flags.config.quotaBytes);
   if (warning !== undefined) log.warn(warning);
   await probePorts(flags);
   const { dialler, tlsBySide } = await openTls(flags, log);
   const tokens = await openSignedTokens(flags.tokens);
-  const serviceManager = await openServiceManager(process.env, log);
+  const serviceManager = await openServiceManager(environment, log);
   const asking = { timeoutMs: askTimeoutMs, dialler };
   const directory = await openDataDirectory(await withDiscovery(flags, log), log, {
     askPeers: (members, own) => askRunningCluster(members, own, asking),

@@ -19,6 +19,14 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
+/** Returns the first of two consecutive free ports. */
+export async function freePortPair(): Promise<number> {
+  for (;;) {
+    const port = randomInt(range.from, range.to);
+    if ((await isFree(port)) && (await isFree(port + 1))) return port;
+  }
+}
+
 function isFree(port: number): Promise<boolean> {
   const server = createServer();
   return new Promise((resolve) => {

@@ -3,6 +3,7 @@
  */
 import type { DescMessage } from "@bufbuild/protobuf";
 import { Cluster, Maintenance, type Member, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { findMember, isMemberId } from "../../client/member-names.ts";
 import { listOf } from "../../member/flags/urls.ts";
 import type { CommandContext } from "./command-context.ts";
 import { badArguments, CtlError } from "./failure.ts";
@@ -62,10 +63,10 @@ export function addMemberVerbs({ program, act }: CommandContext): void {
   member
     .command("remove")
     .description("remove a member permanently")
-    .argument("<member-id>")
+    .argument("<member>", "its ID or unique name")
     .action((id: string) =>
       act(async (session) => {
-        const ID = memberIdFrom(id);
+        const ID = await idOfMember(session, id);
         const answer = await session.call(Cluster.method.memberRemove, { ID });
         printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} removed from`);
       }),
@@ -73,11 +74,11 @@ export function addMemberVerbs({ program, act }: CommandContext): void {
   member
     .command("update")
     .description("change the peer URLs of a member")
-    .argument("<member-id>")
+    .argument("<member>", "its ID or unique name")
     .option("--peer-urls <list>", "comma-separated new peer URLs", "")
     .action((id: string, { peerUrls }: { readonly peerUrls: string }) =>
       act(async (session) => {
-        const ID = memberIdFrom(id);
+        const ID = await idOfMember(session, id);
         const answer = await session.call(Cluster.method.memberUpdate, { ID, peerURLs: urlsOf(peerUrls) });
         printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} updated in`);
       }),
@@ -85,14 +86,28 @@ export function addMemberVerbs({ program, act }: CommandContext): void {
   member
     .command("promote")
     .description("promote a learner to a voting member")
-    .argument("<member-id>")
+    .argument("<member>", "its ID or unique name")
     .action((id: string) =>
       act(async (session) => {
-        const ID = memberIdFrom(id);
+        const ID = await idOfMember(session, id);
         const answer = await session.call(Cluster.method.memberPromote, { ID });
         printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} promoted in`);
       }),
     );
+}
+
+/** A text with so many hexadecimal digits is an id and needs no member list. Names of containers have 12. */
+const idDigitsMin = 13;
+
+async function idOfMember(session: Session, text: string): Promise<bigint> {
+  if (text === "" || (isMemberId(text) && text.length >= idDigitsMin)) return memberIdFrom(text);
+  const { message } = await session.call(Cluster.method.memberList, { linearizable: true });
+  const members = message.members.map(({ ID, name, peerURLs }) => ({ memberId: ID, name, peerUrls: peerURLs }));
+  const found = findMember(text, members);
+  if (found.type === "found") return found.member.memberId;
+  // The server refuses an unknown id in etcd's words, which scripts match.
+  if (found.type === "unknown" && isMemberId(text)) return memberIdFrom(text);
+  throw badArguments(found.problem);
 }
 
 function printChange<Output extends DescMessage>(
@@ -111,10 +126,10 @@ export function addMoveLeaderVerb({ program, act }: CommandContext): void {
   program
     .command("move-leader")
     .description("transfer leadership to another member; --endpoints must include the leader")
-    .argument("<member-id>")
+    .argument("<member>", "its ID or unique name")
     .action((id: string) =>
       act(async (session) => {
-        const targetID = memberIdFrom(id);
+        const targetID = await idOfMember(session, id);
         const { endpoint, leader } = await leaderOf(session);
         const answer = await session.callAt(endpoint, Maintenance.method.moveLeader, { targetID });
         print(session.flags.writeOut, answer, {

@@ -8,6 +8,9 @@ export const usageText = "Usage: faultline etcd [flags]; --help shows them";
 export function helpText(): string {
   const lines = [
     "Usage: faultline etcd [flags]",
+    "       faultline etcd --members N [flags]    a temporary cluster on free ports",
+    "       faultline etcd join URL [flags]       a new member of the cluster at that client URL",
+    "       faultline etcd leave [MEMBER]         remove a member from its cluster",
     "",
     "Runs one etcd-compatible member. Flags may have one or two dashes. Each flag can also be set by an environment",
     "variable (ETCD_LISTEN_PEER_URLS for --listen-peer-urls), but not by both.",

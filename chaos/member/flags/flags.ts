@@ -92,22 +92,18 @@ export type FlagsRead =
 export function readFlags(argv: readonly string[], environment: Environment, version: readonly string[]): FlagsRead {
   try {
     const { given, warnings } = readSources(argv, environment, version);
-    const flags = interpret(given);
-    return {
-      kind: "start",
-      flags,
-      warnings: [
-        ...warnings,
-        ...deprecated(given, argv, environment),
-        ...withoutEffect(given),
-        ...schemeWarnings(flags),
-        ...raisedTimeouts(given),
-      ],
-    };
+    const { flags, warnings: more } = interpretFlags(given);
+    return { kind: "start", flags, warnings: [...warnings, ...deprecated(given, argv, environment), ...more] };
   } catch (error) {
     if (error instanceof FlagError) return error.result;
     throw error;
   }
+}
+
+/** @throws FlagError */
+export function interpretFlags(given: Given): { readonly flags: MemberFlags; readonly warnings: readonly string[] } {
+  const flags = interpret(given);
+  return { flags, warnings: [...withoutEffect(given), ...schemeWarnings(flags), ...raisedTimeouts(given)] };
 }
 
 /** Reads the command line and the environment. If they name a configuration file, everything else is ignored. */
