@@ -3,6 +3,7 @@
  * The program `faultline`: finds the command and runs it. Each command is loaded only when it is used, so that
  * `faultline etcd` does not load the simulator.
  */
+import { loadBundled } from "./reports/start/bundles.ts";
 import { exitCodes, runProgram } from "./reports/exit-code.ts";
 
 interface CommandGroup {
@@ -81,7 +82,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "replay":
     case "shrink":
     case "bugs":
-      return (await import("./sim/cli.ts")).run(argv);
+      return (await loadBundled("sim", () => import("./sim/cli.ts"))).run(argv);
     case "drill":
     case "etcd":
     case "etcdctl":
@@ -91,7 +92,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "report":
     case "merge":
     case "list":
-      return (await import("./reports/cli.ts")).run(argv);
+      return (await loadBundled("reports", () => import("./reports/cli.ts"))).run(argv);
     default:
       process.stderr.write(`faultline: unknown command "${command}"; faultline --help lists the commands\n`);
       return exitCodes.usage;

@@ -2,6 +2,7 @@
  * Runs the commands that use real processes and sockets: `drill` runs scenarios, `etcd` runs one member, `etcdctl` and
  * `etcdutl` are etcd's tools. Each module is loaded only when its command runs.
  */
+import { loadBundled } from "../reports/start/bundles.ts";
 import { runWithDescriptors } from "./member/ports/file-descriptors.ts";
 
 /**
@@ -12,13 +13,13 @@ export async function run(argv: readonly string[]): Promise<number> {
   const [verb, ...rest] = argv;
   switch (verb) {
     case "drill":
-      return (await import("./drill/drill-command.ts")).run(rest);
+      return (await loadBundled("drill", () => import("./drill/drill-command.ts"))).run(rest);
     case "etcd":
-      return runWithDescriptors("etcd", () => import("./member/main.ts"), rest);
+      return runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./member/main.ts")), rest);
     case "etcdctl":
-      return runWithDescriptors("etcdctl", () => import("./ctl/etcdctl.ts"), rest);
+      return runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./ctl/etcdctl.ts")), rest);
     case "etcdutl":
-      return runWithDescriptors("etcdutl", () => import("./ctl/etcdutl.ts"), rest);
+      return runWithDescriptors("etcdutl", () => loadBundled("etcdutl", () => import("./ctl/etcdutl.ts")), rest);
     default:
       // Typed by a user.
       process.stderr.write(`faultline: unknown command "${verb ?? ""}"; use drill, etcd, etcdctl or etcdutl\n`);

@@ -12,11 +12,11 @@ export class UsageError extends Error {
 
 /** Returns the exit code for an error, and prints the error unless commander has printed it. */
 export function exitCodeOf(error: unknown): number {
-  // Recognized by its name, because only some commands load commander.
+  // Errors are recognized by their names, because each bundle has its own copy of their classes.
   if (error instanceof Error && error.name === "CommanderError" && "exitCode" in error) {
     return error.exitCode === 0 ? exitCodes.passed : exitCodes.usage;
   }
-  if (error instanceof UsageError) {
+  if (error instanceof Error && error.name === "UsageError") {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;
   }

@@ -2,7 +2,8 @@
 /*
  * The program `faultline-etcdutl`: the same as `faultline etcdutl`.
  */
+import { loadBundled } from "../../reports/start/bundles.ts";
 import { runProgram } from "../../reports/exit-code.ts";
 import { runWithDescriptors } from "../member/ports/file-descriptors.ts";
 
-await runProgram((argv) => runWithDescriptors("etcdutl", () => import("./etcdutl.ts"), argv));
+await runProgram((argv) => runWithDescriptors("etcdutl", () => loadBundled("etcdutl", () => import("./etcdutl.ts")), argv));

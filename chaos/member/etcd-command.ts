@@ -2,7 +2,8 @@
 /*
  * The program `faultline-etcd`, which equals the command `faultline etcd`.
  */
+import { loadBundled } from "../../reports/start/bundles.ts";
 import { runProgram } from "../../reports/exit-code.ts";
 import { runWithDescriptors } from "./ports/file-descriptors.ts";
 
-await runProgram((argv) => runWithDescriptors("etcd", () => import("./main.ts"), argv));
+await runProgram((argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./main.ts")), argv));

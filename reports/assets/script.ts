@@ -5,9 +5,10 @@
  * tools that run them bring along, removes the types.
  */
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 
 const isCompiled = import.meta.url.endsWith(".js");
-const removeTypes = isCompiled ? undefined : (await import("esbuild")).transformSync;
+const esbuild: typeof import("esbuild") | undefined = isCompiled ? undefined : createRequire(import.meta.url)("esbuild");
 
 /**
  * The module and all that it imports, each once, imported ones first. All names at top level differ
@@ -17,7 +18,7 @@ function join(name: string, joined: Set<string>): string {
   if (joined.has(name)) return "";
   joined.add(name);
   const text = readFileSync(new URL(`../page/${name}.${isCompiled ? "js" : "ts"}`, import.meta.url), "utf8");
-  const code = removeTypes?.(text, { loader: "ts", target: "es2023" }).code ?? text;
+  const code = esbuild?.transformSync(text, { loader: "ts", target: "es2023" }).code ?? text;
   const imported = [...code.matchAll(/^import\b[^;]*"\.\/([a-z-]+)\.[jt]s";$/gm)].map(([, other = ""]) => other);
   const own = code.replace(/^import\b[^;]*;$/gm, "").replace(/^export (?:\{[^}]*\};?)?/gm, "");
   return [...imported.map((other) => join(other, joined)), own].join("");

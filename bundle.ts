@@ -1,0 +1,77 @@
+/*
+ * The second step of `npm run build`: joins the compiled modules of each command into one file in `dist/bundles`.
+ * `reports/start/bundles.ts` loads these files.
+ */
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { build, type Plugin } from "esbuild";
+import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent, runBundle } from "./reports/start/bundles.ts";
+
+const dist = import.meta.dirname;
+
+/** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
+const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|prom-client|ws)(?:\/|$)/;
+/** Optional or rarely used dependencies of the bundled packages. */
+const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
+
+const isOurs = (path: string): boolean => path.startsWith(`${dist}/`);
+
+const projectRules: Plugin = {
+  name: "project-rules",
+  setup({ onLoad, onResolve }) {
+    onResolve({ filter: /^[^./]/ }, ({ path, importer }) =>
+      isOurs(importer) && !bundledPackages.test(path) ? { external: true } : undefined,
+    );
+    // In a bundle, `import.meta` still describes the compiled module, so paths relative to it keep their meaning.
+    onLoad({ filter: /\.js$/ }, ({ path }) => {
+      if (!isOurs(path)) return undefined;
+      const atRunTime = (to: string): string =>
+        `require("node:path").join(__dirname, ${JSON.stringify(relative(bundlesFolder, to))})`;
+      const contents = readFileSync(path, "utf8")
+        .replaceAll("import.meta.url", `require("node:url").pathToFileURL(${atRunTime(path)}).href`)
+        .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
+      return { contents };
+    });
+  },
+};
+
+/** @returns the files in the bundle */
+async function writeBundle(name: string, module: string): Promise<readonly string[]> {
+  const { metafile } = await build({
+    entryPoints: [join(dist, module)],
+    outfile: bundlePath(name),
+    bundle: true,
+    platform: "node",
+    format: "cjs",
+    target: "node20.19",
+    // A script cannot use `import()`.
+    supported: { "dynamic-import": false },
+    logOverride: { "empty-import-meta": "error" },
+    banner: { js: '(function (module, require, __dirname) { "use strict";' },
+    footer: { js: "return module.exports; })" },
+    external,
+    plugins: [projectRules],
+    metafile: true,
+  });
+  writeFileSync(bytecodePath(name), runBundle(name).bytecode());
+  return Object.keys(metafile.inputs);
+}
+
+/** The licences of the bundled packages, which must accompany copies of their code. */
+function licencesOf(files: readonly string[]): string {
+  const folders = new Set(files.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []));
+  const texts = [...folders].sort().map((folder) => {
+    const read = (file: string): string => readFileSync(join(folder, file), "utf8");
+    const { name, version, license = "see below" } = JSON.parse(read("package.json"));
+    const notices = readdirSync(folder).filter((file) => /^(?:licen[cs]e|notice)/i.test(file));
+    return [`${name} ${version}: ${license}`, ...notices.map(read)].join("\n\n");
+  });
+  return texts.join("\n\n");
+}
+
+if (!Object.keys(bundledModules).every(isCurrent)) {
+  rmSync(bundlesFolder, { recursive: true, force: true });
+  mkdirSync(bundlesFolder);
+  const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
+  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf(files.flat()));
+}
