@@ -35,7 +35,8 @@ export class PlantedCopy {
       const changed = applyCodeChange(bug.change, read);
       const program = join(checkout, "dist");
       if (!existsSync(program)) throw new Error("the program is not built; run: npm run build");
-      const isNeeded = (path: string): boolean => !/\.(?:d\.ts|map)$/.test(path);
+      // The bundles contain the code without the bug.
+      const isNeeded = (path: string): boolean => !/(?:\.d\.ts|\.map|\/bundles)$/.test(path);
       cpSync(program, join(this.path, "dist"), { recursive: true, filter: isNeeded });
       cpSync(join(checkout, "package.json"), join(this.path, "package.json"));
       symlinkSync(join(checkout, "node_modules"), join(this.path, "node_modules"));

@@ -11,9 +11,9 @@ const root = join(import.meta.dirname, "../..");
 export const builtProgram = join(root, "dist", "faultline.js");
 
 export default function setup(): void {
-  const { status, stdout } = spawnSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-b"], {
-    cwd: root,
-    encoding: "utf8",
-  });
-  if (status !== 0) throw new Error(`the sources do not compile:\n${stdout}`);
+  for (const step of [["node_modules/typescript/bin/tsc", "-b"], ["dist/bundle.js"]]) {
+    const { status, stdout, stderr } = spawnSync(process.execPath, step, { cwd: root, encoding: "utf8" });
+    if (status !== 0) throw new Error(`the sources do not compile:
+${stdout}${stderr}`);
+  }
 }
