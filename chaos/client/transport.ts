@@ -34,8 +34,8 @@ export class TransportError extends Error {
 
 export class Transport {
   readonly #prefix: string;
-  readonly #secure: ChannelCredentials;
-  readonly #context: SecureContext;
+  /** Without files it is created when it is needed, because loading the system's certificates is slow. */
+  #secureContext: SecureContext | undefined;
   readonly #rejectUnauthorized: boolean;
   readonly #isSecureByDefault: boolean;
 
@@ -56,19 +56,25 @@ export class Transport {
       ...read("cert", `${prefix}cert`, cert),
       ...read("key", `${prefix}key`, key),
     };
-    let context: SecureContext;
     try {
-      context = createSecureContext(material);
+      if (Object.keys(material).length > 0) this.#secureContext = createSecureContext(material);
     } catch (error) {
       const files = [cacert, cert, key].filter((path) => path !== undefined).join(", ");
       throw new TransportError(`${files} cannot be used: ${error instanceof Error ? error.message : String(error)}`);
     }
-    this.#context = context;
     this.#rejectUnauthorized = !insecureSkipTlsVerify;
-    this.#secure = withoutAddressAsName(
-      credentials.createFromSecureContext(context, { rejectUnauthorized: !insecureSkipTlsVerify }),
-    );
     this.#isSecureByDefault = cacert !== undefined || cert !== undefined || !insecureTransport;
+  }
+
+  get #context(): SecureContext {
+    this.#secureContext ??= createSecureContext();
+    return this.#secureContext;
+  }
+
+  get #secure(): ChannelCredentials {
+    return withoutAddressAsName(
+      credentials.createFromSecureContext(this.#context, { rejectUnauthorized: this.#rejectUnauthorized }),
+    );
   }
 
   /** @throws TransportError when the text is not an endpoint */
@@ -97,11 +103,11 @@ export class Transport {
     const socketPath = target.startsWith("unix:") ? target.slice("unix:".length) : undefined;
     const url = `${secure ? "https" : "http"}://${socketPath === undefined ? target : "localhost"}${path}`;
     const where = socketPath === undefined ? {} : { socketPath };
-    const tls = { secureContext: this.#context, rejectUnauthorized: this.#rejectUnauthorized };
+    const tls = secure ? { secureContext: this.#context, rejectUnauthorized: this.#rejectUnauthorized } : {};
     return new Promise((resolve, reject) => {
       const request = (secure ? requestSecure : requestPlain)(
         url,
-        { agent: false, timeout: timeoutMs, ...where, ...(secure ? tls : {}) },
+        { agent: false, timeout: timeoutMs, ...where, ...tls },
         (response) => {
           const pieces: Buffer[] = [];
           response.on("data", (piece: Buffer) => pieces.push(piece));

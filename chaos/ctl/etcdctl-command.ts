@@ -1,9 +1,11 @@
 #!/usr/bin/env node
+import { runProgram } from "../../reports/exit-code.ts";
 /*
  * The program `faultline-etcdctl`: the same as `faultline etcdctl`.
  */
 import { loadBundled } from "../../reports/start/bundles.ts";
-import { runProgram } from "../../reports/exit-code.ts";
 import { runWithDescriptors } from "../member/ports/file-descriptors.ts";
 
-await runProgram((argv) => runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./etcdctl.ts")), argv));
+await runProgram((argv) =>
+  runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./etcdctl.ts")), argv),
+);

@@ -198,7 +198,8 @@ function readList(path: string): RevocationList | undefined {
  */
 function tryContext(context: SecureContextOptions, { certFile, keyFile }: TlsFiles): void {
   try {
-    createSecureContext(context);
+    // Without `ca`, Node would load the system's certificates, which is slow and says nothing about the files.
+    createSecureContext({ ca: [], ...context });
   } catch (error) {
     const mismatch = (error as NodeJS.ErrnoException).code === "ERR_OSSL_X509_KEY_VALUES_MISMATCH";
     throw new FileError(
