@@ -1,14 +1,13 @@
 /*
  * Cuts many small byte strings from a few large allocations. Measured on V8: a Uint8Array of 100 bytes takes 800 ns and
  * burdens the garbage collector, because its memory is outside the heap; a piece of a slab takes 50 ns. V8 keeps up to
- * 64 bytes in the heap, where they are cheap, so those are allocated directly.
+ * 64 bytes in the heap, but moves them out at the first `subarray`, so short strings also come from a slab.
  *
  * A piece that is kept also keeps its whole slab in memory. Therefore slabs are small, and large pieces have their own
  * allocation.
  */
 
 const slabBytes = 8_192;
-const inHeapBytes = 64;
 const pieceBytesMax = 2_048;
 
 export class ByteSlab {
@@ -17,7 +16,7 @@ export class ByteSlab {
 
   /** Returns zeroed bytes that are not shared with any other piece. */
   take(length: number): Uint8Array {
-    if (length <= inHeapBytes || length > pieceBytesMax) return new Uint8Array(length);
+    if (length > pieceBytesMax) return new Uint8Array(length);
     if (this.slab === undefined || this.position + length > slabBytes) {
       this.slab = new ArrayBuffer(slabBytes);
       this.position = 0;

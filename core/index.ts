@@ -5,6 +5,7 @@ export { releaseOf } from "./apply/cluster-version.ts";
 export { logPlaceKeys, restoreMember } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { Credential } from "./auth/identity.ts";
+export { ByteSlab } from "./byte-slab.ts";
 export { bytesOfText, compareBytes, emptyBytes, equalBytes, textOfBytes, utf8Decode, utf8Encode } from "./bytes.ts";
 export {
   checkMemberConfig,

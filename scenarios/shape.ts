@@ -93,9 +93,9 @@ export const listOf =
 export type Fields = { readonly [field: string]: Shape };
 
 /** An object with exactly these fields: all of `needed`, any of `optional`. */
-export const objectOf =
-  (needed: Fields, optional: Fields = {}): Shape =>
-  (value, place) => {
+export function objectOf(needed: Fields, optional: Fields = {}): Shape {
+  const fields = Object.entries({ ...needed, ...optional });
+  return (value, place) => {
     if (!isRecord(value)) return { place, problem: `${describeValue(value)} is not an object`, remedy: "write { … }" };
     for (const field of Object.keys(value)) {
       if (Object.hasOwn(needed, field) || Object.hasOwn(optional, field)) continue;
@@ -106,27 +106,16 @@ export const objectOf =
         remedy: `remove it, or use one of: ${known}`,
       };
     }
-    return (
-      firstIssue(needed, (field, shape) =>
-        Object.hasOwn(value, field)
-          ? shape(value[field], `${place}.${field}`)
-          : { place: `${place}.${field}`, problem: "is missing", remedy: "add it, or generate the plan again" },
-      ) ??
-      firstIssue(optional, (field, shape) =>
-        Object.hasOwn(value, field) ? shape(value[field], `${place}.${field}`) : undefined,
-      )
-    );
+    for (const [field, shape] of fields) {
+      if (Object.hasOwn(value, field)) {
+        const issue = shape(value[field], `${place}.${field}`);
+        if (issue !== undefined) return issue;
+      } else if (Object.hasOwn(needed, field)) {
+        return { place: `${place}.${field}`, problem: "is missing", remedy: "add it, or generate the plan again" };
+      }
+    }
+    return undefined;
   };
-
-function firstIssue(
-  fields: Fields,
-  look: (field: string, shape: Shape) => ValidationIssue | undefined,
-): ValidationIssue | undefined {
-  for (const [field, shape] of Object.entries(fields)) {
-    const issue = look(field, shape);
-    if (issue !== undefined) return issue;
-  }
-  return undefined;
 }
 
 /** An object whose shape depends on the string in one of its fields. */

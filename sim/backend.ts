@@ -9,6 +9,7 @@ import {
   type BackendInstall,
   type BackendView,
   type Bucket,
+  ByteSlab,
   buckets,
   compareBytes,
   type Random,
@@ -327,9 +328,11 @@ export class SimBackend implements Backend {
 
 /** Overwrites lent bytes when the visitor returns, so that code which keeps them fails in tests. */
 function lending(visit: Visit): Visit {
+  const slab = new ByteSlab();
   return (key, value) => {
     const lentKey = key.slice();
-    const lentValue = value.slice();
+    const lentValue = slab.take(value.length);
+    lentValue.set(value);
     const goesOn = visit(lentKey, lentValue);
     lentKey.fill(0xff);
     lentValue.fill(0xff);

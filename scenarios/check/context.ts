@@ -71,6 +71,7 @@ export class CheckContext {
   readonly events: readonly HistoryEvent[];
   readonly options: Required<CheckOptions>;
   readonly budget: CheckBudget;
+  #quiet: HistoryEvent | undefined;
   #history: CompactHistory | undefined;
   #decision: Decision | undefined;
   #log: RevisionLog | undefined;
@@ -85,6 +86,14 @@ export class CheckContext {
   get history(): CompactHistory {
     this.#history ??= compileHistory(this.events);
     return this.#history;
+  }
+
+  /** The time since which nothing is broken: when everything was last healed, or the start of the final phase. */
+  get quietMs(): number | undefined {
+    this.#quiet ??=
+      this.events.findLast((event) => event.type === "fault" && event.fault === "healAll") ??
+      this.events.find((event) => event.type === "phase" && event.phase === "final");
+    return this.#quiet === undefined || this.#quiet.type === "meta" ? undefined : this.#quiet.atMs;
   }
 
   get decision(): Decision {

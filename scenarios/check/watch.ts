@@ -8,7 +8,7 @@
  *
  * Source: etcd v3 API, Watch; etcd's API guarantees page.
  */
-import type { HistoryEvent, HistoryKeyValue, HistoryWatchEvent } from "../history.ts";
+import type { HistoryKeyValue, HistoryWatchEvent } from "../history.ts";
 import { type CheckContext, resultOf, violationsMax } from "./context.ts";
 import { kvText, sameKv } from "./linearizable/key-values.ts";
 import { never, type Watch } from "./operations/operations.ts";
@@ -267,10 +267,9 @@ class WatchReader {
    * only Faultline's members are checked for that.
    */
   #checkTail(): void {
-    const { events, options, history } = this.#context;
+    const { events, options, history, quietMs } = this.#context;
     const { open, closedMs, asked, replies } = this.#watch;
     const last = events.at(-1);
-    const quietMs = quietSince(events);
     if (quietMs === undefined || last === undefined || last.type === "meta" || this.#start === undefined) return;
     const endMs = closedMs ?? last.atMs;
     const dueMs = endMs - options.watchDelayMs;
@@ -314,14 +313,6 @@ class WatchReader {
     const calls = entry?.op === undefined ? [] : [entry.op.id];
     this.violations.push({ rule, text: `watch ${watch} at ${member} ${what}`, calls, watches: [watch] });
   }
-}
-
-/** Returns the time since which nothing is broken: when everything was last healed, or the start of the final phase. */
-function quietSince(events: readonly HistoryEvent[]): number | undefined {
-  const healed = events.findLast((event) => event.type === "fault" && event.fault === "healAll");
-  const final = events.find((event) => event.type === "phase" && event.phase === "final");
-  const quiet = healed ?? final;
-  return quiet === undefined || quiet.type === "meta" ? undefined : quiet.atMs;
 }
 
 const changeText = (change: LogChange): string =>
