@@ -5,7 +5,14 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
-import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent, runBundle } from "./reports/start/bundles.ts";
+import {
+  bundledModules,
+  bundlePath,
+  bundlesFolder,
+  bytecodePath,
+  isCurrent,
+  runBundle,
+} from "./reports/start/bundles.ts";
 
 const dist = import.meta.dirname;
 

@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { compiledSources } from "./test/kit/compiled-sources.ts";
 
 /** Tests that start processes, simulate whole clusters or search exhaustively. All others are quick. */
 const slow = [
@@ -12,18 +13,22 @@ const long = "test/**/*.long.test.ts";
 const all = "test/**/*.test.ts";
 
 export default defineConfig({
+  plugins: [compiledSources],
   test: {
     globalSetup: "./test/kit/build.ts",
     testTimeout: 300_000,
     hookTimeout: 300_000,
-    // Bundles of reproductions are compiled already, see test/planted/run-reproduction.ts.
-    server: { deps: { external: [/\.tsbuild\/reproductions\//] } },
+    // Node loads these itself: the compiled product, and the bundles of test/planted/run-reproduction.ts.
+    server: { deps: { external: [/\/dist\/.*\.js$/, /\.tsbuild\/reproductions\//] } },
+    // A test ends before inlining has paid for its compile time.
+    execArgv: ["--no-turbo-inlining"],
     // Tests with real processes mostly wait, so more of them than cores run at a time.
     maxWorkers: 4,
     reporters: ["default", "./test/kit/plain-reporter.ts"],
     projects: [
       { extends: true, test: { name: "slow", include: slow, exclude: [long] } },
-      { extends: true, test: { name: "quick", include: [all], exclude: [...slow, long] } },
+      // Quick files share their worker process, so that each worker loads the product only once.
+      { extends: true, test: { name: "quick", include: [all], exclude: [...slow, long], isolate: false } },
       { extends: true, test: { name: "long", include: [long] } },
     ],
   },

@@ -8,7 +8,9 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const isCompiled = import.meta.url.endsWith(".js");
-const esbuild: typeof import("esbuild") | undefined = isCompiled ? undefined : createRequire(import.meta.url)("esbuild");
+const esbuild: typeof import("esbuild") | undefined = isCompiled
+  ? undefined
+  : createRequire(import.meta.url)("esbuild");
 
 /**
  * The module and all that it imports, each once, imported ones first. All names at top level differ

@@ -13,6 +13,12 @@ import { SimRandom } from "../../sim/random.ts";
 const planOf = (scenario: Scenario, seed: number, world: World = "sim"): Plan =>
   generatePlan(scenario, { seed, random: new SimRandom(seed), world });
 
+/** Generating the calls takes most of the time, and no other part of a plan depends on them. */
+const withoutClients = (scenario: Scenario): Scenario => ({
+  ...scenario,
+  workload: () => ({ clients: [], watches: [] }),
+});
+
 const steady = scenarioNamed("steady") as Scenario;
 
 describe.each(scenarios.map((scenario) => [scenario.name, scenario] as const))("%s", (_, scenario) => {
@@ -36,7 +42,7 @@ describe.each(scenarios.map((scenario) => [scenario.name, scenario] as const))("
 
   test("faults are in the safety phase and sorted by time", () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const { faults, phases } = planOf(scenario, seed);
+      const { faults, phases } = planOf(withoutClients(scenario), seed);
       for (const fault of faults) expect(fault.atMs).toBeLessThan(phases.safetyMs);
       expect(faults.map((fault) => fault.atMs)).toEqual(faults.map((fault) => fault.atMs).toSorted((a, b) => a - b));
     }
@@ -57,7 +63,7 @@ test("the names of scenarios are unique and sorted", () => {
 test("every scenario except steady has faults", () => {
   for (const scenario of scenarios) {
     let faults = 0;
-    for (let seed = 1; seed <= 5; seed++) faults += planOf(scenario, seed).faults.length;
+    for (let seed = 1; seed <= 5; seed++) faults += planOf(withoutClients(scenario), seed).faults.length;
     expect([scenario.name, faults > 0]).toEqual([scenario.name, scenario.name !== "steady"]);
   }
 });
@@ -139,7 +145,7 @@ describe("over some seeds mixed-everything", () => {
 
   test("starts no member without data if it would receive a long log with one entry a round trip", () => {
     const many = Array.from({ length: 600 }, (_none, seed) =>
-      planOf(scenarioNamed("mixed-everything") as Scenario, seed + 1),
+      planOf(withoutClients(scenarioNamed("mixed-everything") as Scenario), seed + 1),
     );
     const slow = many.filter(({ members: [first], phases }) => {
       const config = { ...defaultMemberConfig, ...first?.config };
