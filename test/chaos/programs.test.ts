@@ -29,13 +29,21 @@ test("a program returns its result as its exit code", () => {
   expect(codeOf("faultline", "no-such-verb")).toBe(2);
 });
 
-test("a program reports a limit of open files that is too low to load its code", () => {
-  for (const name of Object.keys(bin).filter((each) => each !== "faultline")) {
-    const script = `ulimit -n 32 && exec "${process.execPath}" "${join(root, bin[name] ?? "missing")}" version`;
-    const { stderr, status } = spawnSync("sh", ["-c", script], { encoding: "utf8" });
-    expect(stderr).toMatch(
-      /^[^\n]*limit of \w+ process is too low; please set higher than 150 \(ulimit -n\), not 32[^\n]*\n$/,
+test("with a very low limit of open files, the member names the limit and the tools work", () => {
+  const withLowLimit = (name: string, args: string) =>
+    spawnSync(
+      "sh",
+      ["-c", `ulimit -n 32 && exec "${process.execPath}" "${join(root, bin[name] ?? "missing")}" ${args}`],
+      {
+        encoding: "utf8",
+      },
     );
-    expect(status).toBe(1);
+  const { stderr, status } = withLowLimit("faultline-etcd", "--log-level error");
+  expect(stderr).toMatch(
+    /^[^\n]*limit of etcd process is too low; please set higher than 150 \(ulimit -n\), not 32[^\n]*\n$/,
+  );
+  expect(status).toBe(1);
+  for (const name of ["faultline-etcdctl", "faultline-etcdutl"]) {
+    expect(withLowLimit(name, "version")).toMatchObject({ stderr: "", status: 0 });
   }
 });
