@@ -594,7 +594,7 @@ export class Member {
 
   /** Serves postponed reads until this step has done enough, and continues long ones. */
   #servePostponed(): void {
-    if (!this.#outbox.isFull) {
+    if (this.#reads.hasPostponed && !this.#outbox.isFull) {
       for (const { requestId, request, credential } of this.#reads.takePostponed()) {
         this.#requestHandler.serve(requestId, request, credential, this.#nowMs);
         if (this.#outbox.isFull) break;
