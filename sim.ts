@@ -2,7 +2,7 @@
  * The entry point "faultline/sim": runs a program that uses an etcd client under faults (sim/program/README.md). This
  * file joins the simulator with real processes and reports, which sim/ does not import. Both are loaded on demand.
  */
-import { etcdVersion, storageVersion } from "./chaos/member/version.ts";
+import { etcdVersion, storageVersionOf } from "./chaos/member/version.ts";
 import { withServices } from "./chaos/program/services.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Program } from "./sim/program/run-program.ts";
@@ -16,7 +16,7 @@ export type { Simulation } from "./sim/program/run-program.ts";
 export type { Program, SimulatedRun, SimulateOptions };
 
 const environment: Environment = {
-  release: { version: etcdVersion, storageVersion },
+  release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
   withServices,
   realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
   explain: async (failure, out) => (await import("./reports/program/explain.ts")).explain(failure, out),

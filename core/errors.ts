@@ -105,7 +105,7 @@ const refusalTable = {
   unknownMethod: yes("UNKNOWN", "etcdserver: unknown method"),
   badLeaderTransferee: yes("FAILED_PRECONDITION", "etcdserver: bad leader transferee"),
   proposalDropped: yes("UNKNOWN", "raft proposal dropped"),
-  canceled: open("UNKNOWN", "etcdserver: request cancelled"),
+  canceled: open("CANCELLED", "etcdserver: request canceled"),
   rootUserNotExist: yes("FAILED_PRECONDITION", "etcdserver: root user does not exist"),
   rootRoleNotExist: yes("FAILED_PRECONDITION", "etcdserver: root user does not have root role"),
   userAlreadyExist: yes("FAILED_PRECONDITION", "etcdserver: user name already exists"),

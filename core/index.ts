@@ -44,6 +44,7 @@ export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
 export type * from "./raft/ready.ts";
 export type * from "./request.ts";
+export { isReadOnlyTxn } from "./server/reads.ts";
 export { finish, type Sliced } from "./sliced.ts";
 export { type MemberStart, type MemberStarted, startMember } from "./start.ts";
 export type { DoubtfulBytes } from "./storage/log-store.ts";

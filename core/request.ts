@@ -42,6 +42,11 @@ export interface RangeRequest extends KeyRange {
   readonly maxModRevision: number;
   readonly minCreateRevision: number;
   readonly maxCreateRevision: number;
+  /**
+   * For one page of a RangeStream, in key order. The read ends at `limit` or at this size of keys and values. `count`
+   * covers only the page, so that a stream does not pass the remaining keys once for each page.
+   */
+  readonly pageBytesMax?: number;
 }
 
 export interface PutRequest {

@@ -1,5 +1,5 @@
 /*
- * `faultline etcdctl`: the command-line client of etcd 3.6 with the same commands, flags, environment variables, texts
+ * `faultline etcdctl`: the command-line client of etcd 3.7 with the same commands, flags, environment variables, texts
  * and exit codes. This file parses the global flags and selects the command; the commands are in `etcdctl/`. Source:
  * etcd v3 contract, etcdctl.
  */
@@ -22,6 +22,7 @@ import { type GlobalFlags, Session } from "./etcdctl/session.ts";
 import { endpointsFrom } from "./etcdctl/srv-endpoints.ts";
 import { addTxnVerb } from "./etcdctl/txn.ts";
 import { addWatchVerb } from "./etcdctl/watch.ts";
+import { arrangeHelp } from "./etcdctl-help.ts";
 import { originalArguments } from "./raw-text.ts";
 
 const examples = `
@@ -64,6 +65,7 @@ export async function run(typed: readonly string[]): Promise<number> {
   };
   const context: CommandContext = { program, act, afterDashes: dashes < 0 ? undefined : argv.slice(dashes + 1) };
   for (const add of commandGroups) add(context);
+  arrangeHelp(program);
   const own = dashes < 0 || !takesCommand(argv) ? argv : argv.slice(0, dashes);
   return runTool(program, own, () => exitCode);
 }

@@ -6,7 +6,8 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { Command } from "commander";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Command, Option } from "commander";
 import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
 import { newCommand, wholeNumber } from "../../reports/command.ts";
 import { BboltError } from "../member/backend/bbolt/reader.ts";
@@ -14,14 +15,15 @@ import { defragment } from "../member/backend/defragment.ts";
 import { openBackend } from "../member/backend.ts";
 import { walDirectoryOf } from "../member/bootstrap/data-directory.ts";
 import { bootstrapMembers } from "../member/bootstrap/identity.ts";
-import { tryLock } from "../member/bootstrap/lock.ts";
+import { type DirectoryLock, tryLock } from "../member/bootstrap/lock.ts";
 import { readFlags } from "../member/flags/flags.ts";
 import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
-import { etcdVersion, storageVersion } from "../member/version.ts";
+import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
 import { runTool } from "./etcdctl/arguments.ts";
 import { CtlError, ctlExit } from "./etcdctl/failure.ts";
+import { timeMs } from "./etcdctl/global-flags.ts";
 import { sizeText, tableText } from "./etcdctl/print.ts";
 import { restore } from "./restore.ts";
 import { SnapshotError, SnapshotFile, type SnapshotStatus } from "./snapshot-file.ts";
@@ -40,6 +42,11 @@ export function run(argv: readonly string[]): Promise<number> {
   program
     .description("work on snapshot files and data directories while no member uses them")
     .option("-w, --write-out <format>", `output format: ${formats.join(", ")}`, formatOf, "simple")
+    .addOption(
+      new Option("--timeout <duration>", "time to wait for a member to release its data directory; 0: no limit")
+        .default(10_000, "10s")
+        .argParser(timeMs),
+    )
     .addHelpText(
       "after",
       "\nExamples:\n  faultline etcdutl snapshot status backup.db -w json\n  faultline etcdutl snapshot restore backup.db --data-dir m1.etcd\n",
@@ -55,7 +62,9 @@ export function run(argv: readonly string[]): Promise<number> {
     .command("defrag")
     .description("rewrite the backend of a data directory without unused space")
     .requiredOption("--data-dir <directory>", "data directory of a stopped member")
-    .action(({ dataDir }: { readonly dataDir: string }) => done(() => defragmentOffline(dataDir)));
+    .action(({ dataDir }: { readonly dataDir: string }) =>
+      done(() => defragmentOffline(dataDir, program.opts<{ timeout: number }>().timeout)),
+    );
   program
     .command("hashkv")
     .description("print the hash of the keys in a snapshot file, comparable with etcdctl endpoint hashkv")
@@ -71,7 +80,7 @@ export function run(argv: readonly string[]): Promise<number> {
     );
   program
     .command("migrate")
-    .description("check the storage version of a data directory; 3.6 is the only supported one")
+    .description("check the storage version of a data directory; 3.6 and 3.7 need no migration")
     .requiredOption("--data-dir <directory>", "data directory of a stopped member")
     .requiredOption("--target-version <version>", "major and minor version, for example 3.6")
     .option("--force", "accepted for compatibility; has no effect")
@@ -130,12 +139,12 @@ function migrate(directory: string, target: string): void {
     throw new SnapshotError(`wrong target version format, expected "X.Y", got "${target}"`);
   if (!existsSync(join(directory, "member")))
     throw new SnapshotError(`there is no member in ${directory}; --data-dir must name a member's data directory`);
-  if (storageVersion !== `${target}.0`) {
+  if (target !== "3.6" && target !== "3.7") {
     throw new SnapshotError(
-      `${directory} cannot be migrated to storage version ${target}: its version ${storageVersion} is the only supported one; save a snapshot and restore it with etcdutl of that release`,
+      `${directory} cannot be migrated to storage version ${target}: only 3.6 and 3.7 are supported; save a snapshot and restore it with etcdutl of that release`,
     );
   }
-  process.stderr.write(`storage version up-to-date: ${storageVersion}\n`);
+  process.stderr.write(`storage version up-to-date: ${target}.0\n`);
 }
 
 // ---- snapshot status -----------------------------------------------------------------------------------------
@@ -257,15 +266,12 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
 
 // ---- defrag --------------------------------------------------------------------------------------------------
 
-async function defragmentOffline(dataDirectory: string): Promise<void> {
+async function defragmentOffline(dataDirectory: string, timeoutMs: number): Promise<void> {
   const memberDirectory = join(dataDirectory, "member");
   if (!existsSync(join(memberDirectory, "snap"))) {
     throw new SnapshotError(`${dataDirectory} is not a member's data directory`);
   }
-  const lock = await tryLock(memberDirectory).catch((error: unknown) => {
-    throw new SnapshotError(error instanceof Error ? error.message : String(error));
-  });
-  if (lock === undefined) throw new SnapshotError(`a running member uses ${dataDirectory}; stop it first`);
+  const lock = await waitForLock(dataDirectory, timeoutMs);
   try {
     const { backend } = openBackend(join(memberDirectory, "snap"));
     try {
@@ -283,5 +289,21 @@ async function defragmentOffline(dataDirectory: string): Promise<void> {
     }
   } finally {
     lock.release();
+  }
+}
+
+/** @param timeoutMs 0: no limit */
+async function waitForLock(dataDirectory: string, timeoutMs: number): Promise<DirectoryLock> {
+  const startedMs = performance.now();
+  for (;;) {
+    const lock = await tryLock(join(dataDirectory, "member")).catch((error: unknown) => {
+      throw new SnapshotError(error instanceof Error ? error.message : String(error));
+    });
+    if (lock !== undefined) return lock;
+    if (timeoutMs > 0 && performance.now() - startedMs >= timeoutMs) {
+      const text = `failed to open database: timeout; a running member uses ${dataDirectory}; stop it first`;
+      throw new CtlError(text, ctlExit.badConnection);
+    }
+    await sleep(50);
   }
 }

@@ -5,7 +5,7 @@
  *     AdminAuthorization   restricts maintenance calls to administrators
  *     CallMeter            measures and counts calls
  *     MessageSizeLimit     refuses messages that are too large
- *     CallRouter           passes the call to a local service (locks, elections, maintenance) or to the core
+ *     CallRouter           passes the call to a local service (services/) or to the core
  */
 import type { ClusterId, Member, MemberConfig, MemberId } from "../../core/index.ts";
 import type { LmdbBackend } from "./backend.ts";
@@ -23,6 +23,7 @@ import { slowCalls } from "./metrics/slow-calls.ts";
 import { electionService } from "./services/election.ts";
 import { lockService } from "./services/lock.ts";
 import { maintenanceService } from "./services/maintenance.ts";
+import { rangeStreamService } from "./services/range-stream.ts";
 
 /** Maximum size of a message: the largest request and its surroundings. */
 export const messageBytesMaxOf = ({ requestBytesMax }: Pick<MemberConfig, "requestBytesMax">): number =>
@@ -43,6 +44,7 @@ export function interceptorChain(options: {
 }): { readonly calls: CallMeter; readonly target: CallTarget } {
   const { callBridge, member, identity, backend, flags, metrics, tokens, log, nowMs } = options;
   const programs = new Map([
+    rangeStreamService(callBridge, member),
     ...lockService(callBridge),
     ...electionService(callBridge),
     ...maintenanceService({ target: callBridge, member, ...identity, backend, metrics }),

@@ -35,7 +35,7 @@ import type { Listeners, TlsBySide } from "./ports/listeners.ts";
 import { createServers } from "./servers.ts";
 import type { ServiceManager } from "./service-manager.ts";
 import { StartError } from "./start-error.ts";
-import { etcdVersion, storageVersion } from "./version.ts";
+import { etcdVersion, storageVersionOf } from "./version.ts";
 
 export interface ProcessStart {
   readonly flags: MemberFlags;
@@ -110,9 +110,9 @@ export class MemberProcess {
     });
     const { flags, directory, log, tlsBySide, tokens } = start;
     this.#passwords = this.#createPasswords();
-    this.#callBridge = this.#createCallBridge(tokens);
     this.#network = this.#createNetwork();
     this.#metrics = this.#createMetrics();
+    this.#callBridge = this.#createCallBridge(tokens);
     this.#disk = this.#createDisk(core.durable);
     this.#eventLog = this.#createEventLog();
     this.#loop = this.#createLoop();
@@ -163,12 +163,20 @@ export class MemberProcess {
 
   #createCallBridge(tokens: SignedTokens | undefined): CallBridge {
     const { flags } = this.#start;
+    const member = this.#member;
     return new CallBridge({
+      durations: this.#metrics.durations,
       submit: (input) => this.#loop.step(input),
       ...(tokens === undefined ? {} : { signToken: (user, authRevision) => tokens.sign(user, authRevision) }),
       chooseMemberId: (peerUrls) => addedMemberId(peerUrls, Date.now()),
       fragmentBytesMax: messageBytesMaxOf(flags.config),
-      facts: { version: etcdVersion, storageVersion, quotaBytes: Math.max(0, flags.config.quotaBytes) },
+      facts: {
+        version: etcdVersion,
+        get storageVersion() {
+          return storageVersionOf(member.clusterVersion);
+        },
+        quotaBytes: Math.max(0, flags.config.quotaBytes),
+      },
     });
   }
 
@@ -206,6 +214,8 @@ export class MemberProcess {
       quotaBytes: config.quotaBytes,
       features: featureStates({
         CompactHashCheck: config.compactHashCheckMs > 0,
+        FastLeaseKeepAlive: config.fastKeepAlive,
+        PriorityRequest: config.priorityRevokes,
         InitialCorruptCheck: config.initialCorruptCheck,
         LeaseCheckpoint: config.leaseCheckpoints,
         LeaseCheckpointPersist: config.leaseCheckpoints,

@@ -38,6 +38,7 @@ export function refusalOfCall(
   if (!auth.enabled || identity.type === "member") return undefined;
   switch (request.type) {
     case "authenticate":
+    case "authStatus":
       return undefined;
     case "auth":
       return request.change.type === "authenticate" ? undefined : refusalOfRoot(auth, identity);

@@ -3,6 +3,7 @@
  * fetches the key-values; this file decides how many and which of them to return. Source: etcd v3 API, KV.Range.
  */
 import { compareBytes, emptyBytes } from "../bytes.ts";
+import { type LeaseId, noLease } from "../ids.ts";
 import type { KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { type Sliced, sortSliced } from "../sliced.ts";
 
@@ -17,8 +18,8 @@ export function fetchLimit(request: RangeRequest): number {
 /** Returns the key-value as the answer needs it; undefined when the filters exclude it. */
 export function selected(request: RangeRequest, keyValue: KeyValue): KeyValue | undefined {
   if (isFiltered(request) && !passes(request, keyValue)) return undefined;
-  // A sort by value still needs the values.
-  return request.keysOnly && request.sortTarget !== "value" ? withoutValue(keyValue) : keyValue;
+  // A sort by value still needs the values. Otherwise etcd reads only its index, which has no leases.
+  return request.keysOnly && request.sortTarget !== "value" ? withoutValue(keyValue, noLease) : keyValue;
 }
 
 /** Sorts the {@link selected} key-values, which are in key order. Equal ones stay in key order, in both directions. */
@@ -50,11 +51,12 @@ export function answerRange(request: RangeRequest, sorted: KeyValue[], count: nu
   let keyValues = sorted;
   const more = request.limit > 0 && keyValues.length > request.limit;
   if (more) keyValues = keyValues.slice(0, request.limit);
-  if (request.keysOnly && request.sortTarget === "value") keyValues = keyValues.map(withoutValue);
+  if (request.keysOnly && request.sortTarget === "value")
+    keyValues = keyValues.map((each) => withoutValue(each, each.lease));
   return { type: "range", keyValues, more, count };
 }
 
-const withoutValue = ({ key, createRevision, modRevision, version, lease }: KeyValue): KeyValue => ({
+const withoutValue = ({ key, createRevision, modRevision, version }: KeyValue, lease: LeaseId): KeyValue => ({
   key,
   createRevision,
   modRevision,

@@ -197,6 +197,7 @@ export class Store implements HistorySource {
     const fetched: KeyValue[] = [];
     let count = 0;
     let cost = 0;
+    let bytes = 0;
     const scan = this.#index.scan(intervalOf(request));
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
       cost += 1 / keysPerUnit;
@@ -207,11 +208,16 @@ export class Store implements HistorySource {
       const position = key.findAt(at);
       if (position < 0 || key.isTombstoneAt(position)) continue;
       count += 1;
+      if (request.pageBytesMax !== undefined && (count > request.limit || bytes >= request.pageBytesMax)) {
+        return { type: "range", keyValues: fetched, more: true, count: fetched.length };
+      }
       if (fetched.length >= limit) continue;
       const keyValue = this.#read(key, position);
       cost += costOf(1, keyValue.key.length + keyValue.value.length);
       const kept = selected(request, keyValue);
-      if (kept !== undefined) fetched.push(kept);
+      if (kept === undefined) continue;
+      fetched.push(kept);
+      bytes += kept.key.length + kept.value.length;
     }
     return answerRange(request, yield* sortRange(request, fetched), count);
   }

@@ -14,5 +14,5 @@ export interface MemberIdentity {
 }
 
 /** The release of etcd whose behaviour this project implements. */
-const defaultVersion = "3.6.14";
+const defaultVersion = "3.7.1";
 export const versionOf = (identity: MemberIdentity): string => identity.version ?? defaultVersion;

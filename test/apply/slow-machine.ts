@@ -6,7 +6,7 @@
 import type { CommandRequest } from "../../core/apply/command.ts";
 import { compareBytes, equalBytes } from "../../core/bytes.ts";
 import type { RefusalName } from "../../core/errors.ts";
-import { leaseIdOf, revisionOf } from "../../core/ids.ts";
+import { leaseIdOf, noLease, revisionOf } from "../../core/ids.ts";
 import type { Change } from "../../core/mvcc/change.ts";
 import type {
   Answer,
@@ -97,6 +97,8 @@ export class SlowMachine {
     });
     const more = limit > 0 && chosen.length > limit;
     if (more) chosen = chosen.slice(0, limit);
+    if (request.keysOnly && request.sortTarget !== "value")
+      chosen = chosen.map((each) => ({ ...each, lease: noLease }));
     if (request.keysOnly) chosen = chosen.map((keyValue) => ({ ...keyValue, value: new Uint8Array(0) }));
     return { type: "range", keyValues: chosen, more, count };
   }

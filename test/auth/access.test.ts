@@ -187,7 +187,6 @@ describe("other calls", () => {
       { type: "memberRemove", memberId: memberIdOf(2n) },
       { type: "userList" },
       { type: "roleList" },
-      { type: "authStatus" },
       { type: "authDisable" },
     ];
     for (const request of requests) {
@@ -195,6 +194,10 @@ describe("other calls", () => {
       expect(machine.readRefusal(anonymous, request)).toBe("userEmpty");
       expect(machine.readRefusal(machine.as("root"), request)).toBeUndefined();
     }
+  });
+
+  test("any caller may ask whether authentication is enabled", () => {
+    expect(machine.readRefusal(anonymous, { type: "authStatus" })).toBeUndefined();
   });
 
   test("a user may read its own record and its roles", () => {

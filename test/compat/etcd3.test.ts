@@ -177,7 +177,7 @@ describe("npm etcd3", () => {
 
   test("maintenance returns the status of a member", async () => {
     const status = await client.maintenance.status();
-    expect(status.version).toBe("3.6.14");
+    expect(status.version).toBe("3.7.1");
     expect(Number(status.dbSize)).toBeGreaterThan(0);
   });
 

@@ -323,8 +323,11 @@ async function type(side: Side, { args, input, lines, untilKey, capture, at, whi
   if (capture !== undefined) side.captured.set(capture.name, capture.pattern.exec(result.stdout)?.[1] ?? "");
   // Members are sorted by id, which differs between clusters.
   const isOfMembers = args.some((arg) => ["endpoint", "member", "defrag"].includes(arg));
-  // etcdctl 3.6 says that a member was added as a learner, 3.4 does not.
-  const stdout = plain(side, result.stdout).replace("added as learner to", "added to");
+  // Texts of etcdctl 3.7 that differ in 3.4.
+  const stdout = plain(side, result.stdout)
+    .replace("added as learner to", "added to")
+    .replace(',"CancelReason":""', "")
+    .replace("response_put", "ResponsePut");
   return {
     stdout: isOfMembers ? stdout.split("\n").sort(byText).join("\n") : stdout,
     stderr: plain(side, result.stderr.trim().split("\n").at(-1) ?? ""),

@@ -27,6 +27,14 @@ const ofMethod =
 const without = (fields: Fields, ...names: readonly string[]): Fields =>
   Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));
 
+/** Removes the lease from each key-value of a range that has no value. */
+function withoutBareLeases(answer: Plain, field = ""): Plain {
+  if (Array.isArray(answer)) return answer.map((item) => withoutBareLeases(item, field));
+  if (!isFields(answer)) return answer;
+  if (field === "kvs") return answer["value"] === undefined ? without(answer, "lease") : answer;
+  return Object.fromEntries(Object.entries(answer).map(([name, inner]) => [name, withoutBareLeases(inner, name)]));
+}
+
 const textIn = (answer: Plain): string => (isFields(answer) ? String(answer["text"] ?? "") : "");
 const rangeRefusals: ReadonlySet<string> = new Set([refusals.compacted.text, refusals.futureRevision.text]);
 const rightsRefusals: ReadonlySet<string> = new Set(
@@ -48,6 +56,22 @@ export const differences: readonly Difference[] = [
     asStock: ofMethod("HashKV", (ours, stock) =>
       textIn(stock) === refusals.compacted.text && ours["compactRevision"] === ours["hashRevision"] ? stock : undefined,
     ),
+  },
+  {
+    name: "keys-only-without-lease",
+    reason: "3.7 omits the lease together with the value in a read of keys only; 3.4 returns it",
+    asStock: ({ ours, stock }) =>
+      printed(withoutBareLeases(ours)) === printed(withoutBareLeases(stock)) ? stock : undefined,
+  },
+  {
+    name: "alarm-text",
+    reason: "the text of an alarm in a status ends with a space only before 3.7",
+    asStock: ofMethod("Status", (ours) => {
+      const { errors } = ours;
+      return Array.isArray(errors)
+        ? { ...ours, errors: errors.map((text) => String(text).replace(/alarm:\w+$/, "$& ")) }
+        : undefined;
+    }),
   },
   {
     name: "hash-revision",

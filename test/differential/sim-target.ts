@@ -95,7 +95,7 @@ class SimCluster implements HostWorld<MemberHost> {
       (host) =>
         new CallBridge({
           submit: (input) => this.#submit(host, input),
-          facts: { version: "3.6.14", storageVersion: "3.6.0", quotaBytes: defaultMemberConfig.quotaBytes },
+          facts: { version: "3.7.1", storageVersion: "3.7.0", quotaBytes: defaultMemberConfig.quotaBytes },
           chooseMemberId: () => memberIdOf(100n + BigInt(++this.#membersChosen)),
         }),
     );

@@ -49,7 +49,7 @@ describe("the cluster version", () => {
     expect(ask(cluster, "validate", "3.5")).toBe("clusterVersionUnavailable");
     cluster.start(cluster.member(3));
     cluster.pass(3_000);
-    expect(versionsAt(cluster)).toEqual(["3.6.0", "3.6.0", "3.6.0"]);
+    expect(versionsAt(cluster)).toEqual(["3.7.0", "3.7.0", "3.7.0"]);
   });
 
   test("increases when the last old member is upgraded", () => {

@@ -69,7 +69,7 @@ const known: readonly (readonly [RefusalName, RpcCode, string])[] = [
   ["invalidDowngradeTarget", "INVALID_ARGUMENT", "etcdserver: invalid downgrade target version"],
   ["clusterVersionUnavailable", "FAILED_PRECONDITION", "etcdserver: cluster version not found during downgrade"],
   ["downgradeInProcess", "FAILED_PRECONDITION", "etcdserver: cluster has a downgrade job in progress"],
-  ["canceled", "UNKNOWN", "etcdserver: request cancelled"],
+  ["canceled", "CANCELLED", "etcdserver: request canceled"],
   ["timedOutLeaderTransfer", "UNKNOWN", "etcdserver: request timed out, leader transfer took too long"],
   ["unknownMethod", "UNKNOWN", "etcdserver: unknown method"],
   ["proposalDropped", "UNKNOWN", "raft proposal dropped"],

@@ -157,10 +157,10 @@ function printAlarms(session: Session, answer: Answered<typeof Maintenance.metho
   });
 }
 
-/** Go's text format of the message, with its trailing space. */
+/** Go's text format of the message. */
 function alarmLine({ memberID, alarm }: AlarmMember): string {
   const id = memberID === 0n ? "" : `memberID:${memberID} `;
-  return `${id}${alarm === AlarmType.NONE ? "" : `alarm:${alarmName(alarm)} `}\n`;
+  return `${alarm === AlarmType.NONE ? id.trimEnd() : `${id}alarm:${alarmName(alarm)}`}\n`;
 }
 
 // ---- health ----------------------------------------------------------------------------------------------------

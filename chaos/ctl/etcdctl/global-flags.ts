@@ -42,6 +42,7 @@ export function addGlobalFlags(program: Command): void {
       .argParser(bytesMax),
     new Option("--user <user>", "user name, or name:password; without a password, the terminal asks for it"),
     new Option("--password <password>", "password of the user; --user is then the name only"),
+    new Option("--auth-jwt-token <token>", "token to send instead of a login with --user").argParser(tokenOf),
     new Option("--cacert <file>", "PEM file with the certificate authority of the members"),
     new Option("--cert <file>", "PEM file with the client certificate"),
     new Option("--key <file>", "PEM file with the key of the client certificate"),
@@ -72,7 +73,7 @@ export const variablesText = (program: Command): string =>
     .filter(({ long }) => long !== undefined && long !== "--version")
     .map((option) => {
       const value: unknown = program.getOptionValue(option.attributeName());
-      const isSecret = option.long === "--password" || option.long === "--user";
+      const isSecret = ["--password", "--user", "--auth-jwt-token"].includes(option.long ?? "");
       return `${variableOf(option.long ?? "")}=${value === undefined ? "" : isSecret ? "…" : String(value)}\n`;
     })
     .join("");
@@ -89,6 +90,11 @@ function lists(): (text: string, before: readonly string[]) => string[] {
   };
 }
 
+function tokenOf(text: string): string {
+  if (/^[ -~]*$/.test(text.trim())) return text.trim();
+  throw badArguments("--auth-jwt-token contains a line break or a character that is not ASCII; copy the token again");
+}
+
 function formatOf(text: string): Format {
   const found = formats.find((format) => format === text);
   if (found !== undefined) return found;
@@ -96,7 +102,7 @@ function formatOf(text: string): Format {
 }
 
 /** A number without a unit means milliseconds. */
-function timeMs(text: string): number {
+export function timeMs(text: string): number {
   const given = /^\d+$/.test(text) ? Number(text) : durationMs(text);
   if (given === undefined || given < 0)
     throw badArguments(`invalid duration "${text}"; use for example 5s, 1m30s or 500ms`);

@@ -1,7 +1,8 @@
 /*
  * The commands get, put, del and compaction. Source: etcd v3 contract, etcdctl, key commands.
  */
-import type { MessageInitShape } from "@bufbuild/protobuf";
+
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Option } from "commander";
 import {
   type DeleteRangeRequestSchema,
@@ -20,7 +21,7 @@ import { badArguments, CtlError, ctlExit } from "./failure.ts";
 import { readInput } from "./input.ts";
 import { countFrom, leaseIdFrom, type RangeFlags, rangeOf } from "./operands.ts";
 import { bytesLine, fieldLine, goQuote, headerFields, keyValueFields, keyValueLines, print } from "./print.ts";
-import type { GlobalFlags } from "./session.ts";
+import type { Answered, GlobalFlags, Session } from "./session.ts";
 
 const sortTargets: { readonly [name: string]: SortTarget } = {
   KEY: SortTarget.KEY,
@@ -93,14 +94,18 @@ export function addKeyVerbs({ program, act }: CommandContext): void {
     .argument("<key>")
     .argument("[range-end]");
   for (const option of getOptions) get.addOption(option);
-  get.action((key: string, rangeEnd: string | undefined, flags: GetFlags) =>
+  get.option("--stream", "receive the keys in several messages; requires etcd 3.7");
+  get.action((key: string, rangeEnd: string | undefined, flags: GetFlags & { readonly stream?: boolean }) =>
     act(async (session) => {
       const { writeOut, hex } = session.flags;
       if (flags.countOnly === true && writeOut === "simple")
         throw badArguments("--count-only is only for `--write-out=fields`");
       if (flags.printValueOnly === true && flags.keysOnly === true)
         throw badArguments("only one of --keys-only and --print-value-only may be set");
-      const answer = await session.call(KV.method.range, rangeRequest(key, rangeEnd, flags));
+      const request = rangeRequest(key, rangeEnd, flags);
+      const answer = await (flags.stream === true
+        ? streamedRange(session, request)
+        : session.call(KV.method.range, request));
       const { message } = answer;
       print(writeOut, answer, {
         simple: () => rangeLines(message, flags, hex),
@@ -182,6 +187,24 @@ export async function warnOfRange(key: string, rangeEnd: string | undefined, fla
     `Warning: Keys between ${goQuote(bytesOf(key))} and ${goQuote(bytesOf(rangeEnd))} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
   );
   await new Promise((resolve) => setTimeout(resolve, rangeWarningMs));
+}
+
+/** Merges the messages of a RangeStream into the answer that Range would give. */
+async function streamedRange(
+  session: Session,
+  request: MessageInitShape<typeof RangeRequestSchema>,
+): Promise<Answered<typeof KV.method.range.output>> {
+  const { range, rangeStream } = KV.method;
+  // Protobuf decodes concatenated messages as their merge.
+  const merged = fromBinary(rangeStream.output, Buffer.concat(await session.wholeStream(rangeStream, request)));
+  const message = create(range.output, merged.rangeResponse);
+  return {
+    schema: range.output,
+    message,
+    get bytes() {
+      return toBinary(range.output, message);
+    },
+  };
 }
 
 // ---- requests --------------------------------------------------------------------------------------------------

@@ -8,7 +8,7 @@ import { listOf } from "../../member/flags/urls.ts";
 import type { CommandContext } from "./command-context.ts";
 import { badArguments, CtlError } from "./failure.ts";
 import { memberIdFrom } from "./operands.ts";
-import { fieldLine, headerFields, idText, paddedId, print, tableText } from "./print.ts";
+import { fieldLine, goJson, headerFields, idText, paddedId, print, tableText } from "./print.ts";
 import type { Answered, Session } from "./session.ts";
 
 export function addMemberVerbs({ program, act }: CommandContext): void {
@@ -25,6 +25,7 @@ export function addMemberVerbs({ program, act }: CommandContext): void {
         print(session.flags.writeOut, answer, {
           simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
           fields: () => headerFields(header) + members.map(fieldsOf).join(""),
+          json: () => membersJson(session, answer),
           table: () => tableText(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], rows),
         });
       }),
@@ -56,6 +57,7 @@ export function addMemberVerbs({ program, act }: CommandContext): void {
               "",
             ].join("\n");
           },
+          json: () => membersJson(session, answer),
           fields: () => headerFields(header) + (added === undefined ? "" : fieldsOf(added)),
         });
       }),
@@ -119,7 +121,15 @@ function printChange<Output extends DescMessage>(
   print(session.flags.writeOut, answer, {
     simple: () => `${what} cluster ${paddedId(header?.clusterId ?? 0n)}\n`,
     fields: () => headerFields(header),
+    json: () => membersJson(session, answer),
   });
+}
+
+/** With --hex, ids are hexadecimal strings. Names and URLs cannot match, because their quotes are escaped. */
+function membersJson<Output extends DescMessage>(session: Session, { schema, message }: Answered<Output>): string {
+  const json = goJson(schema, message);
+  if (session.flags.hex !== true) return json;
+  return json.replace(/(?<="(?:cluster_id|member_id|ID)":)\d+/g, (id) => `"${idText(BigInt(id))}"`);
 }
 
 export function addMoveLeaderVerb({ program, act }: CommandContext): void {

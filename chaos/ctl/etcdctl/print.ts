@@ -72,7 +72,7 @@ function jsonOf(message: ReflectMessage): string {
     if (!message.isSet(field)) continue;
     const value = jsonOfField(message, field);
     if (field.oneof === undefined) parts.push(`"${field.name}":${value}`);
-    else parts.push(`"${goName(field.oneof.name)}":{"${goName(field.name)}":${value}}`);
+    else parts.push(`"${goName(field.oneof.name)}":{"${field.name}":${value}}`);
   }
   return `{${parts.join(",")}}`;
 }
@@ -195,15 +195,16 @@ export function sizeText(bytes: number): string {
   return `${value < 10 && power > 0 ? value.toFixed(1) : value.toFixed(0)} ${["B", "kB", "MB", "GB", "TB", "PB", "EB"][power]}`;
 }
 
-/** Formats a table with ASCII borders, centred titles and right-aligned cells. */
+/** Formats a table with borders, centred titles and right-aligned cells. */
 export function tableText(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = titles.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
-  const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+\n`;
+  const rule = ([left, middle, right]: string): string =>
+    `${left}${widths.map((width) => "─".repeat(width + 2)).join(middle)}${right}\n`;
   const centred = (text: string, width: number): string =>
     " ".repeat(Math.floor((width - text.length) / 2)) + text + " ".repeat(Math.ceil((width - text.length) / 2));
-  const head = `|${titles.map((title, column) => ` ${centred(title, widths[column] ?? 0)} `).join("|")}|\n`;
+  const head = `│${titles.map((title, column) => ` ${centred(title, widths[column] ?? 0)} `).join("│")}│\n`;
   const body = rows.map(
-    (row) => `|${row.map((cell, column) => ` ${cell.padStart(widths[column] ?? 0)} `).join("|")}|\n`,
+    (row) => `│${row.map((cell, column) => ` ${cell.padStart(widths[column] ?? 0)} `).join("│")}│\n`,
   );
-  return `${rule}${head}${rule}${body.join("")}${rule}`;
+  return `${rule("┌┬┐")}${head}${rule("├┼┤")}${body.join("")}${rule("└┴┘")}`;
 }

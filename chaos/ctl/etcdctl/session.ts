@@ -47,6 +47,7 @@ export interface GlobalFlags {
   readonly debug?: boolean;
   readonly user?: string;
   readonly password?: string;
+  readonly authJwtToken?: string;
   readonly cacert?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -154,6 +155,24 @@ export class Session {
     );
     this.#streams.push(stream);
     return stream;
+  }
+
+  /** Returns all messages of a stream. @throws CtlError if it fails or exceeds the time limit of the command */
+  async wholeStream<Method extends DescMethod>(
+    method: Method,
+    init: MessageInitShape<Method["input"]>,
+  ): Promise<Buffer[]> {
+    const stream = await this.serverStream(method, init);
+    const messages: Buffer[] = [];
+    return new Promise((resolve, reject) => {
+      setTimeout(() => reject(new CtlError("context deadline exceeded")), this.flags.commandTimeout).unref();
+      stream.on("data", (message: Buffer) => messages.push(message));
+      stream.on("error", (error: ServiceError) => {
+        const code = error.code === statusNumbers.UNIMPLEMENTED ? "rpc error: code = Unimplemented desc = " : "";
+        reject(new CtlError(code + streamErrorText(error)));
+      });
+      stream.on("end", () => resolve(messages));
+    });
   }
 
   /** Creates clients for a load test, each with its own connection, spread over the endpoints. */
@@ -277,6 +296,8 @@ export class Session {
 
   /** @param endpoint "": the first one that accepts the call @returns undefined without a user or a password */
   async #authenticate(endpoint: string): Promise<string | undefined> {
+    const { authJwtToken = "" } = this.flags;
+    if (authJwtToken !== "") return authJwtToken;
     this.#user ??= this.#askUser();
     const user = await this.#user;
     if (user === undefined) return undefined;

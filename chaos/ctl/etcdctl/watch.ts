@@ -27,6 +27,7 @@ import {
   goJson,
   goQuote,
   headerFields,
+  jsonOfValue,
   keyValueFields,
   keyValueLines,
   unsupported,
@@ -223,10 +224,10 @@ function eventFields(event: Event): string {
 }
 
 /** The format of the struct in etcd's client library, which differs from the message. */
-function responseJson({ header, events, compactRevision, canceled, created }: WatchResponse): string {
+function responseJson({ header, events, compactRevision, canceled, created, cancelReason }: WatchResponse): string {
   const head = header === undefined ? "{}" : goJson(ResponseHeaderSchema, header);
   const list = events.map((event) => goJson(EventSchema, event)).join(",");
-  return `{"Header":${head},"Events":[${list}],"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created}}`;
+  return `{"Header":${head},"Events":[${list}],"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created},"CancelReason":${jsonOfValue(cancelReason)}}`;
 }
 
 /** Runs a command for one event and waits for its end. It inherits standard output and standard error. */

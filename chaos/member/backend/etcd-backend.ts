@@ -14,7 +14,7 @@ import {
   logPlaceKeys,
   utf8Encode,
 } from "../../../core/index.ts";
-import { storageVersion } from "../version.ts";
+import { snapshotVersion } from "../version.ts";
 import { BboltWriter, type FileSink } from "./bbolt/writer.ts";
 import { scanInSlices } from "./slices.ts";
 
@@ -61,8 +61,10 @@ export async function writeEtcdFile(
     const target = writer.bucket(name);
     const added = addedEntries(bucket, configuration);
     const copy = (key: Uint8Array, value: Uint8Array): void => {
-      const text = bucket === "meta" || added.length > 0 ? Buffer.from(key).toString() : "";
+      const text = bucket === "meta" || bucket === "cluster" ? Buffer.from(key).toString() : "";
       if (bucket === "meta" && text === installedAtName) return;
+      // A restored cluster decides its version again. A member refuses to start below the stored one.
+      if (bucket === "cluster" && (text === "clusterVersion" || text.startsWith("memberVersion/"))) return;
       for (let first = added[0]; first !== undefined && first.key <= text; first = added[0]) {
         added.shift();
         // An entry of the backend replaces an added entry with the same key.
@@ -82,13 +84,13 @@ function addedEntries(
   bucket: Bucket,
   configuration: Configuration,
 ): { readonly key: string; readonly value: string }[] {
-  if (bucket === "cluster") return [{ key: "clusterVersion", value: storageVersion }];
+  if (bucket === "cluster") return [{ key: "clusterVersion", value: snapshotVersion }];
   if (bucket !== "meta") return [];
   // Ids are JSON numbers, which may exceed the range of a JavaScript number.
   const ids = (members: readonly bigint[]): string => `[${members.join(",")}]`;
   const learners = configuration.learners.length === 0 ? "" : `"learners":${ids(configuration.learners)},`;
   return [
     { key: "confState", value: `{"voters":${ids(configuration.voters)},${learners}"auto_leave":false}` },
-    { key: "storageVersion", value: storageVersion },
+    { key: "storageVersion", value: snapshotVersion },
   ];
 }

@@ -11,6 +11,7 @@ import {
   type MemberId,
   type RefusalName,
   type Reply,
+  type Request,
   type RequestId,
   refusals,
   requestIdOf,
@@ -19,11 +20,13 @@ import {
   type StreamId,
   type StreamReply,
   streamIdOf,
+  type WatchReply,
 } from "../../../core/index.ts";
 import { callsByPath, type StreamCall, type UnaryCall } from "../../../core/wire/calls.ts";
 import { encodeWatchSliced } from "../../../core/wire/large-answers.ts";
 import type { ServerFacts } from "../../../core/wire/maintenance.ts";
 import { finishInSlices } from "../backend/turn-budget.ts";
+import type { DurationFamilies } from "../metrics/duration-families.ts";
 import { Fragments } from "./fragments.ts";
 import { SendQueue } from "./send-queue.ts";
 import { SharedReplies } from "./shared-replies.ts";
@@ -81,6 +84,7 @@ export interface CallBridgeOptions {
   /** Adds an input for the member. The reply may come before this returns. */
   readonly submit: (input: WithoutTime<ClientInput>) => void;
   readonly facts: ServerFacts;
+  readonly durations?: Pick<DurationFamilies, "noteRequest" | "noteWatchReply">;
   /** Splits larger watch responses if the watch allows it; absent: never. */
   readonly fragmentBytesMax?: number;
   /**
@@ -97,6 +101,8 @@ type TokenAnswer = Extract<Answer, { readonly type: "authenticate" }>;
 interface WaitingCall {
   readonly call: UnaryCall;
   readonly to: UnaryAnswer;
+  readonly request: Request;
+  readonly startedMs: number;
 }
 
 interface Stream {
@@ -117,6 +123,8 @@ export const statusOf = (refusal: RefusalName): CallStatus => ({
 export class CallBridge {
   readonly #options: CallBridgeOptions;
   readonly #waiting = new Map<RequestId, WaitingCall>();
+  /** Requests of local services, which need no encoding. */
+  readonly #asked = new Map<RequestId, (reply: Reply) => void>();
   readonly #streams = new Map<StreamId, Stream>();
   readonly #sharedReplies = new SharedReplies();
   #lastRequest = 0;
@@ -170,13 +178,24 @@ export class CallBridge {
     }
     this.#lastRequest += 1;
     const requestId = requestIdOf(this.#lastRequest);
-    this.#waiting.set(requestId, { call, to });
+    this.#waiting.set(requestId, { call, to, request, startedMs: performance.now() });
     this.#options.submit({ type: "clientRequest", requestId, request, ...options });
     return () => {
       if (!this.#waiting.delete(requestId)) return;
       this.#options.submit({ type: "clientGone", requestId });
       this.#noteIdle();
     };
+  }
+
+  /** Passes a request of a local service to the member. Every request ends, at the latest with its timeout. */
+  ask(request: Request, options: CallOptions): Promise<Reply> {
+    if (this.#stopped) return Promise.resolve(stoppedReply);
+    this.#lastRequest += 1;
+    const requestId = requestIdOf(this.#lastRequest);
+    return new Promise((resolve) => {
+      this.#asked.set(requestId, resolve);
+      this.#options.submit({ type: "clientRequest", requestId, request, ...options });
+    });
   }
 
   /** Opens a stream. Returns undefined if it was refused. */
@@ -252,8 +271,13 @@ export class CallBridge {
 
   reply(requestId: RequestId, reply: Reply): void {
     const waiting = this.#waiting.get(requestId);
-    // The client has cancelled the call.
-    if (waiting === undefined) return;
+    if (waiting === undefined) {
+      // Either a local service has asked, or the client has cancelled the call.
+      this.#asked.get(requestId)?.(reply);
+      this.#asked.delete(requestId);
+      return;
+    }
+    this.#options.durations?.noteRequest(waiting.request, reply, secondsSince(waiting.startedMs));
     const sliced = reply.ok ? waiting.call.encodeSliced(reply.header, reply.answer) : undefined;
     if (sliced !== undefined) {
       this.#answerInSlices(requestId, waiting, sliced);
@@ -304,12 +328,9 @@ export class CallBridge {
       const pieces = stream.fragments.split(reply);
       const last = pieces.length - 1;
       for (let position = 0; position <= last; position++) {
-        const piece = pieces[position] ?? reply;
         // The member counts replies, not fragments.
         const taken = position === last ? () => this.#noteDrained(streamId) : nothing;
-        const sliced = encodeWatchSliced(piece);
-        if (sliced !== undefined) stream.queue.addSliced(sliced, (bytes) => stream.to.send(bytes, taken));
-        else stream.queue.add(() => stream.to.send(this.#sharedReplies.bytesOf(piece, stream.call.encodeReply), taken));
+        this.#sendWatchReply(stream, pieces[position] ?? reply, taken);
       }
       return;
     }
@@ -317,6 +338,17 @@ export class CallBridge {
     stream.unanswered -= 1;
     // Deferred: the member's outputs are still being carried out.
     if (stream.halfClosed) setImmediate(() => this.#endWhenAnswered(streamId, stream));
+  }
+
+  #sendWatchReply({ call, to, queue }: Stream, reply: WatchReply, taken: () => void): void {
+    const startedMs = performance.now();
+    const send = (bytes: Uint8Array): void => {
+      to.send(bytes, taken);
+      this.#options.durations?.noteWatchReply(reply, secondsSince(startedMs));
+    };
+    const sliced = encodeWatchSliced(reply);
+    if (sliced !== undefined) queue.addSliced(sliced, send);
+    else queue.add(() => send(this.#sharedReplies.bytesOf(reply, call.encodeReply)));
   }
 
   streamEnded(streamId: StreamId, refusal: RefusalName | undefined): void {
@@ -363,6 +395,8 @@ export class CallBridge {
     this.#stopped = true;
     for (const { to } of this.#waiting.values()) to.fail(statusOf("stopped"));
     this.#waiting.clear();
+    for (const resolve of this.#asked.values()) resolve(stoppedReply);
+    this.#asked.clear();
     for (const { to, queue } of this.#streams.values()) {
       queue.clear();
       to.end(statusOf("stopped"));
@@ -376,6 +410,8 @@ export class CallBridge {
   }
 }
 
+const stoppedReply: Reply = { ok: false, refusal: "stopped" };
+const secondsSince = (startedMs: number): number => (performance.now() - startedMs) / 1_000;
 const nothing = (): void => {};
 
 /** Encoding fails when the response is larger than any buffer can be. */

@@ -42,7 +42,7 @@ export function memberSourcesOf(given: Given): MemberSources {
   const sources = [given.get("initial-cluster") ?? "", domain, endpoints.join()].filter((source) => source !== "");
   if (sources.length > 1) {
     refuse(
-      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
+      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
     );
   }
   if ((token === "") !== (endpoints.length === 0)) {

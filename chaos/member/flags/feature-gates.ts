@@ -6,9 +6,11 @@ import { listOf } from "./urls.ts";
 
 export interface Features {
   readonly CompactHashCheck: boolean;
+  readonly FastLeaseKeepAlive: boolean;
   readonly InitialCorruptCheck: boolean;
   readonly LeaseCheckpoint: boolean;
   readonly LeaseCheckpointPersist: boolean;
+  readonly PriorityRequest: boolean;
   readonly SetMemberLocalAddr: boolean;
   readonly StopGRPCServiceOnDefrag: boolean;
   readonly TxnModeWriteWithSharedBuffer: boolean;
@@ -24,9 +26,11 @@ interface Row {
 
 const rows: { readonly [Name in FeatureName]: Row } = {
   CompactHashCheck: { standard: false, stage: "alpha", canChange: true },
+  FastLeaseKeepAlive: { standard: true, stage: "beta", canChange: true },
   InitialCorruptCheck: { standard: false, stage: "alpha", canChange: true },
   LeaseCheckpoint: { standard: false, stage: "alpha", canChange: true },
   LeaseCheckpointPersist: { standard: false, stage: "alpha", canChange: true },
+  PriorityRequest: { standard: false, stage: "alpha", canChange: true },
   SetMemberLocalAddr: { standard: false, stage: "alpha", canChange: false },
   StopGRPCServiceOnDefrag: { standard: false, stage: "alpha", canChange: false },
   TxnModeWriteWithSharedBuffer: { standard: true, stage: "beta", canChange: false },
@@ -77,9 +81,11 @@ export function readFeatures(
   }
   return {
     CompactHashCheck: of("CompactHashCheck"),
+    FastLeaseKeepAlive: of("FastLeaseKeepAlive"),
     InitialCorruptCheck: of("InitialCorruptCheck"),
     LeaseCheckpoint: of("LeaseCheckpoint"),
     LeaseCheckpointPersist: of("LeaseCheckpointPersist"),
+    PriorityRequest: of("PriorityRequest"),
     SetMemberLocalAddr: of("SetMemberLocalAddr"),
     StopGRPCServiceOnDefrag: of("StopGRPCServiceOnDefrag"),
     TxnModeWriteWithSharedBuffer: of("TxnModeWriteWithSharedBuffer"),

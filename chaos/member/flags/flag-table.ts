@@ -89,7 +89,11 @@ export const flagTable = {
     "Size of the backend in bytes at which writes are refused. 0: 2 GiB. Negative: unlimited.",
   ),
   "backend-batch-interval": used("duration", "", "Maximum time between two commits of the backend. Empty: 100ms."),
-  "backend-batch-limit": used("whole", "0", "Maximum number of writes between two commits of the backend. 0: 10000."),
+  "backend-batch-limit": used(
+    "whole",
+    "0",
+    "Maximum number of writes between two commits of the backend. 0: 4000, because a commit delays heartbeats.",
+  ),
   "backend-bbolt-freelist-type": used("text", "map", "array or map. No effect: the backend is LMDB, not bbolt."),
   "max-txn-ops": used("whole", "128", "Maximum number of operations in a transaction."),
   "max-request-bytes": used("whole", "1572864", "Maximum size of a replicated request in bytes."),

@@ -205,7 +205,7 @@ function interpret(given: Given): MemberFlags {
     config,
     electionTimeoutMs,
     backendCommitMs: Math.max(1, duration("backend-batch-interval", 100)),
-    backendCommitWrites: whole("backend-batch-limit") > 0 ? whole("backend-batch-limit") : 10_000,
+    backendCommitWrites: whole("backend-batch-limit") > 0 ? whole("backend-batch-limit") : 4_000,
     bootDefragmentBytes: whole("bootstrap-defrag-threshold-megabytes") * 1024 * 1024,
     concurrentCallsMax: whole("max-concurrent-streams"),
     keepaliveIntervalMs: duration("grpc-keepalive-interval", 7_200_000),
@@ -238,14 +238,11 @@ function interpret(given: Given): MemberFlags {
   };
 }
 
-/** Warns about flags and former names that later releases of etcd do not accept, in etcd's words. */
+/** Warns about flags and former names that later releases of etcd do not accept. */
 function deprecated(given: Given, argv: readonly string[], environment: Environment): string[] {
   const warnings = Object.entries(formerFlags)
     .filter(([former]) => isWritten(former, argv, environment))
-    .map(
-      ([former, name]) =>
-        `--${former} is deprecated in v3.6 and will be decommissioned in v3.7. Use '--${name}' instead.`,
-    );
+    .map(([former, name]) => `--${former} is deprecated, and etcd 3.7 refuses it. Use '--${name}' instead.`);
   if (given.has("max-snapshots"))
     warnings.push("--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.");
   if (given.has("v2-deprecation")) {

@@ -35,7 +35,7 @@ export function initialClusterOf(text: string): ClusterEntry[] | { readonly prob
 export function bootstrapProblem(flags: ClusterFlags): string | undefined {
   const cluster = flags.initialCluster;
   if ("problem" in cluster) return cluster.problem;
-  if (cluster.length === 0) return "initial cluster unset and no discovery URL found";
+  if (cluster.length === 0) return "initial cluster unset and no discovery endpoints found";
   const own = cluster.find((entry) => entry.name === flags.name);
   if (own === undefined) return `couldn't find local name "${flags.name}" in the initial cluster configuration`;
   const all = cluster.flatMap((entry) => entry.peerUrls);

@@ -49,6 +49,8 @@ export function readMaintenanceFlags(
     compactHashCheckMs: features.CompactHashCheck
       ? Math.round(durationMs(text("compact-hash-check-time")) ?? 60_000)
       : 0,
+    fastKeepAlive: features.FastLeaseKeepAlive,
+    priorityRevokes: features.PriorityRequest,
     leaseCheckpoints: features.LeaseCheckpoint,
     leaseCheckpointMs: Math.round(durationMs(text("lease-checkpoint-interval")) ?? 300_000),
     compactionEntriesPerTickMax: Number(text("compaction-batch-limit")),

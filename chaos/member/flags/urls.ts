@@ -18,7 +18,7 @@ export interface ListenAddress {
 }
 
 /** Returns the URL without its scheme: `127.0.0.1:2379`, or the file of a unix socket. */
-export const addressOf = (url: string): string => url.replace(/^(https?|unixs?):\/\//, "");
+export const addressOf = (url: string): string => url.replace(/^(https?:\/\/|unixs?:(\/\/)?)/, "");
 export const isSecureUrl = (url: string): boolean => /^(https|unixs):/.test(url);
 export const isUnixUrl = (url: string): boolean => /^unixs?:/.test(url);
 
@@ -37,6 +37,7 @@ interface UrlParts {
 
 /** Checks etcd's rules for member URLs. Returns the error, if any. */
 export function urlProblem(text: string): string | undefined {
+  if (/^unixs?:\/?[^/]/.test(text)) return undefined;
   const match = /^([a-z]+):\/\/([^/?#]*)(.*)$/.exec(text);
   const scheme = match?.[1];
   if (match === null || scheme === undefined || !["http", "https", "unix", "unixs"].includes(scheme)) {
@@ -78,8 +79,12 @@ export function listenAddresses(text: string): ListenAddress[] {
 
 /** @throws FlagError */
 export function advertisedUrls(flag: FlagName, text: string): string[] {
+  const form =
+    flag === "advertise-client-urls"
+      ? 'in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"'
+      : '"host:port"';
   return urlList(text).map(({ url, host }) => {
-    if (host === "") refuse(`--${flag} "${url}" must be "host:port" (unexpected empty host (${url}))`);
+    if (host === "") refuse(`--${flag} "${url}" must be ${form} (unexpected empty host (${url}))`);
     return url;
   });
 }

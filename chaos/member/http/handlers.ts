@@ -8,7 +8,7 @@ import type { MemberRecord } from "../../../core/index.ts";
 import { checksAt, type HealthOptions, health, runChecks } from "../calls/health.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import { commonNameOf } from "../ports/certificate-rules.ts";
-import { etcdVersion, storageVersion } from "../version.ts";
+import { etcdVersion, storageVersionOf } from "../version.ts";
 import type { Profiles } from "./debug-pprof.ts";
 import { createHttpServer, type TakeOver } from "./http-server.ts";
 import { type JsonGatewayOptions, serveJson } from "./json/gateway.ts";
@@ -259,7 +259,7 @@ export function peerHttp(options: PeerHttpOptions): Server {
 const versionsOf = (options: VersionSource) => ({
   etcdserver: etcdVersion,
   etcdcluster: options.clusterVersion() ?? "not_decided",
-  storage: storageVersion,
+  storage: storageVersionOf(options.clusterVersion()),
 });
 
 /** Ids are JSON numbers as in etcd, and may exceed the range of a JavaScript number. */

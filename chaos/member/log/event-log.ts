@@ -17,7 +17,9 @@ import type { Log } from "./log.ts";
 export interface EventLogOptions {
   readonly log: Log;
   readonly clusterId: ClusterId;
-  readonly member: Pick<Member, "raft" | "members" | "clusterVersion" | "compactedPhysically" | "readCounts">;
+  readonly member: Pick<Member, "raft" | "members" | "clusterVersion" | "compactedPhysically" | "readCounts"> & {
+    readonly counts: Pick<Member["counts"], "compactedEntries">;
+  };
   readonly tickMs: number;
   readonly readRetryMs: number;
   readonly requestTimeoutMs: number;
@@ -47,6 +49,7 @@ export class EventLog {
   #members: ReadonlyMap<MemberId, MemberRecord>;
   #alarms = "";
   #clusterVersion: string | undefined;
+  #compactedEntries = 0;
   #compacted: number;
   #reads = { slow: 0, failed: 0 };
   #tickedMs: number | undefined;
@@ -126,7 +129,12 @@ export class EventLog {
     if (member.clusterVersion !== this.#clusterVersion) this.#logVersion(member.clusterVersion);
     if (member.compactedPhysically !== this.#compacted) {
       this.#compacted = member.compactedPhysically;
-      this.#log.info("finished scheduled compaction", { "compact-revision": this.#compacted });
+      const removed = member.counts.compactedEntries - this.#compactedEntries;
+      this.#compactedEntries += removed;
+      this.#log.info("finished scheduled compaction", {
+        "compact-revision": this.#compacted,
+        "number-of-keys-compacted": removed,
+      });
     }
     this.#logReads(member.readCounts);
     if (this.#publishDueMs !== undefined && nowMs >= this.#publishDueMs) this.#logUnpublished(nowMs);

@@ -43,6 +43,7 @@ export class CallFamilies {
     }
     switch (path) {
       case `${service}KV/Range`:
+      case `${service}KV/RangeStream`:
         this.#ranges.of(String(code === 0)).observe(seconds);
         return;
       case `${service}Maintenance/Hash`:

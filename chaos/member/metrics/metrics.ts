@@ -10,6 +10,7 @@ import { descriptorLimit, systemLimit } from "../ports/file-descriptors.ts";
 import { absentFamilies } from "./absent-families.ts";
 import { CallFamilies } from "./call-families.ts";
 import type { CallMeter, HandledCall } from "./call-meter.ts";
+import { DurationFamilies, operationName } from "./duration-families.ts";
 import { exposed, type Family, histogram, labelled, plain, powers, Tally, TallyTable } from "./exposition.ts";
 import { PeerFamilies } from "./peer-families.ts";
 import type { PeerTraffic } from "./peer-traffic.ts";
@@ -31,6 +32,7 @@ export interface MetricsSource extends StateSource {
 const diskBounds = powers(0.001, 2, 14);
 
 export class Metrics {
+  readonly durations = new DurationFamilies();
   readonly contentType = Registry.PROMETHEUS_CONTENT_TYPE;
   readonly #source: MetricsSource;
   readonly #process = new Registry();
@@ -79,6 +81,7 @@ export class Metrics {
     this.#families = [
       ...stateFamilies(source),
       ...calls.families,
+      ...this.durations.families,
       ...this.#peers.families,
       ...this.#ownFamilies(),
       ...absentFamilies,
@@ -271,13 +274,6 @@ export class Metrics {
     this.#scrapes += 1;
     return text;
   }
-}
-
-/** Returns etcd's name of an operation. */
-function operationName(operation: string): string {
-  if (operation === "compact") return "Compaction";
-  const name = `${operation.slice(0, 1).toUpperCase()}${operation.slice(1)}`;
-  return /^(User|Role)/.test(name) ? `Auth${name}` : name;
 }
 
 /** Metrics of file descriptors and memory, if the system provides them. */

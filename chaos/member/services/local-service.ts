@@ -3,7 +3,7 @@
  */
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { rpcCodeNumbers } from "../../../core/index.ts";
-import type { CallStatus } from "../calls/call-bridge.ts";
+import type { CallOptions, CallStatus } from "../calls/call-bridge.ts";
 import { type CallTarget, type LocalService, unknownStatus } from "../calls/call-router.ts";
 import { CallFailure, ClientGone, OwnClient } from "./client.ts";
 
@@ -36,7 +36,9 @@ export function streamService<In extends DescMessage, Out extends DescMessage>(
   body: (
     client: OwnClient,
     request: MessageShape<In>,
-    send: (reply: MessageShape<Out>) => Promise<void>,
+    /** Also takes a response that is encoded already. */
+    send: (reply: MessageShape<Out> | Uint8Array) => Promise<void>,
+    options: CallOptions,
   ) => Promise<void>,
 ): LocalService {
   return {
@@ -45,7 +47,7 @@ export function streamService<In extends DescMessage, Out extends DescMessage>(
       const abort = new AbortController();
       const client = new OwnClient(target, options, abort.signal);
       /** Resolves when the response has left this process's buffers, so that only one waits there. */
-      const send = (reply: MessageShape<Out>): Promise<void> =>
+      const send = (reply: MessageShape<Out> | Uint8Array): Promise<void> =>
         new Promise((resolve, reject) => {
           if (abort.signal.aborted) {
             reject(new ClientGone());
@@ -53,13 +55,13 @@ export function streamService<In extends DescMessage, Out extends DescMessage>(
           }
           const gone = (): void => reject(new ClientGone());
           abort.signal.addEventListener("abort", gone, { once: true });
-          to.send(toBinary(output, reply), () => {
+          to.send(reply instanceof Uint8Array ? reply : toBinary(output, reply), () => {
             abort.signal.removeEventListener("abort", gone);
             resolve();
           });
         });
       const run = async (bytes: Uint8Array): Promise<void> => {
-        await body(client, decoded(input, bytes, "grpc: failed to unmarshal the received message"), send);
+        await body(client, decoded(input, bytes, "grpc: failed to unmarshal the received message"), send, options);
         to.end(undefined);
       };
       const fail = (error: unknown): void => {

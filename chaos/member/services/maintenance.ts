@@ -21,7 +21,7 @@ import type { LmdbBackend } from "../backend.ts";
 import { statusOf } from "../calls/call-bridge.ts";
 import type { CallTarget, LocalService } from "../calls/call-router.ts";
 import type { Metrics } from "../metrics/metrics.ts";
-import { storageVersion } from "../version.ts";
+import { snapshotVersion } from "../version.ts";
 import { BackendHash } from "./backend-hash.ts";
 import { CallFailure, ClientGone } from "./client.ts";
 import { streamService, unaryService } from "./local-service.ts";
@@ -100,7 +100,7 @@ async function sendSnapshot(
   isGone: () => boolean,
 ): Promise<void> {
   const { configuration } = member.raft;
-  const version = storageVersion;
+  const version = snapshotVersion;
   const view = openAppliedView(backend);
   try {
     const checkClient = (): void => {

@@ -36,5 +36,5 @@ export function statusAnswer(
 
 /** Formats an alarm as etcd does, with a space at the end. */
 function alarmText(record: AlarmRecord): string {
-  return `memberID:${record.memberId} alarm:${record.alarm === "noSpace" ? "NOSPACE" : "CORRUPT"} `;
+  return `memberID:${record.memberId} alarm:${record.alarm === "noSpace" ? "NOSPACE" : "CORRUPT"}`;
 }

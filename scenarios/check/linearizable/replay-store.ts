@@ -374,7 +374,9 @@ export class ReplayStore {
         if (other !== undefined && compareBy(form.target, other, row) === 0) row = other;
       }
       rows?.delete(actual.key);
-      if (row !== undefined && form.keysOnly) row = { ...row, value: "" };
+      // Since etcd 3.7, a read of keys only may omit the lease.
+      if (row !== undefined && form.keysOnly)
+        row = { ...row, value: "", lease: actual.lease === "0" ? "0" : row.lease };
       if (!sameOptional(row, actual)) return this.#wrong(kvText(row), kvText(actual));
     }
     return true;

@@ -65,19 +65,17 @@ describe("etcdutl", () => {
       `"Hash" : ${json.hash}\n"Revision" : 5\n"Keys" : 2\n"Size" : 24576\n"Version" : 3.6.0\n`,
     );
     expect(run("-w", "table", "snapshot", "status", path).stdout.split("\n")[1]).toBe(
-      "|   HASH   | REVISION | TOTAL KEYS | TOTAL SIZE | VERSION |",
+      "│   HASH   │ REVISION │ TOTAL KEYS │ TOTAL SIZE │ VERSION │",
     );
   });
 
-  test("migrate refuses all storage versions except 3.6", () => {
+  test("migrate refuses all storage versions except 3.6 and 3.7", () => {
     mkdirSync(join(directory, "m1", "member"), { recursive: true });
     const to = (target: string, place = "m1") =>
       run("migrate", "--data-dir", join(directory, place), "--target-version", target);
     expect(to("3.6")).toEqual({ stdout: "", stderr: "storage version up-to-date: 3.6.0\n", status: 0 });
     expect(to("3.5")).toMatchObject({ stdout: "", status: 1 });
-    expect(to("3.5").stderr).toMatch(
-      /cannot be migrated to storage version 3.5: its version 3.6.0 is the only supported one/,
-    );
+    expect(to("3.5").stderr).toMatch(/cannot be migrated to storage version 3.5: only 3.6 and 3.7 are supported/);
     expect(to("new").stderr).toMatch(/wrong target version format/);
     expect(to("3.6", "nowhere").stderr).toMatch(/there is no member in/);
   });

@@ -128,18 +128,18 @@ test("a downgrade is checked against the cluster version, lowers it, and appears
     const response = await fetch(`http://127.0.0.1:${port}/version`);
     return ((await response.json()) as { etcdcluster: unknown }).etcdcluster;
   };
-  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.6.0");
+  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.7.0");
   const downgrade = (action: "validate" | "enable" | "cancel", version: string): Promise<string> =>
     outcome(member, { type: "downgrade", action, version });
   expect(await downgrade("validate", "3.4")).toBe("etcdserver: invalid downgrade target version");
   expect(await downgrade("enable", "new")).toBe("etcdserver: wrong downgrade target version format");
-  expect(await downgrade("enable", "3.5")).toBe("ok");
-  expect(await downgrade("validate", "3.5")).toBe("etcdserver: cluster has a downgrade job in progress");
+  expect(await downgrade("enable", "3.6")).toBe("ok");
+  expect(await downgrade("validate", "3.6")).toBe("etcdserver: cluster has a downgrade job in progress");
   const status = await member.call({ type: "status" }).result;
-  expect(status).toMatchObject({ reply: { answer: { downgrade: { enabled: true, targetVersion: "3.5.0" } } } });
-  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.5.0");
-  expect(await downgrade("cancel", "")).toBe("ok");
+  expect(status).toMatchObject({ reply: { answer: { downgrade: { enabled: true, targetVersion: "3.6.0" } } } });
   await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.6.0");
+  expect(await downgrade("cancel", "")).toBe("ok");
+  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.7.0");
 });
 
 test("a snapshot file has the hash that its member reports", async () => {

@@ -87,7 +87,7 @@ test("one source of members is enough", () => {
   expect(readFlags(["--discovery-srv=example", "--initial-cluster=default=http://localhost:2380"], {}, [])).toEqual({
     kind: "refuse",
     error:
-      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
+      'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
   });
   const read = readFlags(["--discovery-srv=example", "--discovery-srv-name=x"], {}, []);
   expect(read.kind === "start" && read.flags.discoverySrv).toEqual({ domain: "example", suffix: "x" });

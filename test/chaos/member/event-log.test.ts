@@ -34,6 +34,7 @@ function told(options: Partial<EventLogOptions> = {}) {
     members: [recordOf(own), recordOf(other)],
     clusterVersion: undefined as string | undefined,
     compactedPhysically: -1,
+    counts: { compactedEntries: 7 },
     readCounts: { slow: 0, failed: 0 },
   };
   const narrator = new EventLog({
@@ -168,7 +169,10 @@ test("a finished compaction is logged", () => {
   const { narrator, member, lines, fields } = told();
   member.compactedPhysically = 12;
   narrator.afterTick(0);
-  expect([lines, fields]).toEqual([["info finished scheduled compaction"], [{ "compact-revision": 12 }]]);
+  expect([lines, fields]).toEqual([
+    ["info finished scheduled compaction"],
+    [{ "compact-revision": 12, "number-of-keys-compacted": 7 }],
+  ]);
 });
 
 test("repeated and timed out read index requests are logged", () => {

@@ -114,7 +114,7 @@ describe("meaning", () => {
       clusterToken: "etcd-cluster",
       clusterIsNew: true,
       backendCommitMs: 100,
-      backendCommitWrites: 10_000,
+      backendCommitWrites: 4_000,
       fsync: true,
       config: {
         tickMs: 100,
@@ -195,7 +195,7 @@ describe("refusals", () => {
     expect(refusal("--listen-peer-urls=")).toBe("no valid URLs given");
     expect(refusal("--listen-peer-urls=http://host:2379")).toBe("expected IP in URL for binding (http://host:2379)");
     expect(refusal("--advertise-client-urls=http://:2379")).toBe(
-      '--advertise-client-urls "http://:2379" must be "host:port" (unexpected empty host (http://:2379))',
+      '--advertise-client-urls "http://:2379" must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (unexpected empty host (http://:2379))',
     );
   });
 
@@ -241,7 +241,7 @@ describe("TLS", () => {
     expect(result).toMatchObject({
       kind: "start",
       warnings: [
-        "--experimental-memory-mlock is deprecated in v3.6 and will be decommissioned in v3.7. Use '--memory-mlock' instead.",
+        "--experimental-memory-mlock is deprecated, and etcd 3.7 refuses it. Use '--memory-mlock' instead.",
         "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.",
         "--v2-deprecation is deprecated and scheduled for removal in v3.8. The default value is enforced, ignoring user input.",
       ],
@@ -328,7 +328,7 @@ describe("a first start", () => {
     expect(problem("m1=nonsense")).toBe(
       "error setting up initial cluster: URL scheme must be http, https, unix, or unixs: nonsense",
     );
-    expect(problem("")).toBe("initial cluster unset and no discovery URL found");
+    expect(problem("")).toBe("initial cluster unset and no discovery endpoints found");
   });
 
   test("accepts a valid list", () => {

@@ -128,7 +128,7 @@ describe("the HTTP side of a client port", () => {
   });
 
   test("maintenance and cluster answers come as JSON too", async () => {
-    expect(await post("/v3/maintenance/status", {})).toMatchObject({ version: "3.6.14", storageVersion: "3.6.0" });
+    expect(await post("/v3/maintenance/status", {})).toMatchObject({ version: "3.7.1", storageVersion: "3.7.0" });
     expect(await post("/v3/maintenance/hashkv", {})).toMatchObject({ hash: expect.any(Number) });
     expect(await post("/v3/cluster/member/list", {})).toMatchObject({ members: [{ name: "m1" }] });
   });

@@ -491,7 +491,7 @@ describe("ends", () => {
     ]);
     await expect
       .poll(() => get("/version"), { timeout: 5_000, interval: 50 })
-      .toEqual([200, '{"etcdserver":"3.6.14","etcdcluster":"3.6.0","storage":"3.6.0"}']);
+      .toEqual([200, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}']);
     expect(await get("/nothing")).toEqual([404, "404 page not found\n"]);
     const [, metrics] = await get("/metrics");
     expect(metrics).toContain("etcd_server_has_leader 1");
