@@ -7,6 +7,7 @@ import { join, relative, sep } from "node:path";
 import type { RunSummary } from "../scenarios/run.ts";
 import { junitOf } from "./junit.ts";
 import { overviewOf } from "./overview.ts";
+import type { OtherRuns } from "./shards/totals.ts";
 
 export interface CampaignRun {
   readonly summary: RunSummary;
@@ -24,7 +25,7 @@ export interface CampaignRun {
 export function writeCampaign(
   out: string,
   runs: readonly CampaignRun[],
-  { planned = runs.length, page = "overview.html" }: { readonly planned?: number; readonly page?: string } = {},
+  { planned, page = "overview.html", ...others }: OtherRuns & { readonly planned?: number; readonly page?: string } = {},
 ): string {
   mkdirSync(out, { recursive: true });
   const rows = runs.map(({ summary, directory }) => ({
@@ -32,8 +33,8 @@ export function writeCampaign(
     link: directory === undefined ? undefined : `${relative(out, directory).split(sep).join("/")}/report.html`,
   }));
   const path = join(out, page);
-  writeFileSync(path, overviewOf(rows, planned));
+  writeFileSync(path, overviewOf(rows, planned, others));
   const summaries = runs.map(({ summary }) => summary);
-  writeFileSync(join(out, "junit.xml"), junitOf(summaries, planned));
+  writeFileSync(join(out, "junit.xml"), junitOf(summaries, planned, others));
   return path;
 }

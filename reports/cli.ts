@@ -11,7 +11,7 @@ export async function run(argv: readonly string[]): Promise<number> {
     case "report":
       return (await import("./report-command.ts")).runReport(rest);
     case "merge":
-      return (await import("./report-command.ts")).runMerge(rest);
+      return (await import("./shards/merge-command.ts")).runMerge(rest);
     case "list":
       return (await import("./list-command.ts")).runList(rest);
     default:

@@ -46,6 +46,9 @@ export const wholeNumber =
     return value;
   };
 
+/** Parses an option that may be given several times. */
+export const repeated = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
+
 /** Some CI systems end a job that prints nothing for ten minutes. */
 const lineEveryMs = 30_000;
 

@@ -6,6 +6,7 @@ import { type VerdictWord, worstVerdict } from "../scenarios/check/verdict.ts";
 import type { RunSummary } from "../scenarios/run.ts";
 import { style } from "./assets/style.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "./html.ts";
+import { type OtherRuns, type RunTotals, runsIn } from "./shards/totals.ts";
 import { findingOf, repeatLine, worstFirst } from "./verdict.ts";
 
 export interface OverviewRow {
@@ -19,22 +20,25 @@ const rowsShownMax = 2_000;
 const order = { violated: 0, unknown: 1, holds: 2 } as const;
 
 /**
- * @param planned number of runs that were requested; if some are missing, the page says so and its verdict is at best
+ * @param requested number of runs that were requested; if some are missing, the page says so and its verdict is at best
  * "unknown"
  * @returns a complete HTML document
  */
-export function overviewOf(rows: readonly OverviewRow[], planned = rows.length): string {
+export function overviewOf(rows: readonly OverviewRow[], requested?: number, others: OtherRuns = {}): string {
+  const { unlisted = [], missingShards } = others;
+  const done = rows.length + runsIn(unlisted);
+  const planned = requested ?? done;
   const sorted = [...rows].sort(
     (a, b) =>
       order[a.summary.verdict] - order[b.summary.verdict] ||
       (a.summary.scenario < b.summary.scenario ? -1 : a.summary.scenario > b.summary.scenario ? 1 : 0) ||
       a.summary.seed - b.summary.seed,
   );
-  const holding = rows.filter(({ summary }) => summary.verdict === "holds").length;
-  const missing = planned - rows.length;
+  const holding = rows.filter(({ summary }) => summary.verdict === "holds").length + runsIn(unlisted);
+  const missing = planned - done;
   const worst = worstVerdict([
     ...rows.map(({ summary }) => summary.verdict),
-    ...(missing > 0 ? ["unknown" as const] : []),
+    ...(missing > 0 || missingShards !== undefined ? ["unknown" as const] : []),
   ]);
   return [
     "<!doctype html>",
@@ -42,27 +46,32 @@ export function overviewOf(rows: readonly OverviewRow[], planned = rows.length):
     `<title>Faultline: ${holding} of ${planned} runs hold</title><style>${style}</style></head><body><main>`,
     `<div class="head"><h1>${countText(holding)} of ${countText(planned)} runs hold</h1><span class="badge ${worst}">${worst}</span></div>`,
     missing > 0 ? `<p>${countText(missing)} runs did not take place, because the command ended early.</p>` : "",
-    scenarioTable(rows),
-    runTable(sorted),
+    missingShards === undefined ? "" : `<p>Incomplete: ${missingShards}. They count as neither passed nor failed.</p>`,
+    scenarioTable(rows, unlisted),
+    runTable(sorted, done),
     "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main></body></html>",
     "",
   ].join("\n");
 }
 
-function scenarioTable(rows: readonly OverviewRow[]): string {
-  const names = [...new Set(rows.map(({ summary }) => summary.scenario))].sort((a, b) => (a < b ? -1 : 1));
+function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotals[]): string {
+  const all = [
+    ...rows.map(({ summary }) => ({ ...summary, runs: 1 })),
+    ...unlisted.map((totals) => ({ ...totals, verdict: "holds" as const })),
+  ];
+  const names = [...new Set(all.map(({ scenario }) => scenario))].sort((a, b) => (a < b ? -1 : 1));
   const numbers = ["runs", "hold", "violated", "unknown", "operations", "time"];
   const columns = [{ title: "scenario" }, ...numbers.map((title) => ({ title, look: "number" }) as const)];
   const cells = names.map((name) => {
-    const runs = rows.filter(({ summary }) => summary.scenario === name).map(({ summary }) => summary);
-    const sum = (value: (run: RunSummary) => number) => runs.reduce((total, run) => total + value(run), 0);
+    const runs = all.filter(({ scenario }) => scenario === name);
+    const sum = (value: (run: RunTotals) => number) => runs.reduce((total, run) => total + value(run), 0);
     const countOf = (verdict: VerdictWord) => {
-      const count = runs.filter((run) => run.verdict === verdict).length;
+      const count = runsIn(runs.filter((run) => run.verdict === verdict));
       return count === 0 ? "0" : `<span class="word ${verdict}">${countText(count)}</span>`;
     };
     return [
       escapeHtml(name),
-      countText(runs.length),
+      countText(runsIn(runs)),
       ...(["holds", "violated", "unknown"] as const).map(countOf),
       countText(sum((run) => run.operations)),
       durationText(sum((run) => run.wallMs)),
@@ -71,7 +80,7 @@ function scenarioTable(rows: readonly OverviewRow[]): string {
   return `<h2>Scenarios</h2>${htmlTable(columns, cells)}`;
 }
 
-function runTable(sorted: readonly OverviewRow[]): string {
+function runTable(sorted: readonly OverviewRow[], done: number): string {
   const columns = [
     { title: "verdict" },
     { title: "scenario" },
@@ -96,7 +105,7 @@ function runTable(sorted: readonly OverviewRow[]): string {
       `<code>${escapeHtml(repeatLine(summary))}</code>`,
     ];
   });
-  const left = sorted.length - rowsShownMax;
+  const left = done - cells.length;
   return [
     "<h2>Runs</h2>",
     htmlTable(columns, cells),

@@ -1,7 +1,8 @@
 /*
- * Reads the text files that users give to commands: plans, histories, verdicts and results of shards.
+ * Reads and replaces the text files that users give to commands: plans, histories, verdicts and results of shards.
  */
-import { readFileSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { decodeText, textBytesMax } from "../scenarios/check/formats/format.ts";
 import { UsageError } from "./exit-code.ts";
@@ -14,4 +15,11 @@ export function readTextFile(path: string): string {
   const decoded = decodeText(path, readFileSync(path), (bytes) => gunzipSync(bytes, { maxOutputLength: textBytesMax }));
   if (!decoded.ok) throw new UsageError(decoded.error);
   return decoded.text;
+}
+
+/** Writes the file in one step, so that a reader never sees a part of it, even if this process is killed. */
+export function replaceTextFile(path: string, text: string): void {
+  const temporary = `${path}.${randomUUID()}.tmp`;
+  writeFileSync(temporary, text, { flush: true });
+  renameSync(temporary, path);
 }

@@ -74,6 +74,7 @@ export function jsonOfRun(run: RunResult, runDirectory: string | undefined): { r
   return {
     scenario: run.scenario,
     seed: run.seed,
+    ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
     verdict: run.verdict,
@@ -106,6 +107,7 @@ export function linesOfRun(run: RunResult, runDirectory: string | undefined): st
   }
   for (const { name, meant, detail } of run.checks)
     if (meant !== undefined) lines.push(`  expected ${name}: ${detail}`);
+  if (run.known !== undefined) lines.push(`  known    ${run.known}`);
   const finding = findingOf(run);
   if (finding !== undefined) lines.push(`  finding  ${finding}`);
   for (const [reason, rows] of groupBy(skipped, ({ fault, detail }) => `${fault}: ${detail}`)) {

@@ -25,6 +25,8 @@ export interface RunResult {
   readonly operations: number;
   /** The command that repeats the run. Absent: its scenario and seed generate the same plan again. */
   readonly repeat?: string;
+  /** The name of the known failure whose plan this run used. Absent: the plan was not taken from `--known`. */
+  readonly known?: string;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
   /** Longest time without an acknowledged write; drills only. */

@@ -18,12 +18,19 @@ export type Shape = (value: unknown, place: string) => ValidationIssue | undefin
 
 export const issueText = ({ place, problem, remedy }: ValidationIssue): string => `${place}: ${problem}; ${remedy}`;
 
+/** Validates the argument of a public function. @throws TypeError with place, problem and remedy */
+export function requireShape(shape: Shape, value: unknown, place: string): void {
+  const issue = shape(value, place);
+  if (issue !== undefined) throw new TypeError(issueText(issue));
+}
+
 /** Describes a value in an error message, in at most 60 characters. */
 export function describeValue(value: unknown): string {
   if (value === undefined) return "nothing";
   if (Array.isArray(value)) return "a list";
   if (typeof value === "object" && value !== null) return "an object";
-  const text = JSON.stringify(value);
+  if (typeof value === "function") return "a function";
+  const text = typeof value === "string" ? JSON.stringify(value) : String(value);
   return text.length > 60 ? `${text.slice(0, 57)}…` : text;
 }
 
@@ -42,6 +49,11 @@ export const trueOrFalse: Shape = (value, place) =>
   typeof value === "boolean"
     ? undefined
     : { place, problem: `${describeValue(value)} is neither true nor false`, remedy: "write true or false" };
+
+export const aFunction: Shape = (value, place) =>
+  typeof value === "function"
+    ? undefined
+    : { place, problem: `${describeValue(value)} is not a function`, remedy: "write a function" };
 
 /** A string that is not empty. */
 export const name: Shape = (value, place) =>
@@ -111,7 +123,7 @@ export function objectOf(needed: Fields, optional: Fields = {}): Shape {
         const issue = shape(value[field], `${place}.${field}`);
         if (issue !== undefined) return issue;
       } else if (Object.hasOwn(needed, field)) {
-        return { place: `${place}.${field}`, problem: "is missing", remedy: "add it, or generate the plan again" };
+        return { place: `${place}.${field}`, problem: "is missing", remedy: "add it" };
       }
     }
     return undefined;

@@ -3,17 +3,18 @@
  * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
  */
 import { existsSync } from "node:fs";
-import { runVerb, wholeNumber } from "../../reports/command.ts";
+import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { readTextFile } from "../../reports/text-file.ts";
 import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
-import { scenarioNamed, scenarios } from "../../scenarios/index.ts";
+import { scenarios } from "../../scenarios/index.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import { parsePlan } from "../../scenarios/plan-format.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
-import { didYouMean } from "../../scenarios/similar-names.ts";
 import { Interruption } from "../cluster/interruption.ts";
+import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
+import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
 import {
   type DrilledRun,
   type DrillOptions,
@@ -30,6 +31,7 @@ import { overTls, parseTarget, type Target, targetName } from "./target.ts";
 interface DrillFlags {
   readonly target: string;
   readonly seed?: number;
+  readonly from?: readonly string[];
   readonly plan?: string;
   readonly network: string;
   readonly tls?: boolean;
@@ -60,6 +62,7 @@ export function run(argv: readonly string[]): Promise<number> {
         "seed of the plans (default: derived from the current time)",
         wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
       )
+      .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
       .option("--plan <file>", "run this plan.json instead of a scenario")
       .option(
         "--network <kind>",
@@ -94,31 +97,31 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   const target = flags.tls === true && !("problem" in parsed) ? overTls(parsed) : parsed;
   if ("problem" in target) throw new UsageError(target.problem);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
-  const plans = flags.plan === undefined ? plansOf(names, target, seed) : [readPlan(flags.plan, names)];
+  const { from = [] } = flags;
+  const plans = flags.plan === undefined ? await plansOf({ names, from }, target, seed) : [readPlan(flags.plan, [...names, ...from])];
   const chosen = await chooseNetwork(flags.network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(plans, { target, network: chosen.network, flags });
 }
 
-function plansOf(names: readonly string[], target: Target, seed: number): readonly Plan[] {
-  const chosen =
-    names.length === 0
+async function plansOf(
+  { names, from }: { readonly names: readonly string[]; readonly from: readonly string[] },
+  target: Target,
+  seed: number,
+): Promise<readonly Plan[]> {
+  const files = await loadScenarioFiles(from, names);
+  const builtIn =
+    names.length + files.length === 0
       ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
-      : names.map((name) => scenarioForDrill(name, target));
-  return chosen.map((scenario) => generateDrill(scenario, seed));
-}
-
-function scenarioForDrill(name: string, target: Target): Scenario {
-  const scenario = scenarioNamed(name);
-  if (scenario === undefined) {
-    const known = scenarios.map((one) => one.name);
-    throw new UsageError(
-      `no scenario is named "${name}"; ${didYouMean(name, known, "faultline list scenarios shows all")}`,
-    );
+      : names.map(builtInScenario);
+  for (const scenario of [...builtIn, ...files.map((file) => file.scenario)]) {
+    const why = whyNotDrilled(scenario, target);
+    if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
   }
-  const why = whyNotDrilled(scenario, target);
-  if (why !== undefined) throw new UsageError(`scenario ${name} ${why}`);
-  return scenario;
+  return [
+    ...builtIn.map((scenario) => generateDrill(scenario, seed)),
+    ...files.map(({ compiled }) => verifiedPlanOfFile(compiled, seed, generateDrill)),
+  ];
 }
 
 function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: Target): string | undefined {

@@ -3,8 +3,9 @@
  * does not depend on which thread finishes first.
  */
 import { Piscina } from "piscina";
+import { UsageError } from "../../reports/exit-code.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import runTask, { type RunTask } from "./worker.ts";
+import runTask, { type RunTask, type TaskOutcome } from "./worker.ts";
 
 export interface PoolOptions {
   /** Number of threads; 1 runs everything on the current thread. */
@@ -25,19 +26,19 @@ async function runHere(tasks: readonly RunTask[], { onResult, signal }: PoolOpti
     // Lets the process handle signals between two runs.
     await new Promise((resolve) => setImmediate(resolve));
     if (signal.aborted) return;
-    onResult(runTask(task));
+    onResult(resultOf(runTask(task)));
   }
 }
 
 async function runOnThreads(tasks: readonly RunTask[], { jobs, onResult, signal }: PoolOptions): Promise<void> {
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  const pool = new Piscina<RunTask, RunResult>({
+  const pool = new Piscina<RunTask, TaskOutcome>({
     filename: new URL(`./worker.${extension}`, import.meta.url).href,
     minThreads: jobs,
     maxThreads: jobs,
     ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),
   });
-  const waiting = new Map<number, RunResult>();
+  const waiting = new Map<number, TaskOutcome>();
   let nextOut = 0;
   let nextIn = 0;
   const runOne = async (): Promise<void> => {
@@ -48,7 +49,7 @@ async function runOnThreads(tasks: readonly RunTask[], { jobs, onResult, signal 
       waiting.set(position, await pool.run(task, { signal }));
       for (let result = waiting.get(nextOut); result !== undefined; result = waiting.get(nextOut)) {
         waiting.delete(nextOut);
-        onResult(result);
+        onResult(resultOf(result));
         nextOut += 1;
       }
     }
@@ -60,4 +61,9 @@ async function runOnThreads(tasks: readonly RunTask[], { jobs, onResult, signal 
   } finally {
     await pool.destroy();
   }
+}
+
+function resultOf(outcome: TaskOutcome): RunResult {
+  if ("usageError" in outcome) throw new UsageError(outcome.usageError);
+  return outcome;
 }

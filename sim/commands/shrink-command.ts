@@ -9,7 +9,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/verdict.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import { serialisePlan } from "../../scenarios/plan-format.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import { failureOf } from "../campaign/failure.ts";
 import { runPlan } from "../runner.ts";
 import { shrinkPlan, sizeOf } from "../shrink.ts";
 import { readPlan } from "./plan-command.ts";
@@ -62,12 +62,6 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     ].join("\n")}\n`,
   );
   return exitCodes.passed;
-}
-
-/** The first violated check and its rule, for example `linearizable: real-time`; undefined when all checks hold. */
-function failureOf(result: RunResult): string | undefined {
-  const check = result.checks.find(({ verdict }) => verdict === "violated");
-  return check === undefined ? undefined : `${check.name}: ${check.violations[0]?.rule ?? "violated"}`;
 }
 
 function reportOf(

@@ -1,21 +1,16 @@
 /*
  * `faultline sim` runs scenarios with many seeds in the simulator. It prints the runs that fail, and a summary.
  */
-import { mkdirSync, rmSync } from "node:fs";
+import { createHash } from "node:crypto";
 import { availableParallelism } from "node:os";
-import { dirname, join } from "node:path";
-import { writeBlob } from "../../reports/blob.ts";
-import { type CampaignRun, writeCampaign } from "../../reports/campaign.ts";
-import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
-import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { summaryOf, toolVersion } from "../../reports/run-directory.ts";
-import { jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
-import { missingViolations } from "../../scenarios/check/expected-violation.ts";
-import { scenarios as allScenarios, scenarioNamed } from "../../scenarios/index.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import { join } from "node:path";
+import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
+import { UsageError } from "../../reports/exit-code.ts";
+import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
+import { scenarios as allScenarios } from "../../scenarios/index.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
-import { didYouMean } from "../../scenarios/similar-names.ts";
-import { runTasks } from "../campaign/pool.ts";
+import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
+import { planOf } from "../runner.ts";
 import {
   type ChosenRun,
   chooseRuns,
@@ -26,11 +21,16 @@ import {
   shardOfRunner,
 } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
-import { commitOf } from "./commit.ts";
+import { runCampaign } from "./run-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
-import { defaultOut, writeRun } from "./write-run-command.ts";
+import { defaultOut } from "./write-run-command.ts";
+
+const shrinkSDefault = 60;
 
 interface Flags {
+  readonly from?: readonly string[];
+  readonly known?: string;
+  readonly shrinkS?: number;
   readonly seed?: number;
   readonly seeds?: string;
   readonly jobs?: number;
@@ -54,6 +54,7 @@ export function run(argv: readonly string[]): Promise<number> {
           "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
       )
       .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all)")
+      .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
       .option(
         "--seed <n>",
         "run every chosen scenario with this seed (default: 1)",
@@ -63,6 +64,8 @@ export function run(argv: readonly string[]): Promise<number> {
       .option("--jobs <n>", "number of threads (default: one for each core)", wholeNumber({ min: 1, max: 1_024 }))
       .option("--shard <i/n>", "run only the seeds of shard i of n (default: from the variables of the CI runner)")
       .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
+      .option("--known <dir>", "directory of known failures: run them first, and add new ones with their smallest plans")
+      .option("--shrink-s <n>", `with --known: time limit for shrinking, in seconds (default: ${shrinkSDefault})`, wholeNumber({ min: 0, max: 86_400 }))
       .option(
         "--verify",
         "run each plan twice side by side and fail when the runs differ; encode and decode every message",
@@ -95,7 +98,7 @@ export function run(argv: readonly string[]): Promise<number> {
           `\nSmall scenarios, for --exhaustive:\n${smallScenarioHelp()}` +
           "A search that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
           "\nExamples:\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
-          "  faultline sim --exhaustive new-leader-reads\n",
+          "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
       )
       .action(async (names: readonly string[], flags: Flags) =>
         setExit(await (flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags))),
@@ -105,6 +108,9 @@ export function run(argv: readonly string[]): Promise<number> {
 
 function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
   for (const [flag, value] of [
+    ["--from", flags.from],
+    ["--known", flags.known],
+    ["--shrink-s", flags.shrinkS],
     ["--seed", flags.seed],
     ["--seeds", flags.seeds],
     ["--jobs", flags.jobs],
@@ -137,7 +143,13 @@ async function campaign(names: readonly string[], flags: Flags): Promise<number>
   ] as const) {
     if (value !== undefined) throw new UsageError(`${flag} needs --exhaustive: add it, or leave ${flag} out`);
   }
-  const scenarios = scenariosOf(names);
+  if (flags.shrinkS !== undefined && flags.known === undefined) {
+    throw new UsageError("--shrink-s needs --known: add it, or leave --shrink-s out");
+  }
+  const files = await loadScenarioFiles(flags.from ?? [], names);
+  const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
+  named.forEach(requireSimulated);
+  const scenarios = named.length > 0 ? named : allScenarios.filter(({ worlds }) => worlds.includes("sim"));
   const shard = shardOf(flags);
   const runs = chooseRuns({ scenarios, seeds: seedsOf(flags), shard });
   if (runs.length === 0 && flags.shard === undefined) {
@@ -145,150 +157,56 @@ async function campaign(names: readonly string[], flags: Flags): Promise<number>
       `no seed of --seeds ${flags.seeds} belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here`,
     );
   }
-  const left = scenariosWithoutRun(names, runs);
+  const left = scenariosWithoutRun(named, runs);
   if (left.length > 0 && shard === undefined) {
     process.stderr.write(`without a run, because each seed runs one scenario: ${left.join(", ")}\n`);
   }
-  // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
-  if (shard !== undefined) rmSync(blobPathOf(flags, shard), { force: true });
+  // Reports most mistakes in a file before any thread starts.
+  for (const { scenario, compiled } of files) {
+    const first = runs.find((run) => run.scenario === scenario);
+    if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, planOf);
+  }
+  const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const keep = runs.length === 1 && flags.out !== undefined;
   const tasks = runs.map(({ scenario, seed }): RunTask => {
-    const invariants = flags.withoutInvariants !== true;
-    return { scenario: scenario.name, seed, verify: flags.verify === true, invariants, keep };
+    const file = files.find((one) => one.scenario === scenario)?.compiled;
+    return { scenario: scenario.name, file, seed, keep, ...mode };
   });
-  const tally = new Tally(tasks.length, flags);
-  const stop = new AbortController();
-  const interrupt = (): void => stop.abort();
-  process.once("SIGINT", interrupt);
-  process.once("SIGTERM", interrupt);
-  try {
-    const jobs = Math.min(flags.jobs ?? availableParallelism(), Math.max(1, tasks.length));
-    await runTasks(tasks, { jobs, signal: stop.signal, onResult: (result) => tally.add(result) });
-  } finally {
-    process.removeListener("SIGINT", interrupt);
-    process.removeListener("SIGTERM", interrupt);
-  }
-  tally.finish(stop.signal.aborted);
-  writeResults(tally.runs, { scenarios, flags, shard, planned: tasks.length });
-  const unseen = missingViolations(tally.runs.map(({ summary }) => summary));
-  for (const text of unseen) process.stderr.write(`violated ${text}\n`);
-  if (tally.failed > 0 || unseen.length > 0) return exitCodes.failed;
-  return stop.signal.aborted ? exitCodes.interrupted : exitCodes.passed;
+  return runCampaign({
+    tasks,
+    mode,
+    jobs: Math.min(flags.jobs ?? availableParallelism(), Math.max(1, tasks.length)),
+    shard: shard && { ...shard, config: configOf(scenarios, files, flags), blob: blobPathOf(flags, shard) },
+    known: flags.known,
+    shrinkMs: (flags.shrinkS ?? shrinkSDefault) * 1_000,
+    out: flags.out,
+    json: flags.json === true,
+  });
 }
 
-/** Counts results, prints the failed ones, and writes their run directories. */
-class Tally {
-  readonly #total: number;
-  readonly #flags: Flags;
-  readonly #progress = new Progress();
-  readonly #startedMs = performance.now();
-  #events = 0;
-  failed = 0;
-  readonly runs: CampaignRun[] = [];
-
-  constructor(total: number, flags: Flags) {
-    this.#total = total;
-    this.#flags = flags;
-  }
-
-  add(result: RunResult): void {
-    this.#events += result.events ?? 0;
-    const holds = result.verdict === "holds";
-    if (!holds) this.failed += 1;
-    const kept = !holds || result.history.length > 0 ? writeRun(result, this.#flags.out ?? defaultOut) : undefined;
-    this.runs.push({ summary: summaryOf(result), directory: kept });
-    if (this.#flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
-    if (!holds || (this.#total === 1 && !this.#flags.json)) {
-      this.#progress.clear();
-      process.stderr.write(`${linesOfRun(result, kept).join("\n")}\n`);
-    }
-    this.#show();
-  }
-
-  finish(interrupted: boolean): void {
-    this.#progress.clear();
-    const seconds = (performance.now() - this.#startedMs) / 1_000;
-    const rate = (this.runs.length / Math.max(seconds, 0.001)).toFixed(1);
-    const speed = (this.#events / Math.max(seconds, 0.001) / 1e6).toFixed(2);
-    const done = interrupted ? `interrupted after ${this.runs.length} of ${this.#total}` : `${this.runs.length}`;
-    process.stderr.write(
-      `${done} runs, ${this.failed} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)\n`,
-    );
-  }
-
-  #show(): void {
-    const seconds = (performance.now() - this.#startedMs) / 1_000;
-    const rate = this.runs.length / Math.max(seconds, 0.001);
-    const left = Math.ceil((this.#total - this.runs.length) / Math.max(rate, 0.001));
-    this.#progress.show(
-      `${this.runs.length}/${this.#total} runs, ${rate.toFixed(1)}/s, ${this.failed} failed, ${left} s left`,
-    );
-  }
-}
-
-/**
- * Writes the results over many runs: with --out an overview page and a JUnit file, and the file of a shard if all of its
- * runs took place.
- */
-function writeResults(
-  runs: readonly CampaignRun[],
-  campaign: {
-    readonly scenarios: readonly Scenario[];
-    readonly flags: Flags;
-    readonly shard: Shard | undefined;
-    readonly planned: number;
-  },
-): void {
-  const { flags, shard, planned } = campaign;
-  if (flags.out !== undefined && planned > 1) {
-    process.stderr.write(`report   ${writeCampaign(flags.out, runs, { planned })}\n`);
-  }
-  if (shard === undefined || runs.length < planned) return;
-  const path = blobPathOf(flags, shard);
-  mkdirSync(dirname(path), { recursive: true });
-  const { index, count } = shard;
-  const names = campaign.scenarios.map((scenario) => scenario.name).join(" ");
-  const config = `${names} --seeds ${flags.seeds ?? flags.seed ?? 1}${flags.verify ? " --verify" : ""}`;
-  const commit = commitOf();
-  writeBlob(path, {
-    format: "faultline-shard",
-    version: 1,
-    tool: toolVersion,
-    commit,
-    config,
-    shard: { index, count },
-    runs: runs.map(({ summary }) => summary),
-  });
-  process.stderr.write(`shard    ${path}\n`);
+/** Describes the campaign. It includes a hash of each scenario file, so that shards of two versions cannot be merged. */
+function configOf(scenarios: readonly Scenario[], files: readonly ScenarioFile[], flags: Flags): string {
+  return [
+    ...scenarios.map(({ name }) => name),
+    ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
+    `--seeds ${flags.seeds ?? flags.seed ?? 1}`,
+    ...(flags.verify ? ["--verify"] : []),
+    ...(flags.withoutInvariants ? ["--without-invariants"] : []),
+  ].join(" ");
 }
 
 const blobPathOf = ({ blob, out }: Flags, { index, count }: Shard): string =>
   blob ?? join(out ?? defaultOut, `shard-${index}-of-${count}.json`);
 
 /** The scenarios on the command line that no seed runs. */
-function scenariosWithoutRun(names: readonly string[], runs: readonly ChosenRun[]): readonly string[] {
+function scenariosWithoutRun(named: readonly Scenario[], runs: readonly ChosenRun[]): readonly string[] {
   const withRun = new Set(runs.map(({ scenario }) => scenario.name));
-  return names.filter((name) => !withRun.has(name));
+  return named.map(({ name }) => name).filter((name) => !withRun.has(name));
 }
 
-function scenariosOf(names: readonly string[]): readonly Scenario[] {
-  const simulated = allScenarios.filter((scenario) => scenario.worlds.includes("sim"));
-  if (names.length === 0) return simulated;
-  return names.map((name) => {
-    const scenario = scenarioNamed(name);
-    if (scenario === undefined) {
-      const known = allScenarios.map((one) => one.name);
-      throw new UsageError(
-        `no scenario is named "${name}"; ${didYouMean(name, known, "faultline list scenarios shows all")}`,
-      );
-    }
-    if (!scenario.worlds.includes("sim")) {
-      throw new UsageError(
-        `scenario ${name} does not run in the simulator: ${scenario.worldsWhy ?? "use faultline drill"}`,
-      );
-    }
-    return scenario;
-  });
+function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
+  if (worlds.includes("sim")) return;
+  throw new UsageError(`scenario ${name} does not run in the simulator: ${worldsWhy ?? "use faultline drill"}`);
 }
 
 function seedsOf(flags: Flags): SeedRange | { readonly seed: number } {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { mergeBlobs, readBlob, type ShardBlob, writeBlob } from "../../reports/blob.ts";
+import { mergeBlobs, readBlob, type ShardBlob, writeBlob } from "../../reports/shards/blob.ts";
 import { summaryOf } from "../../reports/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";
 
@@ -21,8 +21,8 @@ const blobOf = (index: number, count: number, seeds: readonly number[], change: 
 });
 
 test("the runs of all shards are merged in order of scenario and seed, whatever the order of the files", () => {
-  const runs = mergeBlobs([blobOf(2, 2, [9, 1, 3]), blobOf(1, 2, [4, 2])]);
-  expect(runs.map(({ seed }) => seed)).toEqual([1, 2, 3, 4, 9]);
+  const { runs } = mergeBlobs([blobOf(2, 2, [9, 1, 3]), blobOf(1, 2, [4, 2])]);
+  expect(runs.map(({ summary }) => summary.seed)).toEqual([1, 2, 3, 4, 9]);
 });
 
 test("a merge refuses shards of different commits, settings or counts, and names the file", () => {
@@ -32,8 +32,8 @@ test("a merge refuses shards of different commits, settings or counts, and names
   expect(() => mergeBlobs([whole, blobOf(2, 3, [1])])).toThrow(/one of 3 shards/);
 });
 
-test("a merge refuses a campaign with a missing shard or one that occurs twice", () => {
-  expect(() => mergeBlobs([blobOf(1, 3, [0]), blobOf(3, 3, [2])])).toThrow("shards 2 of 3 are missing");
+test("a merge names missing shards, and refuses one that occurs twice", () => {
+  expect(mergeBlobs([blobOf(1, 3, [0]), blobOf(3, 3, [2])]).missing).toEqual([2]);
   expect(() => mergeBlobs([blobOf(1, 2, [0]), blobOf(1, 2, [0])])).toThrow(/both shard 1/);
   expect(() => mergeBlobs([])).toThrow(/nothing to merge/);
 });

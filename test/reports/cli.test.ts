@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { writeBlob } from "../../reports/blob.ts";
+import { writeBlob } from "../../reports/shards/blob.ts";
 import { run } from "../../reports/cli.ts";
 import { RunDirectory, summaryOf } from "../../reports/run-directory.ts";
 import type { Plan } from "../../scenarios/plan.ts";

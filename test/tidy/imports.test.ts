@@ -45,6 +45,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
 /** Whether a file implements a command of the command line. */
 const isCli = (file: SourceFile): boolean =>
   /(?:^|\/)(?:cli|[a-z-]*command)\.ts$/.test(file.path) ||
+  /^sim\/(?:commands|campaign)\//.test(file.path) ||
   file.path.startsWith("chaos/ctl/") ||
   file.path === "chaos/member/main.ts";
 

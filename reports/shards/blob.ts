@@ -1,16 +1,20 @@
 /*
  * Files with the results of one shard of a campaign, and their merge. Each shard runs its own part of the seeds. A
- * merge refuses shards of different code or settings, and an incomplete set: the total would describe a campaign that
- * did not run.
+ * merge refuses shards of different code or settings: the total would describe a campaign that did not run.
  */
-import { writeFileSync } from "node:fs";
-import type { RunSummary } from "../scenarios/run.ts";
-import { UsageError } from "./exit-code.ts";
-import { readTextFile } from "./text-file.ts";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { RunSummary } from "../../scenarios/run.ts";
+import type { CampaignRun } from "../campaign.ts";
+import { UsageError } from "../exit-code.ts";
+import { runNameOf } from "../run-directory.ts";
+import { readTextFile, replaceTextFile } from "../text-file.ts";
+import type { RunTotals } from "./totals.ts";
 
 export interface ShardBlob {
   readonly format: "faultline-shard";
-  readonly version: 1;
+  /** 2 if the file has `unlisted`. */
+  readonly version: 1 | 2;
   /** Name and version of the program. */
   readonly tool: string;
   /** Commit of the program; "unknown" outside a git checkout. */
@@ -20,10 +24,21 @@ export interface ShardBlob {
   /** `index` is in 1..`count`, as in `--shard index/count`. */
   readonly shard: { readonly index: number; readonly count: number };
   readonly runs: readonly RunSummary[];
+  /** Passed runs that are not in `runs`. */
+  readonly unlisted?: readonly RunTotals[];
+}
+
+export interface MergedShards {
+  /** In order of scenario and seed. */
+  readonly runs: readonly CampaignRun[];
+  readonly unlisted: readonly RunTotals[];
+  /** Numbers of the shards without a result, out of `count`. */
+  readonly missing: readonly number[];
+  readonly count: number;
 }
 
 export function writeBlob(path: string, blob: ShardBlob): void {
-  writeFileSync(path, `${JSON.stringify(blob)}\n`);
+  replaceTextFile(path, `${JSON.stringify(blob)}\n`);
 }
 
 /** @throws UsageError when the file is missing or is not the result of a shard */
@@ -38,16 +53,12 @@ export function readBlob(path: string): ShardBlob {
   if (blob?.format !== "faultline-shard" || !Array.isArray(blob.runs) || blob.shard === undefined) {
     throw new UsageError(`${path} is not the result of a shard; give files that faultline sim --shard wrote`);
   }
-  if (blob.version !== 1) throw new UsageError(`${path} has version ${blob.version}, this program reads version 1`);
+  if (blob.version !== 1 && blob.version !== 2) throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 and 2`);
   return blob as ShardBlob;
 }
 
-/**
- * Returns the runs of all shards, in order of scenario and seed.
- *
- * @throws UsageError when shards are missing, occur twice or belong to different campaigns
- */
-export function mergeBlobs(blobs: readonly { readonly path: string; readonly blob: ShardBlob }[]): RunSummary[] {
+/** @throws UsageError when shards occur twice or belong to different campaigns */
+export function mergeBlobs(blobs: readonly { readonly path: string; readonly blob: ShardBlob }[]): MergedShards {
   const [first, ...others] = blobs;
   if (first === undefined) throw new UsageError("nothing to merge; give the files of all shards");
   for (const { path, blob } of others) {
@@ -74,8 +85,21 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   const missing = Array.from({ length: count }, (_, position) => position + 1).filter(
     (index) => !pathOfIndex.has(index),
   );
-  if (missing.length > 0) throw new UsageError(`shards ${missing.join(", ")} of ${count} are missing`);
-  return blobs
-    .flatMap(({ blob }) => blob.runs)
-    .sort((a, b) => (a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed));
+  const all = blobs.flatMap(({ path, blob }) => blob.runs.map((summary) => runBeside(path, summary)));
+  // Every shard runs the known failures, but each counts once. A failed run takes precedence.
+  const unique = new Map<unknown, CampaignRun>();
+  for (const run of all) {
+    const key = run.summary.known ?? run;
+    if ((unique.get(key)?.summary.verdict ?? "holds") === "holds") unique.set(key, run);
+  }
+  const runs = [...unique.values()].sort(({ summary: a }, { summary: b }) =>
+    a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed,
+  );
+  return { runs, unlisted: blobs.flatMap(({ blob }) => blob.unlisted ?? []), missing, count };
+}
+
+/** Finds the directory of a failed run beside the result file of its shard. */
+function runBeside(path: string, summary: RunSummary): CampaignRun {
+  const directory = join(dirname(path), runNameOf(summary));
+  return { summary, directory: summary.verdict !== "holds" && existsSync(directory) ? directory : undefined };
 }

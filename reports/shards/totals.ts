@@ -1,0 +1,61 @@
+/*
+ * Sums over the passed runs that a large campaign does not list one by one. The summaries of a million runs would take
+ * more than a gigabyte, in memory and in each result file.
+ */
+import type { RunSummary } from "../../scenarios/run.ts";
+
+/** Passed runs that all shards of a campaign list together. Failed runs are always listed. */
+export const listedRunsMax = 10_000;
+
+/** Passed runs of one scenario. */
+export interface RunTotals {
+  readonly scenario: string;
+  readonly runs: number;
+  readonly operations: number;
+  readonly wallMs: number;
+}
+
+/** The runs of a campaign that a report cannot list. */
+export interface OtherRuns {
+  readonly unlisted?: readonly RunTotals[];
+  /** A clause that names the shards without a result. */
+  readonly missingShards?: string | undefined;
+}
+
+export const runsIn = (totals: readonly RunTotals[]): number => totals.reduce((sum, { runs }) => sum + runs, 0);
+
+/** Decides for each run of a campaign whether it is listed or only counted. */
+export class RunCounter {
+  readonly #totals = new Map<string, RunTotals>();
+  readonly #expectations = new Map<string, number>();
+  #left: number;
+
+  constructor(listedMax: number) {
+    this.#left = listedMax;
+  }
+
+  get totals(): readonly RunTotals[] {
+    return [...this.#totals.values()];
+  }
+
+  /** Returns false if the caller has to list the run. */
+  absorbs(run: RunSummary): boolean {
+    if (run.verdict !== "holds" || run.known !== undefined) return false;
+    if (this.#decidesExpectation(run) || this.#left-- > 0) return false;
+    const { scenario } = run;
+    const { runs = 0, operations = 0, wallMs = 0 } = this.#totals.get(scenario) ?? {};
+    const sums = { runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs };
+    this.#totals.set(scenario, { scenario, ...sums });
+    return true;
+  }
+
+  /** `missingViolations` needs one run that shows an expected violation, or `withinSeeds` runs that do not. */
+  #decidesExpectation({ scenario, checks }: RunSummary): boolean {
+    const meant = checks.find((check) => check.meant !== undefined)?.meant;
+    if (meant === undefined) return false;
+    const key = `${meant.wasSeen} ${scenario}`;
+    const count = (this.#expectations.get(key) ?? 0) + 1;
+    this.#expectations.set(key, count);
+    return count <= (meant.wasSeen ? 1 : meant.withinSeeds);
+  }
+}

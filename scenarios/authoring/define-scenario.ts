@@ -1,0 +1,116 @@
+/*
+ * Completes a user's scenario with defaults. It validates the fields, because `--from` does not check types. Faults,
+ * settings and operations are validated later, as parts of each generated plan.
+ */
+import { checkNames } from "../check/all.ts";
+import { standardChecks } from "../checks.ts";
+import type { PlannedFault } from "../faults.ts";
+import type { Scenario } from "../scenario.ts";
+import {
+  aFunction,
+  either,
+  isRecord,
+  listOf,
+  name,
+  objectOf,
+  oneOfTexts,
+  requireShape,
+  type Shape,
+  trueOrFalse,
+  wholeNumber,
+} from "../shape.ts";
+import type { FaultGenerator } from "./fault-kinds.ts";
+import { workload } from "./workload.ts";
+
+export interface ScenarioOptions extends Partial<Omit<Scenario, "name" | "faults" | "durationMs">> {
+  /** Names the scenario in results and run directories. */
+  readonly name: string;
+  /** Faults at fixed times from `at`, random ones from `faults`, or your own function of the seed's random stream. */
+  readonly faults?: FaultGenerator | readonly (PlannedFault | FaultGenerator)[];
+  /** Length of the phase with faults. Default: 30,000. */
+  readonly durationMs?: number | Scenario["durationMs"];
+}
+
+/**
+ * Defines a scenario for `faultline sim --from` and `faultline drill --from`. By default it has three voters, the
+ * standard workload, no faults and the standard checks, and runs in both worlds.
+ *
+ * @throws TypeError that names the wrong field
+ */
+export function scenario(options: ScenarioOptions): Scenario {
+  return scenarioOfValue(options);
+}
+
+/** As {@link scenario}, for the default export of a file. A complete scenario stays as it is. */
+export function scenarioOfValue(value: unknown): Scenario {
+  assertOptions(value);
+  const { faults = [], durationMs = 30_000, ...given } = value;
+  const durations = typeof durationMs === "number" ? { sim: durationMs, real: durationMs } : durationMs;
+  return {
+    why: "All checks hold.",
+    worlds: ["sim", "real"],
+    cluster: { voters: 3 },
+    workload: workload(),
+    checks: standardChecks,
+    ...given,
+    durationMs: durations,
+    faults: typeof faults === "function" ? faults : generatorOf(faults, durations),
+  };
+}
+
+function generatorOf(
+  parts: readonly (PlannedFault | FaultGenerator)[],
+  { sim, real }: Scenario["durationMs"],
+): FaultGenerator {
+  const longestMs = Math.max(real, ...[sim].flat());
+  for (const [position, part] of parts.entries()) {
+    if (typeof part === "function" || part.atMs < longestMs) continue;
+    throw new TypeError(
+      `scenario.faults[${position}]: ${part.atMs} ms is not before the end at ${longestMs} ms; move the fault, or raise durationMs`,
+    );
+  }
+  return (context) => [
+    ...parts.filter((part) => typeof part !== "function"),
+    ...parts
+      .filter((part) => typeof part === "function")
+      .flatMap((generate, position) => generate({ ...context, random: context.random.fork(`part/${position}`) })),
+  ];
+}
+
+const validatedInPlan: Shape = () => undefined;
+const functionOr = (shape: Shape): Shape =>
+  either({ yes: aFunction, no: shape }, (value) => typeof value === "function");
+const oneOrMore = (shape: Shape): Shape =>
+  either({ yes: listOf(shape), no: shape }, (value) => Array.isArray(value) && value.length > 0);
+const timeMs = wholeNumber({ min: 0, max: 86_400_000 });
+
+const optionsShape = objectOf(
+  { name },
+  {
+    why: name,
+    worlds: listOf(oneOfTexts(["sim", "real"])),
+    worldsWhy: name,
+    ownMembersWhy: name,
+    cluster: objectOf(
+      { voters: oneOrMore(wholeNumber({ min: 1, max: 15 })) },
+      {
+        spares: oneOrMore(wholeNumber({ min: 0, max: 15 })),
+        config: validatedInPlan,
+        memberConfig: aFunction,
+        swarm: trueOrFalse,
+        clockOffsetMsMax: validatedInPlan,
+      },
+    ),
+    link: validatedInPlan,
+    workload: aFunction,
+    faults: functionOr(listOf(functionOr(objectOf({ atMs: timeMs, fault: validatedInPlan })))),
+    healAllAtOnce: functionOr(trueOrFalse),
+    durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
+    checks: listOf(oneOfTexts(checkNames)),
+    meant: validatedInPlan,
+  } satisfies { readonly [Field in Exclude<keyof Scenario, "name">]: Shape },
+);
+
+function assertOptions(value: unknown): asserts value is ScenarioOptions {
+  requireShape(optionsShape, value, "scenario");
+}

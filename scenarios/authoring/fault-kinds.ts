@@ -1,0 +1,50 @@
+/*
+ * The kinds of random faults that users select by name. A correct cluster survives every combination of them.
+ */
+import type { PlannedFault } from "../faults.ts";
+import type { GenerationContext } from "../scenario.ts";
+import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../shape.ts";
+import * as swarm from "../swarm.ts";
+
+const faultKinds = {
+  partitions: [swarm.isolation, swarm.partitions],
+  crashes: [swarm.kills],
+  pauses: [swarm.pauses],
+  powerLosses: [swarm.powerLosses],
+  oneWayCuts: [swarm.oneWayCuts],
+  badLinks: [swarm.badLinks],
+  cloggedLinks: [swarm.clogs],
+  slowDisks: [swarm.slowDisks],
+  fullDisks: [swarm.fullDisks],
+  failedSyncs: [swarm.failedSyncs],
+  leaderTransfers: [swarm.transfers],
+} as const;
+
+export type FaultKind = keyof typeof faultKinds;
+export type FaultGenerator = (context: GenerationContext) => readonly PlannedFault[];
+
+/** @throws TypeError for an unknown kind or an empty list */
+export function classesOfKinds(kinds: readonly FaultKind[]): readonly swarm.FaultClass[] {
+  const known = Object.keys(faultKinds);
+  requireShape(listOf(oneOfTexts(known)), kinds, "faults");
+  if (kinds.length === 0) throw new TypeError(`faults: the list is empty; name some of ${known.join(", ")}`);
+  return [...new Set(kinds)].flatMap((kind) => faultKinds[kind]);
+}
+
+const meanMs = wholeNumber({ min: 1, max: 86_400_000 });
+
+/**
+ * Generates faults at random times, each with its repair: `faults(["partitions", "crashes"])`.
+ *
+ * @param timing mean time between two faults of a kind, and their mean length. Without it, each seed selects some of
+ * the kinds and their timing.
+ */
+export function faults(
+  kinds: readonly FaultKind[],
+  timing?: { readonly quietMs: number; readonly lengthMs: number },
+): FaultGenerator {
+  const classes = classesOfKinds(kinds);
+  if (timing === undefined) return (context) => swarm.swarmOf(classes, context);
+  requireShape(objectOf({ quietMs: meanMs, lengthMs: meanMs }), timing, "faults");
+  return (context) => classes.flatMap((faultClass) => swarm.repeatFault(faultClass, context, timing));
+}

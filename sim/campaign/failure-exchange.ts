@@ -1,0 +1,81 @@
+/*
+ * One shard's use of the directory of known failures. It runs the known plans first, and stores each new failure at once,
+ * so that a kill does not lose it. At the end it shrinks the smallest plan that any shard has stored for that failure.
+ *
+ * Two runs have the same failure if scenario, check and rule are equal. A known plan that no longer fails stays as a
+ * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
+ */
+import { setImmediate } from "node:timers/promises";
+import { fileNameOf } from "../../reports/run-directory.ts";
+import type { KnownFailures } from "../../reports/shards/known-failures.ts";
+import type { Plan } from "../../scenarios/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { shrinkPlan } from "../shrink.ts";
+import { failureOf } from "./failure.ts";
+
+export class FailureExchange {
+  readonly #known: KnownFailures;
+  readonly #run: (plan: Plan) => RunResult;
+  /** The failures that were known at the start. */
+  readonly knownNames: readonly string[];
+  /** Directory name by signature, for failures that occur with this code. */
+  readonly #names = new Map<string, string>();
+
+  constructor(known: KnownFailures, run: (plan: Plan) => RunResult) {
+    this.#known = known;
+    this.#run = run;
+    this.knownNames = known.names();
+  }
+
+  /** Runs the smallest plan of each known failure. Call it before `add`. */
+  async runKnown(signal: AbortSignal, onResult: (result: RunResult, name: string) => void): Promise<void> {
+    for (const name of this.knownNames) {
+      if (signal.aborted) return;
+      const result = await this.#runLater(this.#known.smallest(name).plan);
+      const signature = signatureOf(result);
+      // A plan that now breaks another rule must not be replaced by plans of that rule.
+      if (signature !== undefined && name.startsWith(signature)) this.#names.set(signature, name);
+      onResult(result, name);
+    }
+  }
+
+  /** Stores the plan of a run that violates a check; ignores other runs. */
+  add(result: RunResult): void {
+    const signature = signatureOf(result);
+    if (signature === undefined) return;
+    const name = this.#names.get(signature) ?? this.#unusedName(signature);
+    this.#names.set(signature, name);
+    this.#known.offer(name, result.plan);
+  }
+
+  /** Shrinks the failures that occurred here. Each gets an equal share of the time that is left. */
+  async shrink(budgetMs: number, signal: AbortSignal, onStart: (name: string) => void): Promise<void> {
+    const endMs = performance.now() + budgetMs;
+    let left = this.#names.size;
+    for (const [signature, name] of this.#names) {
+      const untilMs = performance.now() + (endMs - performance.now()) / left--;
+      const mayGoOn = (): boolean => !signal.aborted && performance.now() < untilMs;
+      if (!mayGoOn()) return;
+      onStart(name);
+      const fails = async (plan: Plan) => signatureOf(await this.#runLater(plan)) === signature;
+      this.#known.offer(name, await shrinkPlan(this.#known.smallest(name).plan, { fails, mayGoOn }));
+    }
+  }
+
+  #unusedName(signature: string): string {
+    let name = signature;
+    for (let number = 2; this.knownNames.includes(name); number++) name = `${signature}.${number}`;
+    return name;
+  }
+
+  /** Lets the process handle signals before the run. */
+  async #runLater(plan: Plan): Promise<RunResult> {
+    await setImmediate();
+    return this.#run(plan);
+  }
+}
+
+function signatureOf(result: RunResult): string | undefined {
+  const failure = failureOf(result);
+  return failure === undefined ? undefined : fileNameOf(`${result.scenario}.${failure.replace(": ", ".")}`);
+}
