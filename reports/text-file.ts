@@ -12,7 +12,12 @@ import { UsageError } from "./exit-code.ts";
  * cannot be read
  */
 export function readTextFile(path: string): string {
-  const decoded = decodeText(path, readFileSync(path), (bytes) => gunzipSync(bytes, { maxOutputLength: textBytesMax }));
+  return textOfFile(path, readFileSync(path));
+}
+
+/** As {@link readTextFile}, for a file that was read already. */
+export function textOfFile(path: string, contents: Uint8Array): string {
+  const decoded = decodeText(path, contents, (bytes) => gunzipSync(bytes, { maxOutputLength: textBytesMax }));
   if (!decoded.ok) throw new UsageError(decoded.error);
   return decoded.text;
 }

@@ -1,6 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { checkHistory, runCheck } from "../../reports/check-command.ts";
+import { checkHistory } from "../../reports/history/check-history.ts";
+import { historyOfText } from "../../reports/history/read-history.ts";
+import { runCheck } from "../../reports/check-command.ts";
 import { printedBy } from "../kit/printed.ts";
 
 const history = (name: string): string => fileURLToPath(new URL(`./histories/${name}`, import.meta.url));
@@ -15,7 +17,7 @@ describe("faultline check", () => {
     expect(code).toBe(0);
     expect(stdout.endsWith("}\n")).toBe(true);
     const verdict = JSON.parse(stdout);
-    expect(Object.keys(verdict)).toEqual(["history", "verdict", "method", "operations", "wallMs", "detail"]);
+    expect(Object.keys(verdict)).toEqual(["history", "verdict", "method", "operations", "wallMs", "detail", "format", "missing", "checks"]);
     expect(verdict).toMatchObject({ verdict: "holds", method: "search", operations: 77 });
   });
 
@@ -50,11 +52,11 @@ describe("faultline check", () => {
       '{"id":2,"client":2,"op":"put","key":"k","value":"b","call":0,"ret":9,"status":"ok"}',
       '{"id":3,"client":3,"op":"get","key":"k","call":10,"ret":11,"status":"ok","out":"a"}',
     ].join("\n");
-    const history = { file: "h", text, format: "kv-jsonl" } as const;
-    expect(checkHistory(history, { steps: 1 }).verdict).toMatchObject({
+    const history = historyOfText("h", text);
+    expect(checkHistory(history, { steps: 1 })).toMatchObject({
       verdict: "unknown",
       detail: expect.stringContaining("within 1 steps"),
     });
-    expect(checkHistory(history, { steps: 1_000 }).verdict.verdict).toBe("holds");
+    expect(checkHistory(history, { steps: 1_000 }).verdict).toBe("holds");
   });
 });

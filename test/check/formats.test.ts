@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { checkHistory } from "../../reports/check-command.ts";
+import { checkHistory } from "../../reports/history/check-history.ts";
+import { historyOfText } from "../../reports/history/read-history.ts";
 import { FormatError, type FormatName } from "../../scenarios/check/formats/format.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { scenarioNamed } from "../../scenarios/index.ts";
@@ -12,7 +13,7 @@ const read = (name: string): string => readFileSync(new URL(name, folder), "utf8
 const expected: { readonly [file: string]: string } = JSON.parse(read("expected.json"));
 const steps = 10_000_000;
 const verdictOf = (text: string, format: FormatName): string =>
-  checkHistory({ file: "h", text, format }, { steps }).verdict.verdict;
+  checkHistory(historyOfText("h", text, format), { steps }).verdict;
 
 describe("recorded histories", () => {
   test("every recorded history gets its known verdict, and its format is detected", () => {
@@ -64,7 +65,7 @@ describe("kv-jsonl", () => {
 
   test("a wrong revision on correct data is violated, and the detail says so", () => {
     const text = lines(put(1, 0, 1, "a", 2), get(2, 2, 3, "a", 1, 2));
-    const { verdict } = checkHistory({ file: "h", text, format: "kv-jsonl" }, { steps });
+    const verdict = checkHistory(historyOfText("h", text), { steps });
     expect(verdict.verdict).toBe("violated");
     expect(verdict.detail).toContain("the data alone would be linearizable");
     expect(verdict.method).toBe("witness");

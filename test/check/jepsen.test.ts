@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { checkHistory } from "../../reports/check-command.ts";
+import { checkHistory } from "../../reports/history/check-history.ts";
+import { historyOfText } from "../../reports/history/read-history.ts";
 import { FormatError } from "../../scenarios/check/formats/format.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
 
@@ -8,7 +9,7 @@ const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 /** Checks a text whose format must be recognized. */
 function check(text: string) {
   expect(guessFormat(text)).toBe("jepsen");
-  return checkHistory({ file: "h", text, format: "jepsen" }, { steps: 100_000 }).verdict;
+  return checkHistory(historyOfText("h", text), { steps: 100_000 });
 }
 
 describe("one map for each event", () => {

@@ -61,7 +61,7 @@ const closing = { "[": "]", "(": ")", "#{": "}", "{": "}" } as const;
 type Open = keyof typeof closing;
 
 const blank = /(?:[\s,]+|;[^\n]*)*/y;
-const stringToken = /"((?:[^"\\]+|\\[\s\S])*)"/y;
+const stringToken = /"([^"\\]*(?:\\[\s\S][^"\\]*)*)"/y;
 const atomToken = /\\(?:[a-z]+|u[0-9a-fA-F]{4}|[\s\S])|[^\s,;"()[\]{}\\]+/y;
 const escapes: { readonly [letter: string]: string } = { t: "\t", r: "\r", n: "\n", b: "\b", f: "\f" };
 const depthMax = 100;
@@ -69,14 +69,15 @@ const depthMax = 100;
 class EdnReader {
   readonly #text: string;
   #at = 0;
-  /** Line of `#lineAt`. Both advance together, so that lines are counted once. */
+  /** The line that ends at `#lineEnd`; −1 in the last line. Both advance together, so that each line is scanned once. */
   #line: number;
-  #lineAt = 0;
+  #lineEnd: number;
   #depth = 0;
 
   constructor(text: string, line: number) {
     this.#text = text;
     this.#line = line;
+    this.#lineEnd = text.indexOf("\n");
   }
 
   /** Enters a vector or list if the text begins with one. Returns what ends it. */
@@ -96,7 +97,7 @@ class EdnReader {
       const first = this.#text[this.#at];
       if (first === undefined) {
         if (close === undefined) return undefined;
-        throw new FormatError(line, `"${close}", but the file ends`);
+        throw new FormatError(line, `"${close}", but the file ends`, line);
       }
       if (first === close) {
         this.#at++;
@@ -115,7 +116,7 @@ class EdnReader {
       if (this.#text[this.#at + 1] === "{") return this.#collection("#{", line);
       this.#match(atomToken);
       const tagged = this.next(undefined);
-      if (tagged === undefined) throw new FormatError(line, "a value after a tag");
+      if (tagged === undefined) throw new FormatError(line, "a value after a tag", line);
       return tagged.value;
     }
     const text = this.#match(atomToken)?.[0];
@@ -143,7 +144,7 @@ class EdnReader {
 
   #string(line: number): string {
     const found = this.#match(stringToken)?.[1];
-    if (found === undefined) throw new FormatError(line, "the end of the string");
+    if (found === undefined) throw new FormatError(line, "the end of the string", line);
     return found.replace(/\\(?:u([0-9a-fA-F]{4})|([\s\S]))/g, (_all, code: string | undefined, letter: string) =>
       code === undefined ? (escapes[letter] ?? letter) : String.fromCharCode(Number.parseInt(code, 16)),
     );
@@ -157,11 +158,10 @@ class EdnReader {
   }
 
   #lineNow(): number {
-    for (;;) {
-      const end = this.#text.indexOf("\n", this.#lineAt);
-      if (end < 0 || end >= this.#at) return this.#line;
+    while (this.#lineEnd >= 0 && this.#lineEnd < this.#at) {
       this.#line++;
-      this.#lineAt = end + 1;
+      this.#lineEnd = this.#text.indexOf("\n", this.#lineEnd + 1);
     }
+    return this.#line;
   }
 }

@@ -6,9 +6,10 @@ export { decodeText, textBytesMax } from "../../../core/wire/text-file.ts";
 
 import type { HistoryEvent } from "../../history.ts";
 import type { IndependentKeys } from "../search/independent-keys.ts";
+import type { SetHistory } from "../search/sets.ts";
 
-export type FormatName = "faultline" | "kv-jsonl" | "jepsen";
-export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen"];
+export type FormatName = "faultline" | "kv-jsonl" | "jepsen" | "etcd-robustness";
+export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen", "etcd-robustness"];
 
 /** @returns undefined if there is no such format */
 export function formatNamed(name: string): FormatName | undefined {
@@ -17,20 +18,25 @@ export function formatNamed(name: string): FormatName | undefined {
   return formatNames.find((known) => known === name);
 }
 
+/** `open` is the number of calls without a return. */
 export type ParsedHistory =
   | { readonly type: "events"; readonly events: readonly HistoryEvent[] }
   /** Registers or texts of another system. The store has no append, for example, so they are checked without it. */
-  | { readonly type: "keys"; readonly keys: IndependentKeys };
+  | { readonly type: "keys"; readonly keys: IndependentKeys; readonly open: number }
+  | { readonly type: "sets"; readonly sets: readonly SetHistory[]; readonly calls: number; readonly open: number };
 
 /** The file does not have the expected format. */
 export class FormatError extends Error {
   override readonly name = "FormatError";
   /** Starts at 1. */
   readonly line: number;
+  /** The last line of a record that ends too early; undefined for other errors. */
+  readonly incompleteUntil: number | undefined;
 
-  constructor(line: number, expected: string) {
+  constructor(line: number, expected: string, incompleteUntil?: number) {
     super(`line ${line}: expected ${expected}`);
     this.line = line;
+    this.incompleteUntil = incompleteUntil;
   }
 }
 
@@ -97,13 +103,29 @@ export function parseObject(text: string, line: number): Fields {
   try {
     value = JSON.parse(text);
   } catch {
-    throw new FormatError(line, `a JSON object, got ${shorten(text)}`);
+    const incompleteUntil = isUnclosed(text) ? line + text.split("\n").length - 1 : undefined;
+    throw new FormatError(line, `a JSON object, got ${shorten(text)}`, incompleteUntil);
   }
   if (!isFields(value)) throw new FormatError(line, `a JSON object, got ${shorten(text)}`);
   return value;
 }
 
+/** As {@link parseObject}, but integers that a number cannot represent become decimal strings. */
+export function parseExactObject(text: string, line: number): Fields {
+  if (!/\d{16}/.test(text)) return parseObject(text, line);
+  const quoted = (token: string) => (/^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token);
+  return parseObject(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quoted), line);
+}
+
+function isUnclosed(json: string): boolean {
+  const structure = json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?/g, "");
+  return structure.split(/[[{]/).length > structure.split(/[\]}]/).length;
+}
+
 export const isFields = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-export const shorten = (text: string): string => (text.length > 60 ? `${text.slice(0, 57)}...` : text);
+/** The beginning of a text, in one line. */
+export function shorten(text: string): string {
+  return (text.length > 60 ? `${text.slice(0, 57)}...` : text).replace(/\n\s*/g, " ");
+}

@@ -4,7 +4,9 @@
 import { unreachable } from "../../../core/index.ts";
 import { parseFaultline } from "./faultline.ts";
 import { type FormatName, jsonTextsOf, type ParsedHistory } from "./format.ts";
-import { looksLikeJepsen, parseJepsen } from "./jepsen.ts";
+import { parseJepsen } from "./jepsen.ts";
+import { looksLikeJepsen } from "./jepsen-events.ts";
+import { looksLikeRobustness, RobustnessReport } from "./robustness.ts";
 import { looksLikeKvJsonl, parseKvJsonl } from "./kv-jsonl.ts";
 
 /** @throws FormatError with the line and what was expected there, or UnsupportedHistory */
@@ -15,7 +17,9 @@ export function parseHistory(text: string, format: FormatName): ParsedHistory {
     case "kv-jsonl":
       return { type: "events", events: parseKvJsonl(text) };
     case "jepsen":
-      return { type: "keys", keys: parseJepsen(text) };
+      return parseJepsen(text);
+    case "etcd-robustness":
+      return { type: "events", events: new RobustnessReport().add(text, "input").events() };
     default:
       return unreachable(format);
   }
@@ -26,5 +30,6 @@ export function guessFormat(text: string): FormatName | undefined {
   if (looksLikeJepsen(text)) return "jepsen";
   if (!/^\s*[[{]/.test(text)) return undefined;
   const [first] = jsonTextsOf(text);
+  if (looksLikeRobustness(first?.text ?? "")) return "etcd-robustness";
   return looksLikeKvJsonl(first?.text ?? "") ? "kv-jsonl" : "faultline";
 }

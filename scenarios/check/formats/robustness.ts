@@ -1,0 +1,113 @@
+/*
+ * Reads the reports of etcd's robustness tests: client-N/operations.json and client-N/watch.json, each a sequence of JSON
+ * objects. All times are nanoseconds of one clock, which orders the events of all clients.
+ *
+ * Source: tests/robustness/report of etcd 3.6 and 3.7.
+ */
+import type { HistoryEvent, HistoryWatchEvent, WatchOpenEvent } from "../../history.ts";
+import { unreported } from "../operations/operations.ts";
+import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "./foreign.ts";
+import { FormatError } from "./format.ts";
+import { type GoStruct, goStructsOf } from "./go-json.ts";
+import { answerOf, keyValueOf, operationOf, valueIn } from "./robustness-operations.ts";
+
+export const looksLikeRobustness = (object: string): boolean => /"(?:Input|Request)"\s*:\s*\{/.test(object);
+
+export class RobustnessReport {
+  readonly #timed: { readonly ns: number; readonly event: HistoryEvent }[] = [];
+  #calls = 0;
+  #watches = 0;
+
+  /** Adds the operations and watches of one file. @param file names its watches in evidence @throws FormatError */
+  add(text: string, file: string): this {
+    if (text.trim() === "") throw new FormatError(1, "an operation or a watch, but the file is empty");
+    for (const record of goStructsOf(text)) {
+      if (record.has("Request")) this.#addWatch(record, `${file}:${record.line}`);
+      else this.#addOperation(record.requiring("Input", "Output", "Call", "Return"));
+    }
+    return this;
+  }
+
+  /** Calls come before other events of the same time, so that they are concurrent. */
+  events(): HistoryEvent[] {
+    const rank = (event: HistoryEvent): number => (event.type === "call" ? 0 : 1);
+    const sorted = this.#timed.toSorted((a, b) => a.ns - b.ns || rank(a.event) - rank(b.event));
+    return [foreignMeta("etcd", 1), ...sorted.map(({ ns, event }) => ({ ...event, atMs: ns / 1e6 }))];
+  }
+
+  #addOperation(record: GoStruct): void {
+    const operation = operationOf(record.struct("Input"));
+    if (operation === undefined) return;
+    const [id, client, output] = [++this.#calls, record.number("ClientId"), record.struct("Output")];
+    const [callNs, returnNs] = [record.number("Call"), record.number("Return")];
+    this.#at(callNs, foreignCall(id, client, operation));
+    const [refusal, error] = [output.bytes("ClientError"), output.bytes("Error")];
+    const answer = refusal !== "" || error !== "" || output.flag("Persisted") ? undefined : answerOf(operation, output);
+    if (answer === undefined) {
+      const outcome = refusal === "" ? "unknown" : "failed";
+      this.#at(Math.max(callNs, returnNs), foreignFailure(id, client, outcome, refusal + error));
+      return;
+    }
+    if (returnNs < callNs) record.refuse("Return", `at least "Call" (${callNs})`);
+    this.#at(returnNs, foreignAnswer(id, client, answer, output.requiring("Revision").number("Revision")));
+  }
+
+  /** The creation of a watch is not recorded. One without a start revision is checked from its first response on. */
+  #addWatch(record: GoStruct, member: string): void {
+    const request = record.struct("Request");
+    const responses = record.list("Responses").filter((response) => response.bytes("Error") === "");
+    const [first] = responses;
+    if (first === undefined) return;
+    const watch = ++this.#watches;
+    const firstRevision = first.list("Events")[0]?.number("Revision") ?? first.number("Revision") + 1;
+    this.#at(first.number("Time"), {
+      type: "watchOpen",
+      watch,
+      client: -watch,
+      atMs: 0,
+      member,
+      ...rangeOf(request),
+      startRevision: request.number("Revision") || firstRevision,
+      prevKv: request.flag("WithPrevKV"),
+      noPut: false,
+      noDelete: false,
+      progressNotify: request.flag("WithProgressNotify"),
+    });
+    for (const response of responses) {
+      this.#at(response.number("Time"), {
+        type: "watchReply",
+        watch,
+        atMs: 0,
+        revision: response.number("Revision"),
+        created: false,
+        canceled: false,
+        compactRevision: 0,
+        progress: response.flag("IsProgressNotify"),
+        events: response.list("Events").map(watchEventOf),
+      });
+    }
+  }
+
+  #at(ns: number, event: HistoryEvent): void {
+    this.#timed.push({ ns, event });
+  }
+}
+
+function rangeOf(request: GoStruct): Pick<WatchOpenEvent, "key" | "rangeEnd"> {
+  const key = request.bytes("Key");
+  if (!request.flag("WithPrefix")) return { key };
+  if (key === "") return { key: "\0", rangeEnd: "\0" };
+  // The key is UTF-8, so its last byte is below 0xff.
+  return { key, rangeEnd: key.slice(0, -1) + String.fromCharCode(key.charCodeAt(key.length - 1) + 1) };
+}
+
+function watchEventOf(event: GoStruct): HistoryWatchEvent {
+  const [type, key, modRevision] = [event.bytes("Type"), event.bytes("Key"), event.number("Revision")];
+  if (type !== "put-operation" && type !== "delete-operation") event.refuse("Type", "put-operation or delete-operation");
+  const createRevision = event.flag("IsCreate") ? modRevision : unreported;
+  return {
+    type: type === "put-operation" ? "put" : "delete",
+    kv: { key, value: valueIn(event), createRevision, modRevision, version: unreported, lease: "" },
+    ...(event.has("PrevValue") ? { prevKv: keyValueOf(key, event.struct("PrevValue")) } : {}),
+  };
+}
