@@ -1,5 +1,6 @@
 /*
- * The entry point `faultline`: real clusters and members for tests and programs. See chaos/cluster/README.md.
+ * The entry point `faultline`: real clusters and members for tests and programs (chaos/cluster/README.md), and the parts
+ * of a scenario file (scenarios/README.md).
  */
 import type { MemberOptions } from "./chaos/cluster/membership/member-options.ts";
 import type { EmbeddedMember, ListedMember } from "./chaos/cluster/membership/start-member.ts";
@@ -12,6 +13,7 @@ export type { ClusterOptions } from "./chaos/cluster/options.ts";
 export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";
 export type { Log } from "./chaos/member/log/log.ts";
+export * from "./scenarios/authoring/index.ts";
 export type { EmbeddedMember, ListedMember, MemberOptions };
 
 /**

@@ -25,7 +25,11 @@ export interface CampaignRun {
 export function writeCampaign(
   out: string,
   runs: readonly CampaignRun[],
-  { planned, page = "overview.html", ...others }: OtherRuns & { readonly planned?: number; readonly page?: string } = {},
+  {
+    planned,
+    page = "overview.html",
+    ...others
+  }: OtherRuns & { readonly planned?: number; readonly page?: string } = {},
 ): string {
   mkdirSync(out, { recursive: true });
   const rows = runs.map(({ summary, directory }) => ({

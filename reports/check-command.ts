@@ -4,9 +4,9 @@
 import { runBudget } from "../scenarios/check/check-run.ts";
 import { formatNames } from "../scenarios/check/formats/format.ts";
 import { runVerb, wholeNumber } from "./command.ts";
+import { UsageError } from "./exit-code.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "./history/check-history.ts";
 import { readHistory, requireFormat } from "./history/read-history.ts";
-import { UsageError } from "./exit-code.ts";
 import { exitCodeOfVerdict } from "./verdict.ts";
 
 /**
@@ -33,7 +33,11 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
   return runVerb("faultline check", argv, (program, setExit) => {
     program
       .description("Checks a history file: does one order of the operations explain every answer?")
-      .argument("[HISTORY]", "history file, or directory of a run or of an etcd robustness report; - is standard input", "-")
+      .argument(
+        "[HISTORY]",
+        "history file, or directory of a run or of an etcd robustness report; - is standard input",
+        "-",
+      )
       .option("--format <FORMAT>", `${formatNames.join(", ")} (default: recognized by the beginning of the file)`)
       .option(
         "--budget-s <SECONDS>",
@@ -43,7 +47,8 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
       .option("--json", "print one JSON object")
       .addHelpText("after", examples)
       .action(async (path: string, options: { format?: string; budgetS?: number; json?: boolean }) => {
-        if (path === "-" && process.stdin.isTTY) throw new UsageError("give a history file, or pipe one into this command");
+        if (path === "-" && process.stdin.isTTY)
+          throw new UsageError("give a history file, or pipe one into this command");
         const format = options.format === undefined ? undefined : requireFormat(options.format);
         const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
         const verdict = checkHistory(await readHistory(path, { format }), { steps });

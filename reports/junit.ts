@@ -11,7 +11,10 @@ import { escapeXml } from "./html.ts";
 import { type OtherRuns, runsIn } from "./shards/totals.ts";
 import { repeatLine } from "./verdict.ts";
 
-export type JunitRun = Pick<RunSummary, "scenario" | "seed" | "world" | "target" | "checks" | "wallMs" | "repeat" | "known">;
+export type JunitRun = Pick<
+  RunSummary,
+  "scenario" | "seed" | "world" | "target" | "checks" | "wallMs" | "repeat" | "known"
+>;
 
 /**
  * @param planned number of runs that were requested; if some are missing, one more test case is an error

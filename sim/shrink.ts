@@ -3,6 +3,7 @@
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
  */
 import type { Plan } from "../scenarios/plan.ts";
+import { checkPlan } from "../scenarios/plan-format.ts";
 import { shrinkItems } from "./shrink-items.ts";
 
 export interface ShrinkOptions {
@@ -43,8 +44,10 @@ const passes: readonly Pass[] = [
   resetOptions,
 ];
 
+/** Skips plans that could not be read again, such as one that restores a disk without its copy. */
 function shrinkFaults(plan: Plan, options: ShrinkOptions): Promise<Plan> {
-  return shrinkList(plan, options, plan.faults, (faults) => ({ ...plan, faults }));
+  const fails = (fewer: Plan) => checkPlan({ ...fewer, clients: [] }).ok && options.fails(fewer);
+  return shrinkList(plan, { ...options, fails }, plan.faults, (faults) => ({ ...plan, faults }));
 }
 
 /** Removes items of one list as long as the plan still fails. */

@@ -5,6 +5,8 @@
 import { existsSync } from "node:fs";
 import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
+import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
 import { readTextFile } from "../../reports/text-file.ts";
 import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
@@ -13,8 +15,6 @@ import type { Plan } from "../../scenarios/plan.ts";
 import { parsePlan } from "../../scenarios/plan-format.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
 import { Interruption } from "../cluster/interruption.ts";
-import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
-import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
 import {
   type DrilledRun,
   type DrillOptions,
@@ -98,7 +98,10 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   if ("problem" in target) throw new UsageError(target.problem);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
   const { from = [] } = flags;
-  const plans = flags.plan === undefined ? await plansOf({ names, from }, target, seed) : [readPlan(flags.plan, [...names, ...from])];
+  const plans =
+    flags.plan === undefined
+      ? await plansOf({ names, from }, target, seed)
+      : [readPlan(flags.plan, [...names, ...from])];
   const chosen = await chooseNetwork(flags.network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(plans, { target, network: chosen.network, flags });

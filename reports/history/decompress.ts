@@ -12,7 +12,8 @@ const programs = { gzip: "\x1f\x8b", zstd: "\x28\xb5\x2f\xfd", xz: "\xfd7zXZ\0",
 /** Endings of the files that a directory may contain instead of a plain one. */
 export const compressedEndings: readonly string[] = [".gz", ".zst", ".xz", ".bz2"];
 
-const has = (bytes: Buffer, magic: string, at = 0): boolean => bytes.toString("latin1", at, at + magic.length) === magic;
+const has = (bytes: Buffer, magic: string, at = 0): boolean =>
+  bytes.toString("latin1", at, at + magic.length) === magic;
 
 /** @throws UsageError for damaged data, archives and binary formats */
 export function textOfHistory(name: string, bytes: Buffer): string {

@@ -5,7 +5,14 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { FormatError, type FormatName, formatNamed, formatNames, type ParsedHistory, UnsupportedHistory } from "../../scenarios/check/formats/format.ts";
+import {
+  FormatError,
+  type FormatName,
+  formatNamed,
+  formatNames,
+  type ParsedHistory,
+  UnsupportedHistory,
+} from "../../scenarios/check/formats/format.ts";
 import { missingIn } from "../../scenarios/check/formats/missing.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { RobustnessReport } from "../../scenarios/check/formats/robustness.ts";
@@ -61,14 +68,22 @@ export function historyOfText(name: string, text: string, format = guessFormat(t
   if (format === undefined) {
     throw new UsageError(`the format of ${name} is not recognized; give --format ${formatNames.join("|")}`);
   }
-  return historyOf(name, format, parsing({ name, text, format }, () => parseHistory(text, format)));
+  return historyOf(
+    name,
+    format,
+    parsing({ name, text, format }, () => parseHistory(text, format)),
+  );
 }
 
 function historyOf(name: string, format: FormatName, contents: ParsedHistory): History {
   return { name, format, missing: missingIn(contents, format), contents };
 }
 
-async function readStream(name: string, stream: AsyncIterable<Uint8Array | string>, format?: FormatName): Promise<History> {
+async function readStream(
+  name: string,
+  stream: AsyncIterable<Uint8Array | string>,
+  format?: FormatName,
+): Promise<History> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of stream) chunks.push(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
   return historyOfText(name, textOfHistory(name, Buffer.concat(chunks)), format);
@@ -110,12 +125,16 @@ const reportFilesIn = (client: string): string[] => filesIn(client, ["operations
 
 /** For each name, the plain or else the compressed file, if one exists. */
 function filesIn(directory: string, names: readonly string[]): string[] {
-  return names.flatMap((name) => ["", ...compressedEndings].map((end) => join(directory, name + end)).find(existsSync) ?? []);
+  return names.flatMap(
+    (name) => ["", ...compressedEndings].map((end) => join(directory, name + end)).find(existsSync) ?? [],
+  );
 }
 
 async function readText(file: string): Promise<string> {
   const bytes = await readFile(file).catch((cause: NodeJS.ErrnoException) => {
-    throw new UsageError(`cannot read ${file} (${cause.code}); give a history file or the directory of a run`, { cause });
+    throw new UsageError(`cannot read ${file} (${cause.code}); give a history file or the directory of a run`, {
+      cause,
+    });
   });
   return textOfHistory(file, bytes);
 }

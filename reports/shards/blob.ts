@@ -53,7 +53,8 @@ export function readBlob(path: string): ShardBlob {
   if (blob?.format !== "faultline-shard" || !Array.isArray(blob.runs) || blob.shard === undefined) {
     throw new UsageError(`${path} is not the result of a shard; give files that faultline sim --shard wrote`);
   }
-  if (blob.version !== 1 && blob.version !== 2) throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 and 2`);
+  if (blob.version !== 1 && blob.version !== 2)
+    throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 and 2`);
   return blob as ShardBlob;
 }
 

@@ -84,32 +84,29 @@ const oneOrMore = (shape: Shape): Shape =>
   either({ yes: listOf(shape), no: shape }, (value) => Array.isArray(value) && value.length > 0);
 const timeMs = wholeNumber({ min: 0, max: 86_400_000 });
 
-const optionsShape = objectOf(
-  { name },
-  {
-    why: name,
-    worlds: listOf(oneOfTexts(["sim", "real"])),
-    worldsWhy: name,
-    ownMembersWhy: name,
-    cluster: objectOf(
-      { voters: oneOrMore(wholeNumber({ min: 1, max: 15 })) },
-      {
-        spares: oneOrMore(wholeNumber({ min: 0, max: 15 })),
-        config: validatedInPlan,
-        memberConfig: aFunction,
-        swarm: trueOrFalse,
-        clockOffsetMsMax: validatedInPlan,
-      },
-    ),
-    link: validatedInPlan,
-    workload: aFunction,
-    faults: functionOr(listOf(functionOr(objectOf({ atMs: timeMs, fault: validatedInPlan })))),
-    healAllAtOnce: functionOr(trueOrFalse),
-    durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
-    checks: listOf(oneOfTexts(checkNames)),
-    meant: validatedInPlan,
-  } satisfies { readonly [Field in Exclude<keyof Scenario, "name">]: Shape },
-);
+const optionsShape = objectOf({ name }, {
+  why: name,
+  worlds: listOf(oneOfTexts(["sim", "real"])),
+  worldsWhy: name,
+  ownMembersWhy: name,
+  cluster: objectOf(
+    { voters: oneOrMore(wholeNumber({ min: 1, max: 15 })) },
+    {
+      spares: oneOrMore(wholeNumber({ min: 0, max: 15 })),
+      config: validatedInPlan,
+      memberConfig: aFunction,
+      swarm: trueOrFalse,
+      clockOffsetMsMax: validatedInPlan,
+    },
+  ),
+  link: validatedInPlan,
+  workload: aFunction,
+  faults: functionOr(listOf(functionOr(objectOf({ atMs: timeMs, fault: validatedInPlan })))),
+  healAllAtOnce: functionOr(trueOrFalse),
+  durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
+  checks: listOf(oneOfTexts(checkNames)),
+  meant: validatedInPlan,
+} satisfies { readonly [Field in Exclude<keyof Scenario, "name">]: Shape });
 
 function assertOptions(value: unknown): asserts value is ScenarioOptions {
   requireShape(optionsShape, value, "scenario");

@@ -1,5 +1,5 @@
 /*
- * The kinds of random faults that users select by name. A correct cluster survives every combination of them.
+ * The kinds of random faults that users select by name.
  */
 import type { PlannedFault } from "../faults.ts";
 import type { GenerationContext } from "../scenario.ts";
@@ -24,7 +24,7 @@ export type FaultKind = keyof typeof faultKinds;
 export type FaultGenerator = (context: GenerationContext) => readonly PlannedFault[];
 
 /** @throws TypeError for an unknown kind or an empty list */
-export function classesOfKinds(kinds: readonly FaultKind[]): readonly swarm.FaultClass[] {
+function classesOfKinds(kinds: readonly FaultKind[]): readonly swarm.FaultClass[] {
   const known = Object.keys(faultKinds);
   requireShape(listOf(oneOfTexts(known)), kinds, "faults");
   if (kinds.length === 0) throw new TypeError(`faults: the list is empty; name some of ${known.join(", ")}`);

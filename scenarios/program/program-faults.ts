@@ -66,7 +66,7 @@ const anyClient = (random: Random): number => random.below(840);
 const anyMember = (random: Random, members: readonly string[]): string =>
   withProbability(random, 50) ? "leader" : oneOf(random, ["leader", ...members]);
 
-const tracks: readonly Track[] = [
+export const tracks: readonly Track[] = [
   { name: "members", kind: "partitions", next: partitionOf },
   {
     name: "clients",

@@ -67,7 +67,8 @@ async function runUntil(signal: AbortSignal, campaign: Campaign): Promise<number
   writeResults(tally, planned, campaign);
   await exchange?.shrink(campaign.shrinkMs, signal, (name) => process.stderr.write(`shrink   ${name}\n`));
   // Other shards may still be writing, so `faultline merge` settles their directory.
-  if (shard === undefined) for (const failure of known?.settle() ?? []) process.stderr.write(`${lineOfFailure(failure)}\n`);
+  if (shard === undefined)
+    for (const failure of known?.settle() ?? []) process.stderr.write(`${lineOfFailure(failure)}\n`);
   const unseen = missingViolations(tally.runs.map(({ summary }) => summary));
   for (const text of unseen) process.stderr.write(`violated ${text}\n`);
   if (tally.failed > 0 || unseen.length > 0) return exitCodes.failed;

@@ -6,11 +6,10 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
 import { scenarios as allScenarios } from "../../scenarios/index.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
-import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
-import { planOf } from "../runner.ts";
 import {
   type ChosenRun,
   chooseRuns,
@@ -21,8 +20,9 @@ import {
   shardOfRunner,
 } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
-import { runCampaign } from "./run-campaign.ts";
+import { planOf } from "../runner.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
+import { runCampaign } from "./run-campaign.ts";
 import { defaultOut } from "./write-run-command.ts";
 
 const shrinkSDefault = 60;
@@ -64,8 +64,15 @@ export function run(argv: readonly string[]): Promise<number> {
       .option("--jobs <n>", "number of threads (default: one for each core)", wholeNumber({ min: 1, max: 1_024 }))
       .option("--shard <i/n>", "run only the seeds of shard i of n (default: from the variables of the CI runner)")
       .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
-      .option("--known <dir>", "directory of known failures: run them first, and add new ones with their smallest plans")
-      .option("--shrink-s <n>", `with --known: time limit for shrinking, in seconds (default: ${shrinkSDefault})`, wholeNumber({ min: 0, max: 86_400 }))
+      .option(
+        "--known <dir>",
+        "directory of known failures: run them first, and add new ones with their smallest plans",
+      )
+      .option(
+        "--shrink-s <n>",
+        `with --known: time limit for shrinking, in seconds (default: ${shrinkSDefault})`,
+        wholeNumber({ min: 0, max: 86_400 }),
+      )
       .option(
         "--verify",
         "run each plan twice side by side and fail when the runs differ; encode and decode every message",

@@ -1,24 +1,28 @@
 /*
- * A fast-check arbitrary for fault plans. It generates episodes, each a fault with its repair, so shrinking never leaves
- * a fault without its repair. Each episode has its own random stream: removing one does not change the others.
+ * A fast-check arbitrary for fault plans. It generates the same kinds of faults as `simulate`. Each fault takes its
+ * target from a random stream of its own, so moving or removing one fault does not change the others.
  */
 import fc from "fast-check";
 import seedrandom from "seedrandom";
-import { defaultMemberConfig, type Random } from "../../core/index.ts";
-import { classesOfKinds, type FaultKind } from "../../scenarios/authoring/fault-kinds.ts";
-import type { PlannedFault } from "../../scenarios/faults.ts";
+import type { Random } from "../../core/index.ts";
 import { memberNames } from "../../scenarios/generate-plan.ts";
-import type { GenerationContext } from "../../scenarios/scenario.ts";
-import { listOf, name, objectOf, requireShape, wholeNumber } from "../../scenarios/shape.ts";
+import {
+  mayHaveDuration,
+  type ProgramFault,
+  type ProgramFaultKind,
+  programFaultKinds,
+  tracks,
+} from "../../scenarios/program/program-faults.ts";
+import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 
 export interface FaultPlanOptions {
   /** Must equal the size of the simulated cluster. Default: 3. */
   readonly members?: number;
-  /** Default: partitions, crashes and pauses. */
-  readonly kinds?: readonly FaultKind[];
-  /** All faults are repaired before this time. Default: 30,000. */
+  /** Default: all kinds. */
+  readonly kinds?: readonly [ProgramFaultKind, ...ProgramFaultKind[]];
+  /** All faults are repaired by this time. Default: 30,000. */
   readonly durationMs?: number;
-  /** Largest number of faults, without their repairs. Default: 10. */
+  /** Largest number of faults. Default: 10. */
   readonly faultsMax?: number;
 }
 
@@ -26,39 +30,28 @@ const optionsShape = objectOf(
   {},
   {
     members: wholeNumber({ min: 1, max: 15 }),
-    kinds: listOf(name),
+    kinds: listOf(oneOfTexts(programFaultKinds)),
     durationMs: wholeNumber({ min: 10, max: 86_400_000 }),
     faultsMax: wholeNumber({ min: 0, max: 10_000 }),
   },
 );
 
-/** Faults and their repairs, sorted by time, for `simulate({ faults })`. Shrinks to fewer, earlier and shorter faults. */
-export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<PlannedFault[]> {
+/** Faults sorted by time, for `simulate({ faults })`. Shrinks to fewer, earlier and shorter faults. */
+export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<ProgramFault[]> {
   requireShape(optionsShape, options, "faultPlan");
-  const { members = 3, kinds = ["partitions", "crashes", "pauses"], durationMs = 30_000, faultsMax = 10 } = options;
-  const context: Omit<GenerationContext, "random"> = {
-    world: "sim",
-    members: memberNames(members),
-    spares: [],
-    config: defaultMemberConfig,
-    link: { minDelayMs: 0, maxDelayMs: 1, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
-    safetyMs: durationMs,
-    callsUntilMs: durationMs,
-  };
-  const episode = fc
+  const { members = 3, kinds = programFaultKinds, durationMs = 30_000, faultsMax = 10 } = options;
+  const planned = fc
     .record({
-      faultClass: fc.constantFrom(...classesOfKinds(kinds)),
-      fromMs: fc.nat(durationMs - 2),
-      lengthMs: fc.integer({ min: 1, max: Math.floor(durationMs / 3) }),
+      track: fc.constantFrom(...tracks.filter(({ kind }) => kinds.includes(kind))),
+      atMs: fc.nat(durationMs - 1),
+      forMs: fc.integer({ min: 1, max: durationMs >> 1 }),
       stream: fc.noShrink(fc.nat()),
     })
-    .map(({ faultClass, fromMs, lengthMs, stream }) => {
-      const untilMs = Math.min(fromMs + lengthMs, durationMs - 1);
-      return faultClass.generate({ fromMs, untilMs }, { ...context, random: streamOf(String(stream)) });
+    .map(({ track, atMs, forMs, stream }): ProgramFault => {
+      const fault = track.next(streamOf(String(stream)), memberNames(members));
+      return mayHaveDuration(fault) ? { atMs, fault, forMs: Math.min(forMs, durationMs - atMs) } : { atMs, fault };
     });
-  return fc
-    .array(episode, { maxLength: faultsMax, size: "max" })
-    .map((episodes) => episodes.flat().sort((a, b) => a.atMs - b.atMs));
+  return fc.array(planned, { maxLength: faultsMax, size: "max" }).map((all) => all.toSorted((a, b) => a.atMs - b.atMs));
 }
 
 function streamOf(path: string): Random {

@@ -27,7 +27,10 @@ interface Step {
 
 const stepMs = 10;
 const delayMsMax = 3 * stepMs;
-const optionsShape = objectOf({}, { keys: listOf(name), operationsMax: wholeNumber({ min: 1, max: 10_000 }), unknownOutcomes: trueOrFalse });
+const optionsShape = objectOf(
+  {},
+  { keys: listOf(name), operationsMax: wholeNumber({ min: 1, max: 10_000 }), unknownOutcomes: trueOrFalse },
+);
 
 /** What concurrent clients of a correct etcd may observe. Shrinks to few operations that do not overlap. */
 export function kvHistory(options: KvHistoryOptions = {}): fc.Arbitrary<HistoryEvent[]> {

@@ -31,14 +31,18 @@ export function kvRequest(options: KvRequestOptions = {}): fc.Arbitrary<KvOperat
     )
     .map(([key, result, [target, operand]]): CompareOperation => ({ key, target, result, operand }));
   // etcd refuses a transaction that writes a key twice.
-  const branch = (minLength: number) => fc.uniqueArray(ofOneKey, { minLength, maxLength: 3, selector: ({ key }) => key });
+  const branch = (minLength: number) =>
+    fc.uniqueArray(ofOneKey, { minLength, maxLength: 3, selector: ({ key }) => key });
   const txn = fc
     .tuple(fc.array(compare, { maxLength: 2 }), branch(1), branch(0))
     .map(([compares, success, failure]): KvOperation => ({ op: "txn", compares, success, failure }));
   return fc.oneof(
     { withCrossShrink: true },
     { weight: 8, arbitrary: ofOneKey },
-    { weight: 2, arbitrary: fc.tuple(span, fc.nat(2)).map(([keys, limit]): KvOperation => ({ op: "range", ...keys, limit })) },
+    {
+      weight: 2,
+      arbitrary: fc.tuple(span, fc.nat(2)).map(([keys, limit]): KvOperation => ({ op: "range", ...keys, limit })),
+    },
     span.map((keys): KvOperation => ({ op: "deleteRange", ...keys })),
     { weight: 3, arbitrary: txn },
   );

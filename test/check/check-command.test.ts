@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { runCheck } from "../../reports/check-command.ts";
 import { checkHistory } from "../../reports/history/check-history.ts";
 import { historyOfText } from "../../reports/history/read-history.ts";
-import { runCheck } from "../../reports/check-command.ts";
 import { printedBy } from "../kit/printed.ts";
 
 const history = (name: string): string => fileURLToPath(new URL(`./histories/${name}`, import.meta.url));
@@ -17,7 +17,17 @@ describe("faultline check", () => {
     expect(code).toBe(0);
     expect(stdout.endsWith("}\n")).toBe(true);
     const verdict = JSON.parse(stdout);
-    expect(Object.keys(verdict)).toEqual(["history", "verdict", "method", "operations", "wallMs", "detail", "format", "missing", "checks"]);
+    expect(Object.keys(verdict)).toEqual([
+      "history",
+      "verdict",
+      "method",
+      "operations",
+      "wallMs",
+      "detail",
+      "format",
+      "missing",
+      "checks",
+    ]);
     expect(verdict).toMatchObject({ verdict: "holds", method: "search", operations: 77 });
   });
 

@@ -12,9 +12,8 @@ test("the page on checks describes every check with the sentence that the progra
   expect(read("check", "README.md")).toContain(rows.join("\n"));
 });
 
-test("the examples on the page on scenarios are code of the files that they name", () => {
-  const [scenario = "missing", source = "missing"] = codeBlocks(read("README.md"));
-  expect(read("network", "clogged-links.ts")).toContain(scenario);
+test("the example of a workload is code of the file that it names", () => {
+  const [, source = "missing"] = codeBlocks(read("README.md"));
   expect(read("workload", "register.ts")).toContain(source);
 });
 

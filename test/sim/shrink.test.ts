@@ -36,3 +36,10 @@ test("without time for a try, shrinking returns the plan unchanged", async () =>
   const plan = planFor("steady", 1);
   expect(await shrinkPlan(plan, { fails: () => true, mayGoOn: () => false })).toEqual(plan);
 });
+
+test("shrinking keeps the copy of a disk that a remaining fault restores, so that the plan can be read again", async () => {
+  const namesOf = ({ faults }: Plan) => faults.map(({ fault }) => fault.fault);
+  const fails = (plan: Plan) => namesOf(plan).includes("restoreDisk");
+  const smallest = await shrinkPlan(planFor("stale-snapshot-restored", 1), { fails, mayGoOn: () => true });
+  expect(namesOf(smallest)).toEqual(["copyDisk", "restoreDisk"]);
+});

@@ -18,7 +18,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
   sim: {
     may: ["core", "scenarios"],
     cliMay: ["reports"],
-    packages: [node, /^seedrandom/, /^piscina$/, /^esbuild$/, /^@sinonjs\/fake-timers$/],
+    packages: [node, /^seedrandom/, /^fast-check$/, /^piscina$/, /^esbuild$/, /^@sinonjs\/fake-timers$/],
   },
   chaos: {
     may: ["core", "scenarios"],

@@ -113,7 +113,8 @@ export function parseObject(text: string, line: number): Fields {
 /** As {@link parseObject}, but integers that a number cannot represent become decimal strings. */
 export function parseExactObject(text: string, line: number): Fields {
   if (!/\d{16}/.test(text)) return parseObject(text, line);
-  const quoted = (token: string) => (/^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token);
+  const quoted = (token: string) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token;
   return parseObject(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quoted), line);
 }
 

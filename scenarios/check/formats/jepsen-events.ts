@@ -31,7 +31,9 @@ export interface JepsenCall {
 }
 
 export const looksLikeJepsen = (text: string): boolean =>
-  isJson(text) ? hasJepsenFields(text) : ednStart.test(text) || logLine.test(text.trimStart().split("\n", 1)[0]?.trimEnd() ?? "");
+  isJson(text)
+    ? hasJepsenFields(text)
+    : ednStart.test(text) || logLine.test(text.trimStart().split("\n", 1)[0]?.trimEnd() ?? "");
 
 const isJson = (text: string): boolean => /^\s*(?:\[\s*)?\{\s*"/.test(text);
 
@@ -56,7 +58,8 @@ export function callsOf(events: readonly JepsenEvent[]): JepsenCall[] {
     const { line, worker, type, f } = event;
     const pending = open.get(worker);
     if (type === "invoke") {
-      if (pending !== undefined) throw new FormatError(line, `a return of process ${worker} first, which has an open call`);
+      if (pending !== undefined)
+        throw new FormatError(line, `a return of process ${worker} first, which has an open call`);
       const call = { call: event, end: undefined };
       open.set(worker, call);
       calls.push(call);
@@ -126,10 +129,19 @@ function eventsOfLog(text: string): JepsenEvent[] {
   const events: JepsenEvent[] = [];
   for (const { line, text: content } of linesOf(text)) {
     const found = logLine.exec(content);
-    if (found === null) throw new FormatError(line, `${example}, got ${shorten(content)}`, events.length > 0 ? line : undefined);
+    if (found === null)
+      throw new FormatError(line, `${example}, got ${shorten(content)}`, events.length > 0 ? line : undefined);
     const [, worker = "", type = "", f = "", value = ""] = found;
     // A reason can follow the value, or stand in its place.
-    events.push({ line, position: events.length, worker, type, f, key: undefined, value: value === "" ? nil : ednValue(value, line) });
+    events.push({
+      line,
+      position: events.length,
+      worker,
+      type,
+      f,
+      key: undefined,
+      value: value === "" ? nil : ednValue(value, line),
+    });
   }
   return events;
 }
@@ -140,6 +152,7 @@ export const isNil = (value: EdnValue): boolean => value.type === "atom" && valu
 /** Whether the value can be `[key value]`. Only a failed or unknown operation may have something else in its place. */
 function hasKeyInValue({ type, f, value }: JepsenEvent): boolean {
   if (value.type !== "list" || value.items.length !== 2) return type === "fail" || type === "info";
+  if (f === "txn") return false;
   return f !== "cas" || value.items[1]?.type === "list";
 }
 
@@ -147,4 +160,3 @@ function splitKey(event: JepsenEvent): JepsenEvent {
   const [key, value] = event.value.type === "list" ? event.value.items : [];
   return key === undefined || value === undefined ? event : { ...event, key, value };
 }
-

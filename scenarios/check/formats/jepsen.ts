@@ -24,7 +24,9 @@ export function parseJepsen(text: string): ParsedHistory {
   if (kind === "set") return { type: "sets", sets: setsOf(calls), calls: calls.length, open };
   const operations = calls
     .filter(({ end }) => end?.type !== "fail")
-    .map(({ call, end }) => (end?.type === "ok" ? recorded(call, end, kind, end.position) : recorded(call, call, kind, never)))
+    .map(({ call, end }) =>
+      end?.type === "ok" ? recorded(call, end, kind, end.position) : recorded(call, call, kind, never),
+    )
     .filter(hasEffectOrAnswer);
   return { type: "keys", keys: { initial: kind === "text" ? "" : undefined, calls: calls.length, operations }, open };
 }
@@ -57,7 +59,10 @@ function workloadOf(events: readonly JepsenEvent[]): Workload {
   if (other === undefined) return workload.kind;
   if (workloadWith(other) === undefined) throw unsupported(other);
   const [earlier, later] = first.position < other.position ? [first, other] : [other, first];
-  throw new FormatError(later.line, `the same kind of operations as :${earlier.f} in line ${earlier.line}, got :${later.f}`);
+  throw new FormatError(
+    later.line,
+    `the same kind of operations as :${earlier.f} in line ${earlier.line}, got :${later.f}`,
+  );
 }
 
 const otherWorkloads: { readonly [f: string]: string } = {
@@ -71,7 +76,8 @@ const otherWorkloads: { readonly [f: string]: string } = {
 };
 
 function unsupported({ f, line, value }: JepsenEvent): UnsupportedHistory {
-  const supported = "faultline checks registers (:read, :write, :cas), sets (:add, :read) and texts (:get, :put, :append)";
+  const supported =
+    "faultline checks registers (:read, :write, :cas), sets (:add, :read) and texts (:get, :put, :append)";
   if (f !== "txn")
     return new UnsupportedHistory(`${otherWorkloads[f] ?? "operations"} (:${f} in line ${line})`, supported);
   const name = /\[[:"]append\b/.test(ednText(value)) ? "list-append" : "rw-register";

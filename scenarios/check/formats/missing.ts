@@ -26,7 +26,12 @@ function missingInEvents(events: readonly HistoryEvent[], format: FormatName): s
   const operations = events.flatMap((event) => (event.type === "call" ? [event.operation.op] : []));
   const hasAnswerWithoutRevision = returns.some((event) => event.outcome === "ok" && event.revision === unreported);
   const isReport = format === "etcd-robustness";
+  const phases = events.flatMap((event) => (event.type === "phase" ? [event.phase] : []));
   return [
+    ...when(
+      phases.length > 0 && !phases.includes("final"),
+      "the final phase: the run ended early or the file is truncated, so lost writes may stay undetected",
+    ),
     // kv-jsonl records an unknown outcome as a call without a return.
     ...openCalls(format === "kv-jsonl" ? 0 : operations.length - returns.length),
     ...when(hasAnswerWithoutRevision, noRevisions),

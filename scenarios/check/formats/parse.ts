@@ -6,8 +6,8 @@ import { parseFaultline } from "./faultline.ts";
 import { type FormatName, jsonTextsOf, type ParsedHistory } from "./format.ts";
 import { parseJepsen } from "./jepsen.ts";
 import { looksLikeJepsen } from "./jepsen-events.ts";
-import { looksLikeRobustness, RobustnessReport } from "./robustness.ts";
 import { looksLikeKvJsonl, parseKvJsonl } from "./kv-jsonl.ts";
+import { looksLikeRobustness, RobustnessReport } from "./robustness.ts";
 
 /** @throws FormatError with the line and what was expected there, or UnsupportedHistory */
 export function parseHistory(text: string, format: FormatName): ParsedHistory {

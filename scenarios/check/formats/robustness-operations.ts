@@ -4,7 +4,14 @@
  *
  * Source: the types in tests/robustness/model of etcd 3.6 and 3.7.
  */
-import type { CompareOperation, HistoryKeyValue, KvOperation, Operation, OperationAnswer, RangeOperation } from "../../history.ts";
+import type {
+  CompareOperation,
+  HistoryKeyValue,
+  KvOperation,
+  Operation,
+  OperationAnswer,
+  RangeOperation,
+} from "../../history.ts";
 import { unreported } from "../operations/operations.ts";
 import type { GoStruct } from "./go-json.ts";
 

@@ -103,7 +103,8 @@ function rangeOf(request: GoStruct): Pick<WatchOpenEvent, "key" | "rangeEnd"> {
 
 function watchEventOf(event: GoStruct): HistoryWatchEvent {
   const [type, key, modRevision] = [event.bytes("Type"), event.bytes("Key"), event.number("Revision")];
-  if (type !== "put-operation" && type !== "delete-operation") event.refuse("Type", "put-operation or delete-operation");
+  if (type !== "put-operation" && type !== "delete-operation")
+    event.refuse("Type", "put-operation or delete-operation");
   const createRevision = event.flag("IsCreate") ? modRevision : unreported;
   return {
     type: type === "put-operation" ? "put" : "delete",

@@ -1,0 +1,63 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { checkHistory, faultPlan, type HistoryEvent, kvHistory, kvRequest, toHold } from "../../check.ts";
+import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import { settingsOf } from "../../sim/program/options.ts";
+
+expect.extend({ toHold });
+
+test("every generated history holds", () => {
+  fc.assert(
+    fc.property(kvHistory(), (history) => {
+      expect(history).toHold();
+    }),
+    { seed: 1, numRuns: 200 },
+  );
+});
+
+test("a store whose reads return nothing fails toHold, and its history shrinks to a write and a read", () => {
+  const forget = (event: HistoryEvent): HistoryEvent =>
+    event.type === "return" && event.outcome === "ok" && event.answer.op === "range"
+      ? { ...event, answer: { op: "range", kvs: [], count: 0, more: false } }
+      : event;
+  const result = fc.check(
+    fc.property(kvHistory(), (history) => {
+      expect(history.map(forget)).toHold();
+    }),
+    { seed: 1 },
+  );
+  const [history = []] = result.counterexample ?? [];
+  expect(history.filter(({ type }) => type === "call")).toHaveLength(2);
+  expect(String(result.errorInstance)).toContain("violated linearizable");
+  expect(checkHistory(history.map(forget))).not.toHold();
+});
+
+test("an unknown verdict fails toHold and its negation, and other values are refused", () => {
+  const unknown = { checks: [{ name: "set", verdict: "unknown", detail: "no read", violations: [] }] };
+  expect(() => expect(unknown).toHold()).toThrow("no read");
+  expect(() => expect([unknown]).not.toHold()).toThrow("expected a violation");
+  expect(() => expect([]).toHold()).toThrow("unknown");
+  expect(() => expect(Promise.resolve([])).not.toHold()).toThrow("await a promise");
+  expect(() => expect([{ type: "call" }]).toHold()).toThrow('"atMs" of a call event');
+});
+
+test("requests are of all kinds and use only the given keys", () => {
+  const requests = fc.sample(kvRequest({ keys: ["x"] }), { seed: 1, numRuns: 100 });
+  expect(new Set(requests.map(({ op }) => op))).toEqual(new Set(["range", "put", "deleteRange", "txn"]));
+  expect(new Set(JSON.stringify(requests).match(/"key":"\w+"/g))).toEqual(new Set(['"key":"x"']));
+});
+
+test.each([1, 5])("simulate accepts the generated faults for %i members", (members) => {
+  for (const faults of fc.sample(faultPlan({ members }), { seed: 1, numRuns: 30 })) {
+    expect(settingsOf({ members, faults }).timed).toEqual(faults);
+  }
+});
+
+test("a fault plan shrinks to one short fault, and its path repeats it", () => {
+  const isLateKill = ({ atMs, fault }: ProgramFault) => fault.fault === "kill" && atMs >= 5_000;
+  const property = fc.property(faultPlan(), (faults) => !faults.some(isLateKill));
+  const { counterexample, counterexamplePath } = fc.check(property, { seed: 1 });
+  expect(counterexample).toMatchObject([[{ atMs: 5_000, forMs: 1 }]]);
+  const again = fc.check(property, { seed: 1, path: counterexamplePath ?? "", endOnFailure: true });
+  expect(again).toMatchObject({ counterexample, numRuns: 1 });
+});

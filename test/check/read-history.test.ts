@@ -1,0 +1,118 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { gzipSync } from "node:zlib";
+import { describe, expect, test, vi } from "vitest";
+import { runCheck } from "../../reports/check-command.ts";
+import { checkHistory } from "../../reports/history/check-history.ts";
+import { historyOfText, readHistory } from "../../reports/history/read-history.ts";
+import { printedBy } from "../kit/printed.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+
+const check = (text: string) => checkHistory(historyOfText("h", text));
+const eventsOf = (read: number) => [
+  { process: 0, type: "invoke", f: "write", value: 1 },
+  { process: 0, type: "ok", f: "write", value: 1 },
+  { process: "nemesis", type: "info", f: "start", value: { n1: ["n2"] } },
+  { process: 0, type: "invoke", f: "cas", value: [1, 2] },
+  { process: 0, type: "ok", f: "cas", value: [1, 2] },
+  { process: 1, type: "invoke", f: "read", value: null },
+  { process: 1, type: "ok", f: "read", value: read },
+];
+const stale = JSON.stringify(eventsOf(1));
+
+describe.each<[string, (events: readonly object[]) => string]>([
+  ["a JSON array in one line", (events) => JSON.stringify(events)],
+  ["an indented JSON array", (events) => JSON.stringify(events, undefined, 2)],
+  ["JSON lines", (events) => events.map((event) => JSON.stringify(event)).join("\n")],
+  [
+    "EDN in one line",
+    (events) =>
+      JSON.stringify(events)
+        .replace(/"(\w+)":?/g, ":$1 ")
+        .replace("null", "nil"),
+  ],
+])("a Jepsen history as %s", (_form, write) => {
+  test("is detected, and keeps the order of its events", () => {
+    expect(check(write(eventsOf(2)))).toMatchObject({ format: "jepsen", verdict: "holds", operations: 3 });
+    expect(check(write(eventsOf(1))).verdict).toBe("violated");
+  });
+
+  test("is refused when it ends inside its last event", () => {
+    for (let cut = 1; cut < 40; cut++) {
+      expect(() => check(write(eventsOf(2)).slice(0, -cut))).toThrow(/h is truncated: line \d+.*copy the whole file/);
+    }
+  });
+});
+
+test("a file that ends inside a long string is refused without a search over its characters", () => {
+  expect(() => check(`{:process 0, :type :invoke, :f :write, :value "${"x".repeat(200)}`)).toThrow("is truncated");
+});
+
+test("JSON integers above 2^53 stay distinct", () => {
+  const text = (read: string) =>
+    JSON.stringify(eventsOf(7)).replaceAll("2]", "9007199254740993]").replace("7}", `${read}}`);
+  expect(["9007199254740993", "9007199254740992"].map((read) => check(text(read)).verdict)).toEqual([
+    "holds",
+    "violated",
+  ]);
+});
+
+describe("sets", () => {
+  const add = (element: string, end = "ok") => `0 :invoke :add ${element}\n0 :${end} :add ${element}\n`;
+  const read = (elements: string, call = "nil") => `1 :invoke :read ${call}\n1 :ok :read ${elements}\n`;
+
+  test.each([
+    ["holds", read("nil") + add("1") + add("2") + read("#{2 1}")],
+    ["holds", add("1", "info") + read("#{}") + read("#{1}")],
+    ["holds", `1 :invoke :read nil\n${add("1")}1 :ok :read []`],
+    ["holds", add("[0 1]") + add("[7 2]") + read("[0 #{1}]", "[0 nil]") + read("[7 #{2}]", "[7 nil]")],
+    ["set-lost", add("1") + add("2") + read("#{2}")],
+    ["set-lost", add("1", "info") + read("#{1}") + read("#{}")],
+    ["set-stale", add("1") + read("#{}") + read("#{1}")],
+    ["set-unexpected", add("1", "fail") + read("#{1}")],
+    ["set-unexpected", read("#{1}") + add("1")],
+    ["set-duplicate", add("1") + read("[1 1]")],
+    ["unknown", add("1")],
+  ])("%s: %j", (expected, text) => {
+    const { verdict, checks } = check(text);
+    expect(checks[0]?.violations[0]?.rule ?? verdict).toBe(expected);
+  });
+
+  test("adds after the last read and calls without a return are listed as missing", () => {
+    const { missing } = check(`${read("#{}")}${add("1")}2 :invoke :add 2`);
+    expect(missing.join("\n")).toMatch(/returns of 1 calls.*\na read after 1 acknowledged adds/);
+  });
+
+  test("a counter is refused", () => {
+    expect(() => check(add("1") + read("1"))).toThrow("contains a counter");
+  });
+});
+
+for (const program of ["gzip", "zstd", "xz", "bzip2"]) {
+  test(`a history that ${program} compressed is read, and refused when it is truncated`, async ({ skip }) => {
+    const { error, stdout } = spawnSync(program, ["-c"], { input: stale });
+    skip(error !== undefined, `${program} is not installed`);
+    expect(checkHistory(await readHistory(Readable.from([stdout]))).verdict).toBe("violated");
+    await expect(readHistory(Readable.from([stdout.subarray(0, -20)]))).rejects.toThrow("copy the whole file again");
+  });
+}
+
+test("the command reads standard input, and names the format and what is missing", async () => {
+  vi.spyOn(process.stdin, Symbol.asyncIterator).mockImplementation(() => Readable.from([stale]).iterator());
+  const { code, stdout } = await printedBy(() => runCheck(["-"]));
+  expect(code).toBe(1);
+  expect(stdout).toMatch(/^standard input: violated.*format +jepsen.*missing +revisions/s);
+});
+
+test("a directory stands for its history; other directories, archives and empty files are refused", async () => {
+  const folder = temporaryFolder({ "latest/history.json.gz": gzipSync(stale), "a.zip": "PK\x03\x04", empty: "" });
+  expect((await readHistory(join(folder, "latest"))).format).toBe("jepsen");
+  await expect(readHistory(folder)).rejects.toThrow("contains none of history.jsonl");
+  await expect(readHistory(join(folder, "a.zip"))).rejects.toThrow("is an archive; unpack it");
+  await expect(readHistory(join(folder, "empty"))).rejects.toThrow("is empty");
+});
+
+test("the history of a run that lacks its final phase says so", () => {
+  expect(checkHistory([{ type: "phase", atMs: 0, phase: "safety" }]).missing[0]).toContain("the final phase");
+});

@@ -1,0 +1,94 @@
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { run as runReports } from "../../reports/cli.ts";
+import { run } from "../../sim/cli.ts";
+import { printedBy } from "../kit/printed.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { failingScenario, scenarioText } from "./scenario-texts.ts";
+
+const failure = "mine.final-reads.final-read-missing";
+
+function project() {
+  const folder = temporaryFolder({ "fails.ts": failingScenario, "holds.ts": scenarioText() });
+  const [known, out] = [join(folder, "known"), join(folder, "out")];
+  const common = ["--known", known, "--out", out, "--json"];
+  return {
+    known,
+    out,
+    plan: join(known, failure, "plan.json"),
+    sim: (file: string, flags = "--shrink-s 0") =>
+      printedBy(() => run(["sim", "--from", join(folder, file), "--jobs", "1", ...common, ...flags.split(" ")])),
+    merge: async () => {
+      const printed = await printedBy(() => runReports(["merge", out, ...common]));
+      return { ...printed, ...JSON.parse(printed.stdout) };
+    },
+  };
+}
+
+test("a shard shrinks the plan of a shard that left no result, and merge keeps only the smallest plan", async () => {
+  const { known, out, plan, sim, merge } = project();
+  await sim("fails.ts", "--seeds 1 --shard 2/2 --shrink-s 0");
+  rmSync(join(out, "shard-2-of-2.json"));
+  const [found = ""] = readdirSync(join(known, failure));
+  const bytesBefore = statSync(join(known, failure, found)).size;
+  // This shard has no seed of its own.
+  await sim("fails.ts", "--seeds 1 --shard 1/2");
+  expect(await merge()).toMatchObject({ code: 1, verdict: "violated", missingShards: [2], known: [{ isNew: true }] });
+  expect(readdirSync(join(known, failure))).toEqual(["plan.json"]);
+  expect(statSync(plan).size).toBeLessThan(bytesBefore / 2);
+  expect((await printedBy(() => run(["replay", join(known, failure), "--out", out]))).code).toBe(1);
+});
+
+test("known failures run first on every shard, and count once in the merge", async () => {
+  const { out, sim, merge } = project();
+  await sim("fails.ts");
+  for (const shard of ["1/2", "2/2"]) {
+    const { stdout } = await sim("holds.ts", `--seeds 2 --shard ${shard} --shrink-s 0`);
+    const runs = stdout
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line));
+    expect(runs).toMatchObject([{ known: failure, verdict: "violated" }, { verdict: "holds" }]);
+  }
+  expect(await merge()).toMatchObject({ code: 1, runs: 3, failures: [{ seed: 1 }], known: [{ isNew: false }] });
+  expect(readFileSync(join(out, "overview.html"), "utf8")).toContain(`href="known-${failure}/report.html"`);
+});
+
+test("a repaired failure passes, and its smaller plan does not hide a new failure of the same rule", async () => {
+  const { known, plan, sim } = project();
+  await sim("fails.ts");
+  writeFileSync(plan, readFileSync(plan, "utf8").replace('"lossPpm":1000000', '"lossPpm":0'));
+  expect((await sim("holds.ts")).code).toBe(0);
+  await sim("fails.ts");
+  await sim("fails.ts");
+  expect(readdirSync(known).sort()).toEqual([failure, `${failure}.2`]);
+});
+
+test("a truncated plan is named and replaces nothing", async () => {
+  const { known, out, plan, sim } = project();
+  await sim("fails.ts");
+  const before = readFileSync(plan, "utf8");
+  writeFileSync(join(known, failure, "found-00.json"), before.slice(0, 100));
+  const { stderr } = await printedBy(() => runReports(["merge", out, "--known", known]));
+  expect(stderr).toMatch(/found-00\.json: .*ends too early.*delete this file/);
+  expect(readFileSync(plan, "utf8")).toBe(before);
+});
+
+test("a missing shard is named in all reports, and is neither a pass nor a failure", async () => {
+  const { out, sim, merge } = project();
+  await sim("holds.ts", "--seeds 3 --shard 2/3");
+  expect(await merge()).toMatchObject({ code: 2, verdict: "unknown", runs: 1, failures: [], missingShards: [1, 3] });
+  expect(readFileSync(join(out, "junit.xml"), "utf8")).toContain('<skipped message="shards 1, 3 of 3 are missing"');
+  expect(readFileSync(join(out, "overview.html"), "utf8")).toMatch(/badge unknown.*shards 1, 3 of 3 are missing/s);
+});
+
+test("a large campaign counts the passed runs that it does not list", async () => {
+  const { out, sim, merge } = project();
+  await sim("holds.ts", "--seeds 30000 --shard 1/10000");
+  const blob = JSON.parse(readFileSync(join(out, "shard-1-of-10000.json"), "utf8"));
+  expect(blob).toMatchObject({ version: 2, runs: [{ seed: 10_000 }], unlisted: [{ scenario: "mine", runs: 2 }] });
+  expect(await merge()).toMatchObject({ runs: 3 });
+  expect(readFileSync(join(out, "overview.html"), "utf8")).toContain("3 of 3 runs hold");
+  expect(readFileSync(join(out, "junit.xml"), "utf8")).toContain("2 more runs hold");
+});

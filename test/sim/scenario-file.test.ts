@@ -1,0 +1,101 @@
+import { spawnSync } from "node:child_process";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { run as runDrill } from "../../chaos/drill/drill-command.ts";
+import { run as runReports } from "../../reports/cli.ts";
+import { compileScenario } from "../../reports/scenario-file/compile.ts";
+import { planOfFile } from "../../reports/scenario-file/load.ts";
+import cloggedLinks from "../../scenarios/network/clogged-links.ts";
+import { run } from "../../sim/cli.ts";
+import { planOf } from "../../sim/runner.ts";
+import { builtProgram } from "../kit/build.ts";
+import { printedBy } from "../kit/printed.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { root } from "../tidy/sources.ts";
+import { failingScenario, scenarioText } from "./scenario-texts.ts";
+
+function projectWith(text: string) {
+  const folder = temporaryFolder({ "mine.ts": text, "helper.ts": "\nexport const late = () => Math.random();" });
+  const file = join(folder, "mine.ts");
+  const sim = (...flags: string[]) =>
+    printedBy(() => run(["sim", "--from", file, "--jobs", "1", "--out", folder, ...flags]));
+  return { folder, file, sim };
+}
+
+test("the example of the manual runs, with its fixed and its random faults", async () => {
+  const example = /```ts\n(.*?)```/s.exec(readFileSync(join(root, "scenarios/README.md"), "utf8"))?.[1] ?? "";
+  const { folder, sim } = projectWith(example);
+  expect(await sim()).toMatchObject({ code: 0 });
+  const history = readFileSync(join(folder, "slow-disks-and-no-leader-1/history.jsonl"), "utf8");
+  expect(history).toContain('"fault":"isolate"');
+  expect(history).toContain('"fault":"slowDisk"');
+});
+
+test("a scenario has the same plans as a file and as a built-in scenario", async () => {
+  const compiled = await compileScenario(join(root, "scenarios/network/clogged-links.ts"));
+  expect(JSON.stringify(planOfFile(compiled, 3, planOf))).toBe(JSON.stringify(planOf(cloggedLinks, 3)));
+});
+
+test("threads give the same runs as one thread, even if the file has state, and report a late mistake", async () => {
+  const faults = 'faults: ({ random }) => [at(100 * ++calls).kill(random.below(4) === 0 ? "n9" : "n1")]';
+  const { folder, file, sim } = projectWith(`${scenarioText(faults)}let calls = 0;`);
+  const flags = ["--seeds", "20", "--json"];
+  const here = await sim(...flags);
+  const args = [builtProgram, "sim", "--from", file, "--jobs", "2", ...flags];
+  const threads = spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" });
+  const digestsOf = (stdout: string) => stdout.match(/"digest":"\w+"/g) ?? [];
+  expect(digestsOf(here.stdout).length).toBeGreaterThan(1);
+  expect(digestsOf(threads.stdout)).toEqual(digestsOf(here.stdout));
+  expect(threads).toMatchObject({ status: 2, stderr: here.stderr });
+  expect(here.stderr).toMatch(/mine\.ts: seed \d+: .*"n9" is not a member/);
+});
+
+test("a failed run names its file, and replay, shrink and report work without the file", async () => {
+  const { folder, file, sim } = projectWith(failingScenario);
+  expect((await sim("--verify")).stderr).toContain(`repeat   faultline sim --from ${file} --seed 1 --verify`);
+  rmSync(file);
+  const directory = join(folder, "mine-1");
+  expect((await printedBy(() => runReports(["report", directory]))).stdout).toContain("violated mine seed 1");
+  expect((await printedBy(() => run(["shrink", directory]))).code).toBe(0);
+  expect((await printedBy(() => run(["replay", join(directory, "shrunk.json"), "--out", folder]))).code).toBe(1);
+});
+
+test("shards of a file can be merged from different directories, but not after the file has changed", async () => {
+  const [first, second] = [projectWith(scenarioText()), projectWith(scenarioText())];
+  const merge = () => printedBy(() => runReports(["merge", first.folder, second.folder, "--out", first.folder]));
+  await first.sim("--seeds", "2", "--shard", "1/2");
+  await second.sim("--seeds", "2", "--shard", "2/2");
+  expect((await merge()).stdout).toContain("holds 2 runs of 2 shards");
+  writeFileSync(second.file, scenarioText("durationMs: 900"));
+  await second.sim("--seeds", "2", "--shard", "2/2");
+  expect((await merge()).stderr).toContain("differ in config");
+});
+
+test.each([
+  [/does not compile.*\n.*mine\.ts:3:\d+: /, scenarioText("faults: [")],
+  [/mine\.ts:1:10: .*"scenaro"; a scenario can import/, 'import { scenaro } from "faultline"; scenaro();'],
+  [/mine\.ts: the file has no default export; write/, "export const one = 1;"],
+  [/mine\.ts: scenario: a function is not an object/, "export default () => 1;"],
+  [/mine\.ts:3:\d+: the scenario calls Math\.random.*random\.below/, scenarioText("durationMs: Math.random()")],
+  [/helper\.ts:2:\d+: seed 1: .*Math\.random/, `import { late } from "./helper.js";${scenarioText("faults: late")}`],
+  [/calls Date\.now/, scenarioText("durationMs: Date.now()")],
+  [/calls new Date/, scenarioText("why: String(new Date())")],
+  [/two different plans/, scenarioText('faults: [at(1).copyDisk("n1", require("node:crypto").randomUUID())]')],
+  [/scenario\.fault: is an unknown field/, scenarioText("fault: []")],
+  [/"crash" is not one of partitions, crashes/, scenarioText('faults: faults(["crash"])')],
+  [/workload\.clients: 0 is not an integer/, scenarioText("workload: workload({ clients: 0 })")],
+  [/5000 ms is not before the end.*raise durationMs/, scenarioText("faults: [at(5_000).killAll()]")],
+])("sim and drill refuse a wrong file with %s", async (message, text) => {
+  const { folder, file, sim } = projectWith(text);
+  const refused = { code: 2, stderr: expect.stringMatching(message) };
+  expect(await sim()).toMatchObject(refused);
+  expect(await printedBy(() => runDrill(["--from", file, "--seed", "1", "--out", folder]))).toMatchObject(refused);
+});
+
+test("a missing file, a name that is used twice, and a file without --from are refused", async () => {
+  const { file, sim } = projectWith(scenarioText());
+  expect((await sim("--from", "absent.ts")).stderr).toContain("--from absent.ts is not a file");
+  expect((await sim("--from", file)).stderr).toContain("another scenario of this command is named mine");
+  expect((await sim("other.ts")).stderr).toContain("write --from other.ts");
+});

@@ -1,0 +1,14 @@
+/*
+ * Scenario files whose runs take only milliseconds.
+ */
+
+/** `fields` stand in line 3 and replace the defaults. */
+export const scenarioText = (fields = ""): string => `import { at, faults, scenario, workload } from "faultline";
+const small: object = { name: "mine", durationMs: 1_000, workload: workload({ clients: 1, operationsPerSecond: 10, watchers: 0, operations: { put: 1 } }) };
+export default scenario({ ...small, cluster: { voters: 3, swarm: false }, ...{ ${fields} } });
+`;
+
+/** All messages between members are lost, so every seed fails. */
+export const failingScenario = scenarioText(
+  "link: { minDelayMs: 1, maxDelayMs: 1, lossPpm: 1_000_000, duplicatePpm: 0, reorderPpm: 0 }",
+);
