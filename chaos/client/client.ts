@@ -233,6 +233,8 @@ function callOptionsOf(settings: CallSettings): CallOptions {
 export function failureOf(error: ServiceError): CallFailure {
   const text = error.details;
   if (error.code === statusNumbers.UNAVAILABLE && !/^(etcdserver|raft|lease|mvcc|auth)\b/.test(text)) {
+    // A server refuses a stream only before it has processed any of it (RFC 9113 §8.7).
+    if (text === "Stream refused by server") return { type: "connectionRefused" };
     const reason = /^No connection established\. Last error: (.*)\. Resolution note:/s.exec(text)?.[1];
     if (!/^(No connection established|Name resolution failed)/.test(text)) return { type: "connectionLost" };
     const isClosed = reason === undefined || reason.includes("ECONNREFUSED");

@@ -153,6 +153,18 @@ export class Connection implements StreamConnection {
     this.#maybeEnd();
   }
 
+  /**
+   * Tells the client to send new requests elsewhere, but still accepts them (RFC 9113 §6.8).
+   *
+   * @param done called when the requests that the client had begun have arrived. That takes two round trips, because a
+   *   client may answer the first ping between the headers and the data of a request
+   */
+  announceClose(done: () => void): void {
+    if (!this.#isEnding) this.#goAway(errorCodes.none, "", 2 ** 31 - 1);
+    this.#socket.once("close", done);
+    this.ping(() => this.ping(done));
+  }
+
   destroy(): void {
     this.#socket.destroy();
     this.#close();
@@ -269,8 +281,8 @@ export class Connection implements StreamConnection {
     this.send(frameOf({ type: frameTypes.windowUpdate, flags: 0, streamId }, number32(bytes)));
   }
 
-  #goAway(code: number, text: string): void {
-    const payload = Buffer.concat([number32(this.#lastStreamId), number32(code), Buffer.from(text)]);
+  #goAway(code: number, text: string, lastStreamId = this.#lastStreamId): void {
+    const payload = Buffer.concat([number32(lastStreamId), number32(code), Buffer.from(text)]);
     this.send(frameOf({ type: frameTypes.goAway, flags: 0, streamId: 0 }, payload));
   }
 

@@ -66,6 +66,7 @@ export class GrpcTransport implements Protocol {
   readonly #kinds = callKinds();
   readonly #resourceQuota = new ResourceQuota();
   readonly #pingTimer = setInterval(() => pingSilent(this.#connections, performance.now()), pingMs).unref();
+  #isStopping = false;
   #onEmpty: (() => void) | undefined;
 
   /** @param refusal reason why health calls are refused at the moment */
@@ -75,6 +76,10 @@ export class GrpcTransport implements Protocol {
   }
 
   accept(socket: Socket, services = callsOnly): void {
+    if (this.#isStopping) {
+      socket.destroy();
+      return;
+    }
     const names = this.#limits.certificateUsers && socket instanceof TLSSocket;
     const user = names ? commonNameOf(socket.getPeerCertificate()) : "";
     this.#begin(socket, user === "" ? undefined : user, services);
@@ -83,6 +88,13 @@ export class GrpcTransport implements Protocol {
   /** Returns the protocol of a port that also serves other requests than calls. */
   protocolWith(services: Http2Services): Protocol {
     return { preface: http2Preface, accept: (socket) => this.accept(socket, services) };
+  }
+
+  /** Sends all clients to other members. Resolves when their last calls have arrived, or after `graceMs`. */
+  async announceStop(graceMs: number): Promise<void> {
+    this.#isStopping = true;
+    const arrived = [...this.#connections].map((each) => new Promise<void>((done) => each.announceClose(done)));
+    await Promise.race([Promise.all(arrived), new Promise((late) => setTimeout(late, graceMs).unref())]);
   }
 
   /** Accepts no more calls, waits up to `graceMs` for open calls, then closes all connections. */

@@ -492,3 +492,24 @@ test("a closing connection accepts no requests and ends with the last response",
   expect(framesOf(socket.written).at(-1)).toMatchObject({ type: 1, streamId: 1 });
   expect(socket.writableEnded).toBe(true);
 });
+
+test("a connection that announces its end still answers the requests that were in flight", async () => {
+  const { socket, connection } = await exchange(Buffer.concat([preface, settings]));
+  const written = async (): Promise<Seen[]> => {
+    for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+    return framesOf(socket.written);
+  };
+  let isDone = false;
+  connection.announceClose(() => {
+    isDone = true;
+  });
+  const [goAway, ping] = (await written()).slice(-2);
+  expect([goAway?.type, goAway?.payload.toString("hex")]).toEqual([7, "7fffffff00000000"]);
+  const pong = frame(6, 1, 0, ping?.payload ?? "");
+  socket.push(Buffer.concat([frame(1, 4, 1, request), pong]));
+  await written();
+  expect(isDone).toBe(false);
+  socket.push(Buffer.concat([frame(0, 1, 1, "00"), pong]));
+  expect((await written()).at(-1)).toMatchObject({ type: 1, streamId: 1 });
+  expect(isDone).toBe(true);
+});
