@@ -33,6 +33,7 @@ export class TransportError extends Error {
 }
 
 export class Transport {
+  readonly hasCertificate: boolean;
   readonly #prefix: string;
   /** Without files it is created when it is needed, because loading the system's certificates is slow. */
   #secureContext: SecureContext | undefined;
@@ -62,6 +63,7 @@ export class Transport {
       const files = [cacert, cert, key].filter((path) => path !== undefined).join(", ");
       throw new TransportError(`${files} cannot be used: ${error instanceof Error ? error.message : String(error)}`);
     }
+    this.hasCertificate = cert !== undefined;
     this.#rejectUnauthorized = !insecureSkipTlsVerify;
     this.#isSecureByDefault = cacert !== undefined || cert !== undefined || !insecureTransport;
   }
@@ -83,7 +85,7 @@ export class Transport {
     if (unix !== undefined) {
       return {
         target: `unix:${unix}`,
-        credentials: this.#isSecure(endpoint) ? this.#secure : credentials.createInsecure(),
+        credentials: this.isSecure(endpoint) ? this.#secure : credentials.createInsecure(),
       };
     }
     // A URL that was copied from a browser ends with a slash.
@@ -93,12 +95,12 @@ export class Transport {
         `${this.#prefix}endpoints: "${endpoint}" is not an endpoint; use host:port, http://host:port, https://host:port, unix://path or unixs://path`,
       );
     }
-    return { target, credentials: this.#isSecure(endpoint) ? this.#secure : credentials.createInsecure() };
+    return { target, credentials: this.isSecure(endpoint) ? this.#secure : credentials.createInsecure() };
   }
 
   /** Sends one HTTP/1.1 GET and returns the body. Rejects with the reason if there is none. */
   get(endpoint: string, path: string, timeoutMs: number): Promise<string> {
-    const secure = this.#isSecure(endpoint);
+    const secure = this.isSecure(endpoint);
     const { target } = this.reach(endpoint);
     const socketPath = target.startsWith("unix:") ? target.slice("unix:".length) : undefined;
     const url = `${secure ? "https" : "http"}://${socketPath === undefined ? target : "localhost"}${path}`;
@@ -124,7 +126,7 @@ export class Transport {
     });
   }
 
-  #isSecure(endpoint: string): boolean {
+  isSecure(endpoint: string): boolean {
     return /^(https|unixs):/.test(endpoint) || (!/^(http|unix):/.test(endpoint) && this.#isSecureByDefault);
   }
 }

@@ -11,7 +11,7 @@ import { runTool } from "./etcdctl/arguments.ts";
 import { addCheckVerbs } from "./etcdctl/checks.ts";
 import type { CommandContext } from "./etcdctl/command-context.ts";
 import { addEndpointVerbs, addMaintenanceVerbs, addSnapshotVerb } from "./etcdctl/endpoints.ts";
-import { CtlError } from "./etcdctl/failure.ts";
+import { CtlError, ctlExit } from "./etcdctl/failure.ts";
 import { addGlobalFlags, transportOf, variablesText } from "./etcdctl/global-flags.ts";
 import { addKeyVerbs } from "./etcdctl/keys.ts";
 import { addLeaseVerbs } from "./etcdctl/leases.ts";
@@ -56,11 +56,13 @@ export async function run(typed: readonly string[]): Promise<number> {
     const flags = program.opts<GlobalFlags & Parameters<typeof endpointsFrom>[0]>();
     const session = new Session({ ...flags, endpoints: await endpointsFrom(flags) }, transport);
     if (flags.debug === true) process.stderr.write(variablesText(program));
+    exitCode = ctlExit.error;
     try {
       const ended = await body(session);
       exitCode = typeof ended === "number" ? ended : 0;
     } finally {
       session.close();
+      if (exitCode !== 0) await session.printCauses();
     }
   };
   const context: CommandContext = { program, act, afterDashes: dashes < 0 ? undefined : argv.slice(dashes + 1) };

@@ -90,6 +90,8 @@ export class Session {
   readonly #streams: { cancel(): void; on(event: "error", handler: () => void): unknown }[] = [];
   /** Tokens by endpoint; "" for calls that any endpoint may answer. A member may know only the tokens it issued. */
   readonly #tokens = new Map<string, Promise<string | undefined>>();
+  /** Endpoints that did not serve their last call. */
+  readonly #unavailable = new Set<string>();
   #user: Promise<{ readonly name: string; readonly password: string } | undefined> | undefined;
 
   /** @throws CtlError for an invalid endpoint */
@@ -195,6 +197,17 @@ export class Session {
     return this.#transport.get(endpoint, path, this.flags.commandTimeout);
   }
 
+  /** Prints why endpoints did not serve a command that failed. The error itself keeps etcdctl's text. */
+  async printCauses(): Promise<void> {
+    if (this.#unavailable.size === 0) return;
+    const { diagnose } = await import("../../client/diagnosis.ts");
+    const lines = [...this.#unavailable].map(async (endpoint) => {
+      const cause = await diagnose(endpoint, this.#transport);
+      return cause === undefined ? "" : `${endpoint}: ${cause}\n`;
+    });
+    process.stderr.write((await Promise.all(lines)).join(""));
+  }
+
   close(): void {
     for (const stream of this.#streams) {
       // The stream reports its cancellation as an error.
@@ -234,6 +247,7 @@ export class Session {
   }
 
   #unreachable(): CtlError {
+    for (const endpoint of this.endpoints) this.#unavailable.add(endpoint);
     this.#printTimeout("no connection to", this.endpoints);
     return new CtlError("context deadline exceeded");
   }
@@ -262,6 +276,8 @@ export class Session {
     const result = await (mayWait ? call.result : Promise.race([call.result, notConnected(client)]));
     // Without a connection, the call has not been sent.
     if (result.type === "connectionRefused") call.cancel();
+    if (isServed(result)) this.#unavailable.delete(endpoint);
+    else this.#unavailable.add(endpoint);
     if (this.flags.debug === true) {
       const took = `${(performance.now() - beganMs).toFixed(3)}ms`;
       const outcome = result.type === "bytes" ? `${result.bytes.length} bytes` : failureText(result);
@@ -359,6 +375,11 @@ function answered<Method extends Unary>(method: Method, result: BytesResult): An
   const schema: Method["output"] = method.output;
   return { schema, message: fromBinary(schema, result.bytes), bytes: result.bytes };
 }
+
+/** Whether a member processed the call. A refusal of the request itself counts. */
+const isServed = (result: BytesResult): boolean =>
+  result.type === "bytes" ||
+  (result.type === "status" && result.code !== "UNAVAILABLE" && result.text.startsWith("etcdserver: "));
 
 const credentialOf = (token: string | undefined): Pick<CallSettings, "token"> => (token === undefined ? {} : { token });
 

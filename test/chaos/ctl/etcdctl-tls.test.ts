@@ -75,14 +75,31 @@ describe("a member that requires client certificates", () => {
       "a",
     );
     expect(refused).toMatchObject({ code: 1, stdout: "" });
-    expect(refused.stderr).toMatch(/^Error: no connection: .*(certificate|signature)/);
+    expect(refused.stderr).toMatch(/^Error: no connection: .*(certificate|signature)/m);
   });
 
   test("refuses a client without a certificate, and the call fails", async () => {
     const result = await ctl(...flags, "--command-timeout", "2000", "get", "a");
     expect(result).toMatchObject({ code: 1, stdout: "" });
-    expect(result.stderr).toMatch(/^Error: /);
+    expect(result.stderr).toMatch(/^Error: /m);
     await cluster.members[0]?.logged("tls: client didn't provide a certificate");
+  });
+
+  test("a failed connection is explained with its remedy", async () => {
+    const foreign = await foreignAuthority.issue("client", { commonName: "mallory" });
+    const cases: readonly (readonly [readonly string[], string])[] = [
+      [["--endpoints", cluster.endpoints.replace("https", "http")], "the server speaks TLS: use https:// and --cacert"],
+      [["--endpoints", cluster.endpoints], "the server's certificate is not trusted"],
+      [flags, "the server requires a client certificate: use --cert and --key"],
+      [[...flags, "--cert", foreign.certFile, "--key", foreign.keyFile], "the server rejects the client certificate"],
+      [["--endpoints", `https://127.0.0.1:${cluster.peerPorts[0]}`], "the server does not speak TLS: use http://"],
+    ];
+    for (const [args, cause] of cases) {
+      // On a busy machine the diagnosis can time out.
+      await expect
+        .poll(async () => (await ctl(...args, "endpoint", "health")).stderr, { timeout: 120_000 })
+        .toContain(cause);
+    }
   });
 
   test("a variable replaces a flag, and both together are an error", async () => {

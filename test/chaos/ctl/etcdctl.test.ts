@@ -24,7 +24,7 @@ test("a command waits for an absent server until its time limit", async () => {
     code: 1,
     stdout: "",
     stderr: expect.stringMatching(
-      /^(no connection to|no answer from) 127\.0\.0\.1:1; tried for 0\.4s\nError: context deadline exceeded\n$/,
+      /^(no connection to|no answer from) 127\.0\.0\.1:1; tried for 0\.4s\n127\.0\.0\.1:1: .*\nError: context deadline exceeded\n$/,
     ),
   });
 });
