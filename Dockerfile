@@ -1,0 +1,31 @@
+# One member in a container. Build it in the installed package, or in a checkout after `npm install`:
+#
+#   docker build -t faultline .
+#   docker run -p 127.0.0.1:2379:2379 -v faultline:/var/lib/faultline faultline
+
+FROM node:22-bookworm-slim AS build
+WORKDIR /opt/faultline
+COPY package*.json ./
+# The script "prepare" needs the compiler, which this stage does not have.
+RUN npm pkg delete scripts && npm install --omit=dev --ignore-scripts --no-audit --no-fund
+COPY dist dist
+RUN find . -type f \( -name '*.map' -o -name '*.d.ts' \) -delete \
+ && chmod -R a+rX . \
+ && npm install --global --prefix /opt --ignore-scripts --no-audit --no-fund .
+
+# The member needs glibc 2.34 or later, and neither npm nor a compiler.
+FROM debian:bookworm-slim
+COPY --from=build /usr/local/bin/node /usr/local/bin/node
+COPY --from=build /opt/faultline /opt/faultline
+COPY --from=build /opt/lib /opt/lib
+COPY --from=build /opt/bin /opt/bin
+ENV PATH=/opt/bin:$PATH
+RUN install -d -m 700 -o 10001 -g 10001 /var/lib/faultline
+USER 10001:10001
+# Without --data-dir, the data is in <name>.etcd below this directory.
+WORKDIR /var/lib/faultline
+VOLUME /var/lib/faultline
+EXPOSE 2379 2380
+# For another port, TLS or authentication, give the container the ETCDCTL_ variables.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD faultline-etcdctl endpoint health || exit 1
+CMD ["faultline-etcd", "--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://localhost:2379"]
