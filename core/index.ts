@@ -2,7 +2,7 @@
  * The entry point of core for all other folders.
  */
 export { releaseOf } from "./apply/cluster-version.ts";
-export { logPlaceKeys, restoreMember } from "./apply/restore.ts";
+export { type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { Credential } from "./auth/identity.ts";
 export { ByteSlab } from "./byte-slab.ts";

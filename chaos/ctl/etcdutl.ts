@@ -21,6 +21,7 @@ import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
 import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
+import type { ConvertFlags } from "./convert.ts";
 import { runTool } from "./etcdctl/arguments.ts";
 import { CtlError, ctlExit } from "./etcdctl/failure.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
@@ -58,6 +59,7 @@ export function run(argv: readonly string[]): Promise<number> {
   const snapshot = program.command("snapshot").description("show and restore snapshot files");
   addStatus(snapshot, () => program.opts<{ writeOut: Format }>().writeOut, done);
   addRestore(snapshot, done);
+  addConvert(program, done);
   program
     .command("defrag")
     .description("rewrite the backend of a data directory without unused space")
@@ -262,6 +264,22 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
     log.info("added member", { "added-peer-id": hexOf(memberId), "added-peer-peer-urls": peerUrls });
   }
   log.info("restored snapshot", fields);
+}
+
+function addConvert(program: Command, done: Done): void {
+  program
+    .command("convert")
+    .description("convert the data directory of a stopped stock etcd for Faultline; etcd's files are kept")
+    .requiredOption("--data-dir <directory>", "data directory of etcd")
+    .option("--wal-dir <directory>", "separate directory of its log")
+    .option("--name <name>", "name of the member (default: the one that wrote the directory)")
+    .option("--initial-cluster <list>", "all members of the converted cluster (default: etcd's voters)")
+    .action((flags: ConvertFlags) =>
+      done(async () => {
+        const { convert } = await import("./convert.ts");
+        process.stdout.write(await convert(flags));
+      }),
+    );
 }
 
 // ---- defrag --------------------------------------------------------------------------------------------------

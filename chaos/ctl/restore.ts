@@ -4,15 +4,25 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { type Bucket, logPlaceKeys, restoreMember, writeIdOf } from "../../core/index.ts";
+import {
+  type Bucket,
+  crc32c,
+  emptyBytes,
+  type LoggedRequest,
+  type LogOperation,
+  logPlaceKeys,
+  restoredLog,
+  restoreState,
+  writeIdOf,
+} from "../../core/index.ts";
 import { etcdBuckets } from "../member/backend/etcd-backend.ts";
 import { type LmdbBackend, openBackend } from "../member/backend.ts";
 import { walDirectoryOf } from "../member/bootstrap/data-directory.ts";
 import {
   beginIncarnation,
   bootstrapMembers,
-  clusterIdFor,
   memberIdFor,
+  restoredClusterId,
   writeIdentity,
 } from "../member/bootstrap/identity.ts";
 import { resolvedBootstrapProblem } from "../member/bootstrap/resolved-urls.ts";
@@ -25,14 +35,20 @@ export interface RestoreOptions {
   /** The flags with which the new member will start. */
   readonly flags: MemberFlags;
   readonly bumpRevisions: number | undefined;
+  /** Requests to apply on top of the file. */
+  readonly logged?: readonly LoggedRequest[];
 }
 
 /**
  * Writes the data directory. After a failure it deletes everything that it wrote.
  *
+ * @returns revision and hash of the content, as a phrase. It must be the same on all members
  * @throws SnapshotError when file or flags cannot be used, and errors of the file system
  */
-export async function restore(file: SnapshotFile, { flags, bumpRevisions }: RestoreOptions): Promise<void> {
+export async function restore(
+  file: SnapshotFile,
+  { flags, bumpRevisions, logged = [] }: RestoreOptions,
+): Promise<string> {
   const problem = await resolvedBootstrapProblem(flags);
   const cluster = flags.initialCluster;
   if (problem !== undefined || "problem" in cluster) throw new SnapshotError(problem ?? "no initial cluster");
@@ -44,25 +60,27 @@ export async function restore(file: SnapshotFile, { flags, bumpRevisions }: Rest
   if (hasWalHome && readdirSync(walHome).length > 0) throw new SnapshotError(`wal-dir "${walHome}" exists`);
   const members = bootstrapMembers(cluster, flags.clusterToken);
   const own = cluster.find((entry) => entry.name === flags.name);
-  const identity = {
-    memberId: memberIdFor(own?.peerUrls ?? [], flags.clusterToken),
-    clusterId: clusterIdFor(members.map((member) => member.memberId)),
-  };
   const memberDirectory = join(dataDirectory, "member");
   mkdirSync(memberDirectory, { recursive: true, mode: 0o700 });
   try {
     const { backend } = openBackend(join(memberDirectory, "snap"));
-    let operations: ReturnType<typeof restoreMember>["operations"];
+    let restoredFrom: string;
     try {
       copyContent(file, backend);
-      ({ operations } = restoreMember({ backend, config: flags.config, identity, members, bumpRevisions }));
+      const revision = restoreState({ backend, config: flags.config, logged, members, bumpRevisions });
       backend.commit();
+      restoredFrom = `revision ${revision} with hash ${hashOfContent(backend).toString(16)}`;
     } finally {
       backend.close();
     }
+    const memberIds = members.map((member) => member.memberId);
+    const identity = {
+      memberId: memberIdFor(own?.peerUrls ?? [], flags.clusterToken),
+      clusterId: restoredClusterId(memberIds, restoredFrom),
+    };
     const walDirectory = walDirectoryOf(memberDirectory, walHome);
     mkdirSync(walDirectory, { recursive: true, mode: 0o700 });
-    await writeLog(walDirectory, operations);
+    await writeLog(walDirectory, restoredLog(identity, { config: flags.config, members }));
     const { name, clusterToken } = flags;
     // Written last: without this file the directory does not count as a member.
     const incarnation = beginIncarnation(0);
@@ -74,8 +92,10 @@ export async function restore(file: SnapshotFile, { flags, bumpRevisions }: Rest
       contacts: [],
       incarnation,
       isRestored: true,
+      restoredFrom,
     });
     syncDirectory(dataDirectory);
+    return restoredFrom;
   } catch (error) {
     rmSync(memberDirectory, { recursive: true, force: true });
     if (walHome !== undefined) rmSync(walDirectoryOf(memberDirectory, walHome), { recursive: true, force: true });
@@ -104,7 +124,22 @@ function copyContent(file: SnapshotFile, backend: LmdbBackend): void {
   install.finish();
 }
 
-async function writeLog(directory: string, operations: ReturnType<typeof restoreMember>["operations"]): Promise<void> {
+/**
+ * Hashes users by name only: each member of etcd 3.4 salts a password by itself. The revision of users and roles covers
+ * their changes.
+ */
+function hashOfContent(backend: LmdbBackend): number {
+  let hash = 0;
+  for (const { bucket } of etcdBuckets) {
+    backend.scanLent(bucket, { from: emptyBytes, to: undefined }, (key, value) => {
+      hash = crc32c(bucket === "authUsers" ? emptyBytes : value, crc32c(key, hash));
+      return true;
+    });
+  }
+  return hash;
+}
+
+async function writeLog(directory: string, operations: readonly LogOperation[]): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const disk = new LogDisk({
       directory,

@@ -186,6 +186,7 @@ export class MemberProcess {
     return new PeerNetwork({
       memberId,
       clusterId,
+      restoredFrom: directory.identity.restoredFrom,
       peers: this.#peers(),
       peerUrls: flags.advertisePeerUrls,
       connect: dialler.connect,
@@ -255,6 +256,7 @@ export class MemberProcess {
       readRetryMs: flags.config.readRetryMs,
       requestTimeoutMs: flags.config.requestTimeoutMs,
       quotaBytes: flags.config.quotaBytes,
+      isConnected: (memberId) => this.#network.traffic.active.get(memberId) === 1,
       isDiskFull: () => directory.reserve.isFull,
     });
   }
@@ -382,6 +384,7 @@ export class MemberProcess {
       tickMs: this.#start.flags.config.tickMs,
     });
     this.#listeners.stopListening();
+    await this.#grpc.announceStop(graceMs);
     await Promise.race([this.#callBridge.drain(), new Promise((resolve) => setTimeout(resolve, graceMs).unref())]);
     const exitCode = await this.#close();
     log.info("closed etcd server", urls);

@@ -23,6 +23,8 @@ import { openTls } from "./tls.ts";
 
 /** Time that other members have to say whether their cluster is running. */
 const askTimeoutMs = 1_000;
+/** Longer, because a member that joins cannot start without an answer. */
+const joinTimeoutMs = 10_000;
 
 /**
  * Starts a member in this process. The caller handles signals and awaits `ended`.
@@ -44,7 +46,7 @@ export async function startMemberProcess(
   const asking = { timeoutMs: askTimeoutMs, dialler };
   const directory = await openDataDirectory(await withDiscovery(flags, log), log, {
     askPeers: (members, own) => askRunningCluster(members, own, asking),
-    join: (cluster, own) => joinRunningCluster(cluster, own, asking),
+    join: (cluster, own) => joinRunningCluster(cluster, own, { dialler, timeoutMs: joinTimeoutMs }),
   });
   try {
     await defragmentAtStart(directory.backend, flags.bootDefragmentBytes, log);

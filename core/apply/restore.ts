@@ -8,7 +8,7 @@ import { assert } from "../assert.ts";
 import { bytesOfCount } from "../byte-io.ts";
 import { utf8Encode } from "../bytes.ts";
 import type { MemberConfig } from "../config.ts";
-import { indexOf, termOf } from "../ids.ts";
+import { indexOf, memberIdOf, type Revision, termOf } from "../ids.ts";
 import { encodeRevision } from "../mvcc/revision.ts";
 import type { LogOperation } from "../output.ts";
 import type { Backend } from "../ports.ts";
@@ -16,13 +16,18 @@ import { blankHardState } from "../raft/hard-state.ts";
 import type { MemberRecord } from "../request.ts";
 import { createLog, type LogIdentity } from "../storage/log-store.ts";
 import { installedAtName } from "../storage/snapshot.ts";
+import { type Command, encodeCommand } from "./command.ts";
 import { StateMachine } from "./state-machine.ts";
+
+/** A request in the log of another server that its backend does not contain yet. */
+export type LoggedRequest = Omit<Command, "id">;
 
 export interface Restoration {
   /** Contains the snapshot without its members and without the meta entries of {@link logPlaceKeys}. */
   readonly backend: Backend;
   readonly config: MemberConfig;
-  readonly identity: LogIdentity;
+  /** Applied on top of the snapshot, in order. Contains no change of members. */
+  readonly logged: readonly LoggedRequest[];
   /** Members of the new cluster. */
   readonly members: readonly MemberRecord[];
   /**
@@ -36,25 +41,37 @@ export interface Restoration {
 export const logPlaceKeys: readonly string[] = ["consistent_index", "term", "confState", installedAtName];
 
 /**
- * Writes the remaining state. The caller then commits the backend, makes it durable, and carries out the operations.
+ * Writes the remaining state. The caller then commits the backend, makes it durable, and writes {@link restoredLog}.
  *
- * @returns the operations that create the log
+ * @returns the revision of the content, without skipped revisions
  * @throws InvariantViolation when the backend does not contain a valid state
  */
-export function restoreMember({ backend, config, identity, members, bumpRevisions }: Restoration): {
-  readonly operations: readonly LogOperation[];
-} {
+export function restoreState({ backend, config, logged, members, bumpRevisions }: Restoration): Revision {
   assert(members.length > 0, "a restored cluster has members");
   const machine = new StateMachine({ backend, config, bootstrapMembers: members });
   assert(machine.appliedIndex === 0, "a restored state has no place in a log yet");
+  const base = baseOf(members);
+  for (const [sequence, request] of logged.entries()) {
+    const data = encodeCommand({ ...request, id: { origin: memberIdOf(0n), incarnation: 0, sequence } });
+    machine.apply({ kind: "command", index: indexOf(sequence + 1), term: base.term, data }, 0);
+  }
   if (bumpRevisions !== undefined) {
     const revision = machine.store.currentRevision + bumpRevisions;
     backend.put("meta", utf8Encode("scheduledCompactRev"), encodeRevision(revision, 0, false));
   }
-  const base = { index: indexOf(members.length), term: termOf(1) };
   backend.put("meta", utf8Encode("consistent_index"), bytesOfCount(base.index));
   backend.put("meta", utf8Encode("term"), bytesOfCount(base.term));
-  const { store, operations } = createLog(identity, config);
-  const hardState = { ...blankHardState, term: base.term, commitIndex: base.index };
-  return { operations: [...operations, ...store.reset(base, hardState)] };
+  return machine.store.currentRevision;
 }
+
+/** Returns the operations that create the log of a restored member. */
+export function restoredLog(
+  identity: LogIdentity,
+  { config, members }: Pick<Restoration, "config" | "members">,
+): readonly LogOperation[] {
+  const base = baseOf(members);
+  const { store, operations } = createLog(identity, config);
+  return [...operations, ...store.reset(base, { ...blankHardState, term: base.term, commitIndex: base.index })];
+}
+
+const baseOf = (members: readonly MemberRecord[]) => ({ index: indexOf(members.length), term: termOf(1) });

@@ -54,8 +54,8 @@ function evidenceText(divergence: Divergence, other: string): string {
 }
 
 const stateLossTexts: { readonly [What in StateLoss]: string } = {
-  term: "another member has seen it in a later term",
-  entries: "acknowledged entries are missing from its log",
+  term: "another member has seen it in a later term, so its disk is probably an old copy",
+  entries: "acknowledged entries are missing from its log, so its disk is probably an old copy",
   everything: "it has served before, but its log is empty",
   "damaged entries": "part of its log was damaged",
   "found by a previous incarnation": "the loss was found at an earlier start",

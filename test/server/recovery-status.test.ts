@@ -21,7 +21,7 @@ test("a member that lacks answers names the members it waits for; one that has t
   const [silent, alsoRecovering] = [[memberIdOf(0xbn), memberIdOf(0xcn)], []];
   expect(told({ stateLoss: undefined, missing: 2, silent, alsoRecovering })).toBeUndefined();
   expect(told({ stateLoss: "term", missing: 2, silent, alsoRecovering })).toMatch(
-    /later term; it does not count towards a quorum until 2 more of m2 \(b\), c have answered: start them, or remove this member with "etcdctl member remove a"/,
+    /later term, so its disk is probably an old copy; it does not count towards a quorum until 2 more of m2 \(b\), c have answered: start them, or remove this member with "etcdctl member remove a"/,
   );
   expect(told({ stateLoss: "entries", missing: 0, silent: [], alsoRecovering })).toMatch(
     /until it has received the missing entries/,
@@ -34,6 +34,6 @@ test("if too few members can ever answer, the text names the remedy and the othe
     /but its log is empty; the same happened to m2 \(b\)\. Too few members with complete state are left\. .* --force-new-cluster/,
   );
   expect(told({ stateLoss: "entries", missing: 1, silent: [], alsoRecovering: [] })).toMatch(
-    /are missing from its log\. Too few members with complete state are left\. .* --force-new-cluster/,
+    /are missing from its log, so its disk is probably an old copy\. Too few members with complete state are left\. .* --force-new-cluster/,
   );
 });

@@ -39,6 +39,7 @@ import {
 import { type DirectoryLock, tryLock } from "./lock.ts";
 import { makeDirectory } from "./make-directory.ts";
 import { resolvedBootstrapProblem } from "./resolved-urls.ts";
+import { conversionOffer, originalName } from "./stock-directory.ts";
 
 export interface OpenedDirectory {
   readonly identity: StoredIdentity;
@@ -73,6 +74,8 @@ export async function openDataDirectory(
   acquaintance: ClusterQueries,
 ): Promise<OpenedDirectory> {
   const memberDirectory = join(flags.dataDirectory, "member");
+  const offer = conversionOffer(flags);
+  if (offer !== undefined) throw new StartError("refused data directory", offer);
   prepare(flags.dataDirectory, memberDirectory, log);
   const { walHome } = flags;
   if (walHome !== undefined) prepareWalHome(walHome);
@@ -193,7 +196,7 @@ function prepare(dataDirectory: string, memberDirectory: string, log: Log): void
       });
     }
     for (const name of readdirSync(dataDirectory)) {
-      if (name !== "member" && name !== "fixtures")
+      if (!["member", "fixtures", originalName].includes(name))
         log.warn("found invalid file under data directory", { filename: name, dir: dataDirectory });
     }
   } catch (error) {

@@ -43,6 +43,22 @@ export function clusterIdFor(memberIds: readonly MemberId[]): ClusterId {
   return clusterIdOf(hash.digest().readBigUInt64BE(0));
 }
 
+/**
+ * Returns the id of a cluster that is restored from a snapshot. It depends on the content, so members that were
+ * restored from different snapshots refuse each other. Raft cannot detect that: their logs are equal. A single member
+ * has no peer to differ from, and gets the same id as in etcd.
+ */
+export function restoredClusterId(memberIds: readonly MemberId[], restoredFrom: string): ClusterId {
+  const clusterId = clusterIdFor(memberIds);
+  if (memberIds.length === 1) return clusterId;
+  return clusterIdOf(
+    createHash("sha1")
+      .update(`${hexOf(clusterId)} ${restoredFrom}`)
+      .digest()
+      .readBigUInt64BE(0),
+  );
+}
+
 /** Returns the members of a new cluster, sorted by id. Each member publishes its name and client URLs later. */
 export function bootstrapMembers(cluster: readonly ClusterEntry[], token: string): MemberRecord[] {
   return cluster
@@ -73,6 +89,8 @@ export interface StoredIdentity {
   readonly incarnation: number;
   /** Restored from a snapshot, with a generated token: --initial-cluster-token may differ then. */
   readonly isRestored?: boolean;
+  /** Revision and hash of the restored content, as a phrase for messages. */
+  readonly restoredFrom?: string;
 }
 
 const fileName = "identity.json";
@@ -102,6 +120,7 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
     members: found.members.map(recordOf),
     contacts: (found.contacts ?? []).map(recordOf),
     incarnation: found.incarnation,
+    ...(typeof found.restoredFrom === "string" ? { restoredFrom: found.restoredFrom } : {}),
     ...(found.isRestored === true ? { isRestored: true } : {}),
   };
 }
@@ -126,6 +145,7 @@ export function writeIdentity(memberDirectory: string, identity: StoredIdentity)
     members: identity.members.map(storedMember),
     ...(identity.contacts.length > 0 ? { contacts: identity.contacts.map(storedMember) } : {}),
     incarnation: identity.incarnation,
+    ...(identity.restoredFrom === undefined ? {} : { restoredFrom: identity.restoredFrom }),
     ...(identity.isRestored === true ? { isRestored: true } : {}),
   };
   const temporary = `${path}.tmp`;
@@ -196,6 +216,7 @@ interface StoredForm {
   readonly contacts?: readonly StoredMember[];
   readonly incarnation: number;
   readonly isRestored?: boolean;
+  readonly restoredFrom?: string;
 }
 
 function isStoredForm(value: unknown): value is StoredForm {

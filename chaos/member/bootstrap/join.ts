@@ -6,14 +6,7 @@
  * members, so the joining member asks for them too. With a different initial state its member list would differ from
  * that of all others.
  */
-import {
-  type ClusterId,
-  clusterIdOf,
-  hexOf,
-  type MemberId,
-  type MemberRecord,
-  memberIdOf,
-} from "../../../core/index.ts";
+import { type ClusterId, clusterIdOf, hexOf, type MemberRecord, memberIdOf } from "../../../core/index.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
 import { initialMembersPath } from "../http/handlers.ts";
 import type { PeerDialler } from "../peers/dial.ts";
@@ -38,10 +31,11 @@ export async function askRunningCluster(
 ): Promise<string | undefined> {
   const others = members.filter((member) => member.memberId !== own.memberId);
   const answers = await Promise.all(others.map((member) => fetchMembers(member.peerUrls[0] ?? "", "/members", asking)));
-  const isKnown = answers.some((answer) =>
-    answer?.members.some((member) => member.memberId === own.memberId && member.clientUrls.length > 0),
-  );
-  return isKnown ? bootstrapped(own.memberId) : undefined;
+  for (const running of answers.map((answer) => answer?.members ?? [])) {
+    const known = running.find((member) => member.memberId === own.memberId && member.clientUrls.length > 0);
+    if (known !== undefined) return bootstrapped(known, running);
+  }
+  return undefined;
 }
 
 /** Finds this member in the cluster that runs at the other listed members. */
@@ -59,13 +53,16 @@ export async function joinRunningCluster(
     const addressed = await resolveHosts(urls);
     const isSame = (some: readonly string[], others: readonly string[]): boolean =>
       some.length === others.length && some.every((url) => others.map(addressed).includes(addressed(url)));
+    const place = members.find((member) => isSame(member.peerUrls, own.peerUrls));
+    // Checked first: the flags of a member that has served for long often contain an outdated member list.
+    if (place !== undefined && (place.name !== "" || place.clientUrls.length > 0)) {
+      return { problem: bootstrapped(place, members) };
+    }
     const mismatch = mismatchOf(cluster, members, isSame);
     if (mismatch !== undefined) {
       return { problem: `error validating peerURLs ${describe(members, clusterId)}: ${mismatch}` };
     }
-    const place = members.find((member) => isSame(member.peerUrls, own.peerUrls));
     if (place === undefined) continue;
-    if (place.name !== "" || place.clientUrls.length > 0) return { problem: bootstrapped(place.memberId) };
     const founding = await fetchMembers(peerUrl, initialMembersPath, asking);
     if (founding === undefined) {
       incompatible.push(peerUrl);
@@ -97,7 +94,18 @@ function mismatchOf(
   return undefined;
 }
 
-const bootstrapped = (memberId: MemberId): string => `member ${hexOf(memberId)} has already been bootstrapped`;
+/** etcd's message, followed by the commands that bring the member back. */
+function bootstrapped(own: MemberRecord, members: readonly MemberRecord[]): string {
+  const id = hexOf(own.memberId);
+  const refusal = `member ${id} has already been bootstrapped, but this data directory is empty; check --data-dir. If the data is lost`;
+  const voters = members.filter((member) => member !== own && !member.isLearner);
+  if (voters.length < 2 && !own.isLearner) {
+    return `${refusal}, the other members have no quorum to replace this one: follow 'faultline runbook lost-quorum --print'`;
+  }
+  const etcdctl = `etcdctl --endpoints=${voters.flatMap((member) => member.clientUrls).join(",")}`;
+  const add = `member add ${own.name} --peer-urls=${own.peerUrls.join(",")}${own.isLearner ? " --learner" : ""}`;
+  return `${refusal}, run '${etcdctl} member remove ${id}' and '${etcdctl} ${add}', then start this member with the settings that the second command prints`;
+}
 
 function describe(members: readonly MemberRecord[], clusterId: ClusterId): string {
   const texts = members.map(

@@ -15,8 +15,11 @@ export interface DirectoryLock {
  * @returns undefined if another process holds the lock
  * @throws an error that names the file if the directory cannot be locked
  */
-export async function tryLock(memberDirectory: string): Promise<DirectoryLock | undefined> {
-  const path = join(memberDirectory, "lock");
+export const tryLock = (memberDirectory: string): Promise<DirectoryLock | undefined> =>
+  tryLockFile(join(memberDirectory, "lock"));
+
+/** Like {@link tryLock}, for any file. A stock etcd locks its backend in the same way. */
+export async function tryLockFile(path: string): Promise<DirectoryLock | undefined> {
   const handle = openSync(path, "a", 0o600);
   try {
     const libc = await loadLibc();

@@ -27,6 +27,7 @@ export interface EventLogOptions {
   readonly quotaBytes: number;
   /** Whether the disk is full, as opposed to the quota. */
   readonly isDiskFull: () => boolean;
+  readonly isConnected: (memberId: MemberId) => boolean;
 }
 
 type RoleChanged = Extract<MemberEvent, { readonly type: "roleChanged" }>;
@@ -55,6 +56,8 @@ export class EventLog {
   #tickedMs: number | undefined;
   /** When to warn next that this incarnation has not been published to the cluster; undefined: it has. */
   #publishDueMs: number | undefined = Number.NEGATIVE_INFINITY;
+  /** When to warn next that there is no leader; undefined: there is one. */
+  #noLeaderDueMs: number | undefined;
 
   constructor(options: EventLogOptions) {
     this.#options = options;
@@ -138,6 +141,22 @@ export class EventLog {
     }
     this.#logReads(member.readCounts);
     if (this.#publishDueMs !== undefined && nowMs >= this.#publishDueMs) this.#logUnpublished(nowMs);
+    if (this.#leaderId === undefined) this.#logNoLeader(nowMs);
+    else this.#noLeaderDueMs = undefined;
+  }
+
+  /** Names the voters that are missing for an election, once in each request timeout. */
+  #logNoLeader(nowMs: number): void {
+    const { member, requestTimeoutMs, isConnected } = this.#options;
+    this.#noLeaderDueMs ??= nowMs + requestTimeoutMs;
+    if (nowMs < this.#noLeaderDueMs) return;
+    this.#noLeaderDueMs = nowMs + requestTimeoutMs;
+    const voters = member.members.filter(({ isLearner }) => !isLearner);
+    const missing = voters.filter(({ memberId }) => memberId !== member.raft.id && !isConnected(memberId));
+    if (missing.length === 0) return;
+    this.#log.warn(`no leader: ${voters.length - missing.length} of ${voters.length} members reachable`, {
+      "unreachable-peer-urls": missing.flatMap(({ peerUrls }) => peerUrls),
+    });
   }
 
   /** Explains why no client is served yet: calls wait until the member is published. */

@@ -25,6 +25,8 @@ export interface PeerReaderOptions extends PeerSelf {
   readonly decode: (bytes: Uint8Array) => PeerMessage | { readonly malformed: string };
   readonly onMessage: (message: PeerMessage) => void;
   readonly log: Log;
+  /** Describes the snapshot from which this member was restored. The cluster id depends on it. */
+  readonly restoredFrom?: string | undefined;
   readonly isRemoved?: (memberId: MemberId) => boolean;
   /** Describes why no correct member can have sent the message; undefined if it can. */
   readonly problemOf?: (message: PeerMessage) => string | undefined;
@@ -144,12 +146,19 @@ export class PeerReader {
       });
       this.#end(unfit);
     } else if (theirCluster !== clusterId) {
+      const { restoredFrom } = this.#options;
+      const cause =
+        restoredFrom === undefined
+          ? undefined
+          : `member ${hexOf(memberId)} was restored from ${restoredFrom}; restore all members from the same snapshot file, with the same member list and token`;
       log.warn("request cluster ID mismatch", {
+        ...(cause === undefined ? {} : { error: cause }),
         "local-member-cluster-id": hexOf(clusterId),
         "remote-peer-cluster-id": hexOf(theirCluster),
         "remote-peer-id": hexOf(from),
       });
-      this.#end(`cluster ID mismatch: this is cluster ${hexOf(clusterId)}, not ${hexOf(theirCluster)}`);
+      const mismatch = `cluster ID mismatch: this is cluster ${hexOf(clusterId)}, not ${hexOf(theirCluster)}`;
+      this.#end(cause === undefined ? mismatch : `${mismatch}; ${cause}`);
     } else if (to !== memberId) {
       log.warn("request ignored (to ID mismatch)", { "local-member-id": hexOf(memberId), "requested-id": hexOf(to) });
       this.#end(`member ID mismatch: this is member ${hexOf(memberId)}, not ${hexOf(to)}`);

@@ -44,6 +44,7 @@ function told(options: Partial<EventLogOptions> = {}) {
     ...{ tickMs: 100, readRetryMs: 500, requestTimeoutMs: 7_000 },
     quotaBytes: 1_000,
     isDiskFull: () => false,
+    isConnected: () => true,
     ...options,
   });
   const role = (name: "follower" | "preCandidate" | "candidate" | "leader", term: number): void =>
@@ -225,4 +226,15 @@ test("an unpublished member logs this once per request timeout", () => {
   expect(fields).toContainEqual(expect.objectContaining({ "publish-timeout": "7s", error: "etcdserver: no leader" }));
   narrator.write({ type: "published" } as MemberEvent);
   expect(lateAt(60_000)).toBe(2);
+});
+
+test("a member without a leader logs how many voters it reaches, once in each request timeout", () => {
+  const { narrator, member, lines, fields } = told({ isConnected: () => false });
+  member.members.push(recordOf(memberIdOf(0xcn)), recordOf(memberIdOf(0xdn), { isLearner: true }));
+  const warnings = () => lines.filter((line) => line.includes("reachable"));
+  for (const nowMs of [0, 6_999]) narrator.afterTick(nowMs);
+  expect(warnings()).toEqual([]);
+  for (const nowMs of [7_000, 7_100]) narrator.afterTick(nowMs);
+  expect(warnings()).toEqual(["warn no leader: 1 of 3 members reachable"]);
+  expect(fields.at(-1)).toEqual({ "unreachable-peer-urls": ["http://10.0.0.11:2380", "http://10.0.0.12:2380"] });
 });

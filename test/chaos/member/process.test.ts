@@ -446,7 +446,7 @@ describe("ends", () => {
     memberAt(2).start();
     const { exitCode } = await memberAt(2).ended();
     expect(exitCode).toBe(1);
-    expect(memberAt(2).log).toMatch(/"error":"member [0-9a-f]+ has already been bootstrapped"/);
+    expect(memberAt(2).log).toMatch(/"error":"member [0-9a-f]+ has already been bootstrapped, /);
   });
 
   test("without a quorum: no client is served before, and hasleader fails at once after", async () => {

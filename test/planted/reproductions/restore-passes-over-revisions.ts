@@ -5,10 +5,9 @@
  * Source: etcd's snapshot restore, --bump-revision and --mark-compacted.
  */
 import { expect } from "vitest";
-import { restoreMember } from "../../../core/apply/restore.ts";
+import { restoreState } from "../../../core/apply/restore.ts";
 import { StateMachine } from "../../../core/apply/state-machine.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
-import { clusterIdOf, memberIdOf } from "../../../core/ids.ts";
 import { memberRecord, TestMachine } from "../../kit/member-kit.ts";
 import { MemoryBackend } from "../../kit/memory-backend.ts";
 import { putOf } from "../../kit/requests.ts";
@@ -22,8 +21,7 @@ export function reproduce(): void {
     return true;
   });
   const members = [memberRecord(1n)];
-  const identity = { clusterId: clusterIdOf(1n), memberId: memberIdOf(1n) };
-  restoreMember({ backend, config: defaultMemberConfig, identity, members, bumpRevisions: 1_000 });
+  restoreState({ backend, config: defaultMemberConfig, logged: [], members, bumpRevisions: 1_000 });
   const { store } = new StateMachine({ backend, config: defaultMemberConfig, bootstrapMembers: members });
   expect(store.currentRevision).toBeGreaterThanOrEqual(source.revision + 1_000);
   expect(store.compactRevision).toBe(store.currentRevision);

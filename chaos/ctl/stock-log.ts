@@ -1,0 +1,117 @@
+/*
+ * Reads the write-ahead log of a stock etcd. Each record has a length of 8 bytes, and a checksum that continues the one
+ * of the record before it. Source: etcd's member life cycle, WAL files.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import { crc32c, emptyBytes } from "../../core/index.ts";
+import { SnapshotError } from "./snapshot-file.ts";
+
+export interface StockEntry {
+  readonly index: number;
+  readonly term: number;
+  /** False: a change of members. */
+  readonly isRequest: boolean;
+  readonly data: Uint8Array;
+}
+
+export interface StockLog {
+  readonly memberId: bigint;
+  /** Index of the last Raft snapshot. Entries up to it may never have been committed. */
+  readonly snapshotIndex: number;
+  /** Without those that a later leader replaced. */
+  readonly entries: readonly StockEntry[];
+}
+
+/** The fields of a protobuf message by their numbers. Absent ones have their default. */
+export class Fields {
+  readonly messages = new Map<number, Uint8Array>();
+  readonly #integers = new Map<number, bigint>();
+
+  /** @throws if the bytes are not a message */
+  constructor(bytes: Uint8Array) {
+    for (const reader = new BinaryReader(bytes); reader.pos < reader.len; ) {
+      const [field, type] = reader.tag();
+      if (type === WireType.Varint) this.#integers.set(field, BigInt(reader.uint64()));
+      else if (type === WireType.LengthDelimited) this.messages.set(field, reader.bytes());
+      else reader.skip(type);
+    }
+  }
+
+  id(field: number): bigint {
+    return this.#integers.get(field) ?? 0n;
+  }
+
+  count(field: number): number {
+    return Number(this.id(field));
+  }
+
+  bytes(field: number): Uint8Array {
+    return this.messages.get(field) ?? emptyBytes;
+  }
+}
+
+const recordTypes = { metadata: 1, entry: 2, checksum: 4, snapshot: 5 } as const;
+const sectorBytes = 512;
+
+/** @throws SnapshotError if the log is missing or damaged. A last record that a crash has torn is no damage */
+export function readStockLog(directory: string): StockLog {
+  const names = readdirSync(directory)
+    .filter((name) => name.endsWith(".wal"))
+    .sort();
+  if (names.length === 0) throw new SnapshotError(`${directory} contains no log; give the --wal-dir of this etcd`);
+  const entries: StockEntry[] = [];
+  let [memberId, snapshotIndex] = [0n, 0];
+  for (const name of names) {
+    for (const record of recordsOf(join(directory, name), name === names.at(-1))) {
+      const [type, fields] = [record.count(1), new Fields(record.bytes(3))];
+      if (type === recordTypes.metadata) memberId = fields.id(1);
+      if (type === recordTypes.snapshot) snapshotIndex = Math.max(snapshotIndex, fields.count(1));
+      if (type !== recordTypes.entry) continue;
+      const index = fields.count(3);
+      while ((entries.at(-1)?.index ?? -1) >= index) entries.pop();
+      entries.push({ index, term: fields.count(2), isRequest: fields.count(1) === 0, data: fields.bytes(4) });
+    }
+  }
+  return { memberId, snapshotIndex, entries };
+}
+
+function* recordsOf(path: string, isLast: boolean): Generator<Fields> {
+  const bytes = readFileSync(path);
+  let checksum = 0;
+  for (let at = 0; at + 8 <= bytes.length; ) {
+    const length = bytes.readUIntLE(at, 6);
+    const end = at + 8 + length + (bytes.readUInt8(at + 7) & 7);
+    const record = length === 0 ? undefined : validRecord(bytes.subarray(at + 8, at + 8 + length), checksum);
+    if (record === undefined) {
+      if (length === 0 || (isLast && hasUnwrittenSector(bytes, at + 8, end))) return;
+      throw new SnapshotError(`${path} is damaged at byte ${at}; use the directory of another member, or a snapshot`);
+    }
+    checksum = record.count(2);
+    yield record;
+    at = end;
+  }
+}
+
+function validRecord(bytes: Uint8Array, previousChecksum: number): Fields | undefined {
+  try {
+    const record = new Fields(bytes);
+    const isValid =
+      record.count(1) === recordTypes.checksum || crc32c(record.bytes(3), previousChecksum) === record.count(2);
+    return isValid ? record : undefined;
+  } catch {
+    // The bytes are no message. The caller decides whether they are torn or damaged.
+    return undefined;
+  }
+}
+
+/** Segments are filled with zeros in advance, and a disk writes whole sectors. */
+function hasUnwrittenSector(bytes: Buffer, from: number, to: number): boolean {
+  for (let at = from; at < to; ) {
+    const end = Math.min(to, at - (at % sectorBytes) + sectorBytes);
+    if (bytes.subarray(at, end).every((byte) => byte === 0)) return true;
+    at = end;
+  }
+  return false;
+}

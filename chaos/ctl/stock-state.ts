@@ -1,0 +1,156 @@
+/*
+ * Reads from the files of a stock etcd what a conversion needs in addition to the backend's content: the members, and
+ * the requests that are only in the log. etcd commits its backend every 100 ms, so after a crash these include
+ * acknowledged writes. Source: etcd v3 contract, InternalRaftRequest; etcd's member life cycle, backend contents.
+ */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { hashSync } from "@node-rs/bcrypt";
+import { type LoggedRequest, type Request, utf8Decode } from "../../core/index.ts";
+import { unaryCalls } from "../../core/wire/calls.ts";
+import type { BboltFile } from "../member/backend/bbolt/reader.ts";
+import { SnapshotError } from "./snapshot-file.ts";
+import { Fields, readStockLog } from "./stock-log.ts";
+
+export interface StockState {
+  /** Name of the member that wrote the files. */
+  readonly name: string;
+  /** The voters that have started, in the form of --initial-cluster. */
+  readonly initialCluster: string;
+  readonly logged: readonly LoggedRequest[];
+}
+
+interface StockMember {
+  readonly name?: string;
+  readonly peerURLs?: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+/**
+ * The requests include those above the stored commit index, because etcd does not sync that index.
+ *
+ * @throws SnapshotError if the files are incomplete
+ */
+export function readStockState(
+  database: BboltFile,
+  directories: { readonly member: string; readonly wal: string },
+): StockState {
+  if (!existsSync(directories.wal))
+    throw new SnapshotError(`${directories.wal} does not exist; give the --wal-dir of this etcd`);
+  const { memberId, snapshotIndex, entries } = readStockLog(directories.wal);
+  const appliedIndex = Number(contentOf(database, "meta").get("consistent_index")?.readBigUInt64BE() ?? 0);
+  const received = join(directories.member, "snap", `${snapshotIndex.toString(16).padStart(16, "0")}.snap.db`);
+  // etcd commits its backend before it records a snapshot of its own, but after it records one from the leader.
+  const from = Math.max(appliedIndex, snapshotIndex) + 1;
+  const tail = entries.filter(({ index }) => index >= from);
+  if (
+    (snapshotIndex > appliedIndex && existsSync(received)) ||
+    tail.some(({ index }, position) => index !== from + position)
+  ) {
+    throw new SnapshotError(
+      `the log in ${directories.wal} does not continue the backend; start etcd once and stop it, or restore a snapshot`,
+    );
+  }
+  const members = new Map(
+    [...contentOf(database, "members")].map(([id, json]): [string, StockMember] => [id, JSON.parse(json.toString())]),
+  );
+  const urls = [...members.values()].flatMap(({ name = "", peerURLs = [], isLearner }) =>
+    name === "" || isLearner === true ? [] : peerURLs.map((url) => `${name}=${url}`),
+  );
+  return {
+    name: members.get(memberId.toString(16))?.name ?? "",
+    initialCluster: urls.sort().join(","),
+    logged: tail.flatMap(({ isRequest, data }) => (isRequest ? requestsOf(new Fields(data)) : [])),
+  };
+}
+
+function contentOf(database: BboltFile, bucket: string): ReadonlyMap<string, Buffer> {
+  const content = new Map<string, Buffer>();
+  database.scan(bucket, (key, value) => {
+    content.set(utf8Decode(key), Buffer.from(value));
+    return true;
+  });
+  return content;
+}
+
+const headerField = 100;
+/** The fields of InternalRaftRequest that change keys, leases, alarms or users. */
+const changeFields = [
+  [4, "put"],
+  [5, "deleteRange"],
+  [6, "txn"],
+  [7, "compact"],
+  [8, "leaseGrant"],
+  [9, "leaseRevoke"],
+  [10, "alarm"],
+  [1000, "authEnable"],
+  [1011, "authDisable"],
+  [1100, "userAdd"],
+  [1101, "userDelete"],
+  [1103, "userChangePassword"],
+  [1104, "userGrantRole"],
+  [1105, "userRevokeRole"],
+  [1200, "roleAdd"],
+  [1201, "roleDelete"],
+  [1203, "roleGrantPermission"],
+  [1204, "roleRevokePermission"],
+] as const;
+type Change = Extract<Request, { readonly type: (typeof changeFields)[number][1] }>;
+const isChange = (request: Request): request is Change => changeFields.some(([, type]) => type === request.type);
+
+/** The log also contains requests that etcd refused, so each keeps its caller. Entries of API v2 have no header. */
+function requestsOf(entry: Fields): LoggedRequest[] {
+  if (!entry.messages.has(headerField)) return [];
+  const header = new Fields(entry.bytes(headerField));
+  const name = utf8Decode(header.bytes(2));
+  const identity: LoggedRequest["identity"] =
+    name === "" ? { type: "anonymous" } : { type: "user", name, authRevision: header.count(3) };
+  return changeFields.flatMap(([field, type]) => {
+    const bytes = entry.messages.get(field);
+    if (bytes === undefined) return [];
+    const request = unaryCalls[type].decodeRequest(bytes);
+    return isChange(request)
+      ? [{ identity: isUnchecked(request) ? { type: "member" } : identity, request: commandOf(request, bytes) }]
+      : [];
+  });
+}
+
+/** etcd applies these for any caller, and proposes some of them by itself. */
+const isUnchecked = ({ type }: Change): boolean => type === "compact" || type === "alarm" || type === "leaseGrant";
+
+function commandOf(request: Change, bytes: Uint8Array): LoggedRequest["request"] {
+  switch (request.type) {
+    case "put":
+    case "deleteRange":
+    case "txn":
+    case "compact":
+    case "leaseGrant":
+    case "leaseRevoke":
+    case "alarm":
+      return request;
+    case "userAdd":
+      return {
+        type: "auth",
+        change: {
+          ...request,
+          passwordHash: request.noPassword ? "" : hashOf(request.password, new Fields(bytes).bytes(4)),
+        },
+      };
+    case "userChangePassword":
+      return {
+        type: "auth",
+        change: { ...request, passwordHash: hashOf(request.password, new Fields(bytes).bytes(3)) },
+      };
+    default:
+      // All other changes of users and roles are replicated as the client sent them.
+      return { type: "auth", change: request };
+  }
+}
+
+/** etcd's default. */
+const bcryptCost = 10;
+
+/** etcd 3.4 logs the password; later releases log its hash in base64. */
+const hashOf = (password: string, logged: Uint8Array): string =>
+  logged.length === 0 ? hashSync(password, bcryptCost) : Buffer.from(utf8Decode(logged), "base64").toString();
