@@ -18,6 +18,7 @@ const groups: readonly CommandGroup[] = [
       etcd: "run one member, which any etcd client can use",
       etcdctl: "read and write keys and manage a cluster, as etcd's etcdctl does",
       etcdutl: "work on data directories and snapshots, as etcd's etcdutl does",
+      runbook: "try an operator's procedure on local members, or print it as a page",
     },
   },
   {
@@ -88,6 +89,8 @@ async function main(argv: readonly string[]): Promise<number> {
     case "etcdctl":
     case "etcdutl":
       return (await import("./chaos/cli.ts")).run(argv);
+    case "runbook":
+      return (await import("./chaos/runbook/runbook-command.ts")).run(rest);
     case "check":
     case "report":
     case "merge":

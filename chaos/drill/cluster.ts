@@ -98,16 +98,8 @@ export class Cluster {
   }
 
   /** Returns undefined if the member does not answer in time. */
-  async status(member: number, timeoutMs: number): Promise<MemberStatus | undefined> {
-    const result = await this.clients[member]?.call({ type: "status" }, { timeoutMs }).result;
-    if (result?.type !== "reply" || result.reply.answer.type !== "status") return undefined;
-    const { header, answer } = result.reply;
-    return {
-      memberId: header.memberId,
-      leaderId: answer.leaderId,
-      term: answer.raftTerm,
-      revision: header.revision,
-    };
+  status(member: number, timeoutMs: number): Promise<MemberStatus | undefined> {
+    return statusOf(this.clients[member], timeoutMs);
   }
 
   /** The current leader according to the member with the highest term; undefined if no member knows a leader. */
@@ -166,4 +158,17 @@ export class Cluster {
       await pause(50);
     }
   }
+}
+
+/** Returns undefined if the member does not answer in time. */
+export async function statusOf(client: EtcdClient | undefined, timeoutMs: number): Promise<MemberStatus | undefined> {
+  const result = await client?.call({ type: "status" }, { timeoutMs }).result;
+  if (result?.type !== "reply" || result.reply.answer.type !== "status") return undefined;
+  const { header, answer } = result.reply;
+  return {
+    memberId: header.memberId,
+    leaderId: answer.leaderId,
+    term: answer.raftTerm,
+    revision: header.revision,
+  };
 }

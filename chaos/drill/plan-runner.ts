@@ -2,9 +2,10 @@
  * Runs one plan in real time. The phase schedule decides when clients, watches and faults act; faults are made one
  * after the other. This file knows sessions and timers; `makeFault` knows processes and links.
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { unreachable } from "../../core/index.ts";
 import type { Fault } from "../../scenarios/faults.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan, PlannedClient } from "../../scenarios/plan.ts";
 import { ClientSession } from "../../scenarios/session/client.ts";
 import { FinalSession } from "../../scenarios/session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../scenarios/session/phase-schedule.ts";
@@ -19,6 +20,8 @@ export interface PlanRunnerOptions {
   /** Names in the order of `clients`. A cluster that was running before can have fewer members than the plan. */
   readonly members: readonly string[];
   readonly clients: readonly EtcdClient[];
+  /** The clients of the watches and the final reads, if they need other credentials. */
+  readonly observers?: readonly EtcdClient[];
   /** Whether the final reads include the member at that position. */
   readonly servesClients: (member: number) => boolean;
   readonly nowMs: () => number;
@@ -50,14 +53,20 @@ export async function runPlan(options: PlanRunnerOptions): Promise<PlanOutcome> 
   }
 }
 
-class PlanRunner {
+/** Interval in which a pause checks for calls in flight. */
+const drainCheckMs = 10;
+
+export class PlanRunner {
   readonly outcome: Promise<PlanOutcome>;
   readonly #options: PlanRunnerOptions;
   readonly #schedule: PhaseSchedule;
   readonly #sessionOptions: SessionOptions;
+  readonly #observerOptions: SessionOptions;
   readonly #timers = new Timers();
   readonly #calls: CallDriver[] = [];
   readonly #watches: WatchDriver[] = [];
+  #clients: readonly { readonly planned: PlannedClient; readonly session: ClientSession }[] = [];
+  #pausedAtMs: number | undefined;
   #faults: Promise<void> = Promise.resolve();
   #missing: readonly string[] = [];
   #resolve: (outcome: PlanOutcome) => void = () => undefined;
@@ -71,22 +80,48 @@ class PlanRunner {
     });
     this.#schedule = new PhaseSchedule({ plan: options.plan, recorder: options.recorder });
     this.#sessionOptions = { clients: options.clients, nowMs: options.nowMs, broken: this.#reject };
+    this.#observerOptions = { ...this.#sessionOptions, clients: options.observers ?? options.clients };
     const { plan, members, recorder } = options;
     // A cluster that was running before can have fewer members than the plan.
     const homeOf = ({ home }: { readonly home: number }) => home % members.length;
-    for (const planned of plan.clients) {
-      const session = new ClientSession({ client: { ...planned, home: homeOf(planned) }, members, recorder });
-      this.#calls.push(new CallDriver(session, this.#sessionOptions));
-    }
+    this.#createClients(plan.clients.map((planned) => ({ ...planned, home: homeOf(planned) })));
     for (const planned of plan.watches) {
       const session = new WatchSession({ watch: { ...planned, home: homeOf(planned) }, members, recorder });
-      this.#watches.push(new WatchDriver(session, this.#sessionOptions));
+      this.#watches.push(new WatchDriver(session, this.#observerOptions));
     }
   }
 
   begin(): void {
     this.#carryOut(this.#schedule.wake(this.#options.nowMs()));
     for (const driver of [...this.#watches, ...this.#calls]) driver.begin();
+  }
+
+  /** Starts no more calls, and resolves when none is in flight. Watches continue. */
+  async pauseClients(): Promise<void> {
+    this.#pausedAtMs ??= this.#options.nowMs();
+    for (const driver of this.#calls) driver.stop();
+    while (!this.#clients.every(({ session }) => session.finished)) await delay(drainCheckMs);
+  }
+
+  /** Makes the calls that were not due before the pause, later by its length. Does nothing without a pause. */
+  resumeClients(): void {
+    const pausedAtMs = this.#pausedAtMs;
+    if (pausedAtMs === undefined) return;
+    this.#pausedAtMs = undefined;
+    const pauseMs = this.#options.nowMs() - pausedAtMs;
+    const rest = this.#clients.map(({ planned }) => ({
+      ...planned,
+      client: this.#options.recorder.freshClient(),
+      calls: planned.calls
+        .filter(({ atMs }) => atMs > pausedAtMs)
+        .map((call) => ({ ...call, atMs: call.atMs + pauseMs })),
+    }));
+    for (const driver of this.#createClients(rest)) driver.begin();
+  }
+
+  /** Ends the fault phase now instead of at its planned time. */
+  endFaults(): void {
+    this.#carryOut(this.#schedule.endFaults(this.#options.nowMs()));
   }
 
   interrupt(): void {
@@ -98,6 +133,17 @@ class PlanRunner {
   close(): void {
     this.#timers.close();
     for (const driver of [...this.#watches, ...this.#calls]) driver.close();
+  }
+
+  #createClients(clients: readonly PlannedClient[]): readonly CallDriver[] {
+    const { members, recorder } = this.#options;
+    this.#clients = clients.map((planned) => ({
+      planned,
+      session: new ClientSession({ client: planned, members, recorder }),
+    }));
+    const drivers = this.#clients.map(({ session }) => new CallDriver(session, this.#sessionOptions));
+    this.#calls.push(...drivers);
+    return drivers;
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {
@@ -132,10 +178,14 @@ class PlanRunner {
   #beginFinal(): void {
     if (this.#options.signal.aborted) return;
     const { members, recorder, nowMs, servesClients: isAsked } = this.#options;
-    const driver = new CallDriver(new FinalSession({ members, recorder, isAsked }), this.#sessionOptions, (missing) => {
-      this.#missing = missing;
-      this.#carryOut(this.#schedule.finalDone(nowMs()));
-    });
+    const driver = new CallDriver(
+      new FinalSession({ members, recorder, isAsked }),
+      this.#observerOptions,
+      (missing) => {
+        this.#missing = missing;
+        this.#carryOut(this.#schedule.finalDone(nowMs()));
+      },
+    );
     this.#calls.push(driver);
     driver.begin();
   }

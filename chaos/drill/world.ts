@@ -273,7 +273,8 @@ async function emptyStoreRevision(cluster: Cluster): Promise<number> {
   return header.revision;
 }
 
-function checkOf(name: string, failures: readonly string[], success: string, judged: number): CheckResult {
+/** Returns a check that is violated by each failure. */
+export function checkOf(name: string, failures: readonly string[], success: string, judged: number): CheckResult {
   const violations = failures.map((text) => ({ rule: name, text, calls: [], watches: [] }));
   const [first, ...others] = failures;
   if (first === undefined) return { name, verdict: "holds", detail: success, violations, judged };

@@ -1,0 +1,141 @@
+/*
+ * The background process of `faultline runbook`. It owns the members, the proxies and the history, so that they outlive
+ * a command that stops at an unexpected answer. It writes the report and all texts that the user sees.
+ */
+import { join, resolve } from "node:path";
+import { exitCodes } from "../../reports/exit-code.ts";
+import { fileNameOf, RunDirectory } from "../../reports/run-directory.ts";
+import { exitCodeOfVerdict, jsonOfRun, linesOfRun, shellWord } from "../../reports/verdict.ts";
+import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { Plan } from "../../scenarios/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { loadPlan } from "../../scenarios/runbooks/load.ts";
+import { type Runbook, typedCommand } from "../../scenarios/runbooks/runbook.ts";
+import { Interruption } from "../cluster/interruption.ts";
+import { seededRandom } from "../member/random.ts";
+import { type Mismatch, RunbookRun } from "./run.ts";
+import type { Programs } from "./shell.ts";
+import { Terminal } from "./terminal.ts";
+
+export interface Job extends Programs {
+  readonly runbook: Runbook;
+  readonly tls: boolean;
+  readonly seed: number;
+  readonly stepMs: number;
+  /** Time for which the run waits after an unexpected answer. */
+  readonly keepMinutes: number;
+  readonly out: string;
+  readonly json: boolean;
+}
+
+/** The message to the parent process: where the run accepts commands, or why it did not start. */
+export type Started = { readonly directory: string } | { readonly problem: string };
+
+interface OpenRun {
+  readonly job: Job;
+  readonly run: RunbookRun;
+  /** Without the calls, of which a run makes only the first few. */
+  readonly plan: Plan;
+  readonly report: RunDirectory;
+  readonly terminal: Terminal;
+  readonly signal: AbortSignal;
+}
+
+/** Time for the first command to connect. */
+const attachMs = 120_000;
+
+export async function runInBackground(job: Job, announce: (started: Started) => void): Promise<void> {
+  const interruption = new Interruption();
+  const terminal = new Terminal(interruption.interrupt);
+  let exitCode: number = exitCodes.broken;
+  let open: OpenRun | undefined;
+  try {
+    open = await openRun(job, terminal, interruption.signal);
+    await terminal.listen(open.run.directory);
+    announce({ directory: open.run.directory });
+    exitCode = await serve(open);
+  } catch (error) {
+    const problem = error instanceof Error && !("syscall" in error) ? `internal error\n${error.stack}` : String(error);
+    announce({ problem });
+    terminal.print("stderr", [`faultline: ${problem}`]);
+  } finally {
+    terminal.close();
+    await open?.run.close();
+    terminal.exit(exitCode);
+    interruption.close();
+  }
+}
+
+async function openRun(job: Job, terminal: Terminal, signal: AbortSignal): Promise<OpenRun> {
+  const { runbook, seed, target } = job;
+  const random = seededRandom(String(seed));
+  const complete = loadPlan(runbook, { seed, random });
+  const plan = { ...complete, clients: complete.clients.map((client) => ({ ...client, calls: [] })) };
+  const report = RunDirectory.create(join(job.out, fileNameOf(`runbook-${runbook.name}-${seed}-${target.kind}`)), plan);
+  const run = await RunbookRun.open({
+    ...{ ...job, plan: complete, random, signal },
+    logFileOf: (member) => resolve(report.memberLog(member)),
+    onStep: ({ title }, number) =>
+      terminal.print("stderr", [number === undefined ? `     (${title})` : `${String(number).padStart(3)}. ${title}`]),
+  });
+  return { job, run, plan, report, terminal, signal };
+}
+
+/** Serves commands until the run is over. @returns the exit code of the last one */
+async function serve(open: OpenRun): Promise<number> {
+  const { job, run, terminal, signal } = open;
+  for (let waitMs = attachMs; ; waitMs = job.keepMinutes * 60_000) {
+    const request = await terminal.next(waitMs, signal);
+    if (request === "stop") return exitCodes.passed;
+    if (request === "skip") run.skip();
+    const mismatch = await run.proceed();
+    if (mismatch !== undefined) terminal.print("stderr", [...mismatchLines(mismatch), ...run.crashes, ""]);
+    const { verdict } = writeReport(open, await run.check(mismatch));
+    if (signal.aborted) return exitCodes.interrupted;
+    if (mismatch === undefined || job.keepMinutes === 0) return exitCodeOfVerdict(verdict);
+    terminal.print("stderr", [
+      "",
+      `The cluster stays as it is for ${job.keepMinutes} minutes, without load.`,
+      `  inspect   source ${shellWord(run.writeProfile())}`,
+      `  continue  faultline runbook --continue ${shellWord(run.directory)}    # --skip passes over this step`,
+      `  clean up  faultline runbook --stop ${shellWord(run.directory)}`,
+    ]);
+    terminal.exit(exitCodes.failed);
+  }
+}
+
+function mismatchLines({ step, answer }: Mismatch): string[] {
+  const indented = (text: string): string[] => (text === "" ? [] : text.split("\n").map((line) => `    ${line}`));
+  return [
+    "",
+    `Unexpected answer: ${step.title}`,
+    ...indented(typedCommand(step) ?? ""),
+    `  expected: ${step.fails === true ? "an error" : "exit code 0"}${step.saves === undefined ? "" : " and a value"}`,
+    ...indented(step.answer?.join("\n") ?? ""),
+    `  received: ${answer.exitCode === undefined ? "no end within --step-timeout" : `exit code ${answer.exitCode}`}`,
+    ...indented(answer.output),
+  ];
+}
+
+function writeReport(
+  { job, run: { history }, plan, report, terminal }: OpenRun,
+  checks: readonly CheckResult[],
+): RunResult {
+  const { runbook, seed, target, tls, etcdctl } = job;
+  const more = `${tls ? " --tls" : ""}${etcdctl === undefined ? "" : ` --etcdctl ${shellWord(etcdctl)}`}`;
+  const result: RunResult = {
+    ...{ scenario: runbook.name, seed, target: target.kind, plan, history, checks },
+    world: "real",
+    verdict: worstVerdict(checks.map((check) => check.verdict)),
+    wallMs: Math.round(performance.now()),
+    operations: history.filter(({ type }) => type === "call").length,
+    repeat: `faultline runbook ${runbook.name} --target ${target.kind} --seed ${seed}${more}`,
+  };
+  report.writeHistory(history);
+  report.writeVerdict(result);
+  terminal.print(
+    "stdout",
+    job.json ? [JSON.stringify(jsonOfRun(result, report.path))] : linesOfRun(result, report.path),
+  );
+  return result;
+}

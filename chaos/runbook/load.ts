@@ -1,0 +1,85 @@
+/*
+ * The applications of a runbook: the clients, watches and final reads of a drill, started and stopped by steps. With
+ * TLS, the clients use the certificate of the user app, and all observers that of root.
+ */
+import { join } from "node:path";
+import type { Plan } from "../../scenarios/plan.ts";
+import { clientUrl, type Site } from "../../scenarios/runbooks/site.ts";
+import type { Recorder } from "../../scenarios/session/recorder.ts";
+import { EtcdClient } from "../client/client.ts";
+import { Transport } from "../client/transport.ts";
+import { statusOf } from "../drill/cluster.ts";
+import { type PlanOutcome, PlanRunner } from "../drill/plan-runner.ts";
+import { RoleObserver } from "../drill/roles.ts";
+import type { LocalSite } from "./local-site.ts";
+
+export interface LoadOptions {
+  readonly plan: Plan;
+  readonly site: Site;
+  readonly local: Pick<LocalSite, "directory" | "processes">;
+  readonly recorder: Recorder;
+  readonly nowMs: () => number;
+  readonly signal: AbortSignal;
+}
+
+export class Load {
+  readonly #clients: readonly EtcdClient[];
+  readonly #runner: PlanRunner;
+  readonly #roles: RoleObserver;
+
+  /** Starts the load. The certificates of the site must exist. */
+  constructor(options: LoadOptions) {
+    const { plan, recorder, nowMs, signal } = options;
+    const { processes } = options.local;
+    const names = plan.members.map(({ name }) => name);
+    const [clients, observers] = [connect("app", options), connect("root", options)];
+    this.#clients = [...clients, ...observers];
+    this.#runner = new PlanRunner({
+      ...{ plan, recorder, nowMs, signal, clients, observers, members: names },
+      servesClients: (member) => processes.stateOf(names[member] ?? "") !== "down",
+      // The only fault of the plan is the final healing. The steps must have repaired everything themselves.
+      makeFault: async () => {},
+    });
+    const status = (member: number, timeoutMs: number) => statusOf(observers[member], timeoutMs);
+    this.#roles = new RoleObserver({
+      cluster: { names, clients: observers, processes, status },
+      nowMs,
+      record: (event) => recorder.record(event),
+    });
+    this.#roles.begin();
+    this.#runner.begin();
+    signal.addEventListener("abort", () => this.#runner.interrupt());
+  }
+
+  /** Resolves when no call is in flight. */
+  pause(): Promise<void> {
+    return this.#runner.pauseClients();
+  }
+
+  resume(): void {
+    this.#runner.resumeClients();
+  }
+
+  /** Waits for one more write, then reads all keys and the hash of each running member. */
+  finish(): Promise<PlanOutcome> {
+    this.#runner.resumeClients();
+    this.#runner.endFaults();
+    return this.#runner.outcome;
+  }
+
+  close(): void {
+    this.#runner.close();
+    this.#roles.close();
+    for (const client of this.#clients) client.close();
+  }
+}
+
+function connect(user: string, { plan, site, local }: LoadOptions): EtcdClient[] {
+  const file = (name: string) => (site.clientTls ? join(local.directory, name) : undefined);
+  const files = { cacert: file("ca.crt"), cert: file(`${user}.crt`), key: file(`${user}.key`) };
+  const transport = new Transport({ ...files, insecureTransport: true, insecureSkipTlsVerify: false });
+  return site.machines.slice(0, plan.members.length).map((machine) => {
+    const { target, credentials } = transport.reach(clientUrl(site, machine));
+    return new EtcdClient({ endpoint: target, credentials });
+  });
+}

@@ -1,0 +1,135 @@
+/*
+ * The machines of a runbook on this computer: each is a directory, loopback ports and at most one process. A supervisor
+ * takes the place of systemd, and the proxies of a drill take the place of the firewall.
+ */
+import { copyFileSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { assert, type Random, unreachable } from "../../core/index.ts";
+import type { Launch, LocalAction } from "../../scenarios/runbooks/runbook.ts";
+import { type Machine, machinesOf, type Site } from "../../scenarios/runbooks/site.ts";
+import { keysFrom } from "../../scenarios/workload/source.ts";
+import { quoted } from "../cluster/exit-guard.ts";
+import { linksBetween, type MemberEndpoints } from "../cluster/link/links.ts";
+import { ProxyLinks } from "../cluster/link/proxy-links.ts";
+import { type ProcessEnd, Supervisor } from "../cluster/supervisor.ts";
+import { commandOfLaunch } from "./launch.ts";
+import { type Programs, Shell } from "./shell.ts";
+
+export interface LocalSiteOptions extends Programs {
+  readonly tls: boolean;
+  readonly random: Random;
+  /** Returns an absolute path. */
+  readonly logFileOf: (member: string) => string;
+  readonly onEnd: (end: ProcessEnd) => void;
+}
+
+const names = ["m1", "m2", "m3", "m4", "m5", "m6"];
+/** systemd's default time between SIGTERM and SIGKILL. */
+const gracefulMs = 90_000;
+
+export class LocalSite {
+  readonly processes: Supervisor;
+  /** The working directory of all commands and members. The paths of the site are relative to it. */
+  readonly directory: string;
+  readonly shell: Shell;
+  readonly #options: LocalSiteOptions;
+  readonly #links: ProxyLinks;
+  /** The members that a step has started and no step has stopped. */
+  readonly #wanted = new Map<string, Launch>();
+
+  constructor(options: LocalSiteOptions) {
+    this.#options = options;
+    this.processes = new Supervisor({ onEnd: options.onEnd, gracefulMs });
+    this.directory = this.processes.temporaryDirectory("faultline-runbook-");
+    this.shell = new Shell(this.directory, options);
+    this.#links = new ProxyLinks({ pidOf: (name) => this.processes.pidOf(name), random: options.random });
+  }
+
+  async open(): Promise<Site> {
+    const { target, tls } = this.#options;
+    const endpoints = await this.#links.open(names);
+    const machines = machinesOf((position) => this.#createMachine(names[position], endpoints[position]));
+    const user = String(process.getuid?.() ?? 0);
+    return {
+      machines,
+      program: target.kind,
+      service: target.kind,
+      user,
+      clientTls: tls,
+      peerTls: tls,
+      keyPrefix: keysFrom,
+    };
+  }
+
+  #createMachine(name: string | undefined, endpoints: MemberEndpoints | undefined): Machine {
+    assert(name !== undefined && endpoints !== undefined, "each machine has a name and ports");
+    mkdirSync(join(this.directory, name));
+    return {
+      ...endpoints,
+      name,
+      host: "127.0.0.1",
+      clientListen: endpoints.client,
+      dataDir: `${name}/data`,
+      configDir: `${name}/config`,
+      backupDir: name,
+      settingsFile: `${name}/settings`,
+      unitFile: `${name}/member.service`,
+      manifestFile: `${name}/pod.yaml`,
+      logCommand: `cat ${quoted(this.#options.logFileOf(name))}`,
+    };
+  }
+
+  /** The members that should run and do not. */
+  get failed(): readonly string[] {
+    return [...this.#wanted.keys()].filter((name) => this.processes.stateOf(name) === "down");
+  }
+
+  /** Starts the failed members again, with the current content of their files. */
+  async restartFailed(): Promise<void> {
+    for (const [name, launch] of this.#wanted) await this.#start(name, launch);
+  }
+
+  async carryOut(action: Exclude<LocalAction, { type: "startLoad" | "stopLoad" }>): Promise<void> {
+    switch (action.type) {
+      case "start":
+        return this.#start(action.member, action.launch);
+      case "stop":
+      case "kill":
+        this.#wanted.delete(action.member);
+        return this.processes[action.type](action.member);
+      case "pause":
+      case "resume":
+        this.processes[action.type](action.member);
+        return;
+      case "isolate":
+        return this.#links.cut(linksBetween(names, (from, to) => from === action.member || to === action.member));
+      case "heal":
+        return this.#links.heal();
+      case "copy":
+        return copyFileSync(join(this.directory, action.from), join(this.directory, action.to));
+      default:
+        return unreachable(action);
+    }
+  }
+
+  /** Does nothing if the member runs, like `systemctl start`. */
+  async #start(name: string, launch: Launch): Promise<void> {
+    if (this.processes.stateOf(name) !== "down") return;
+    const { line, variables } = commandOfLaunch(launch, this.directory);
+    this.#wanted.set(name, launch);
+    await this.processes.start({
+      name,
+      command: "/bin/sh",
+      args: ["-c", `exec ${line}`],
+      cwd: this.directory,
+      env: this.shell.environmentWith(variables),
+      logFile: this.#options.logFileOf(name),
+    });
+  }
+
+  /** Ends all members and deletes the directory. */
+  async close(): Promise<void> {
+    await this.processes.close();
+    await this.#links.close();
+  }
+}

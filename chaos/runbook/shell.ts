@@ -1,0 +1,87 @@
+/*
+ * Runs the commands of a runbook with bash. They find the programs of the run under the names that the page uses, and
+ * inherit no `ETCDCTL_` variable or proxy that could direct them to another cluster.
+ */
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { $ } from "zx/core";
+import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
+import { quoted } from "../cluster/exit-guard.ts";
+import type { Command } from "../cluster/link/links.ts";
+import { faultlineCommand, type MemberProgram, memberEnvironment, programNamed } from "../cluster/programs.ts";
+
+export interface Programs {
+  readonly target: MemberProgram;
+  /** Path of the etcdctl for the steps. Absent: that of the target. */
+  readonly etcdctl?: string | undefined;
+}
+
+export class Shell {
+  readonly #directory: string;
+  readonly #path: string;
+
+  constructor(directory: string, programs: Programs) {
+    const bin = join(directory, "bin");
+    this.#directory = directory;
+    this.#path = [bin, process.env["PATH"]].join(delimiter);
+    mkdirSync(bin);
+    for (const [name, { command, args }] of commandsOf(programs)) {
+      writeFileSync(join(bin, name), `#!/bin/sh\nexec ${[command, ...args].map(quoted).join(" ")} "$@"\n`, {
+        mode: 0o755,
+      });
+    }
+  }
+
+  environmentWith(variables: Variables): NodeJS.ProcessEnv {
+    return { ...memberEnvironment(), PATH: this.#path, ...variables };
+  }
+
+  /** Ends at the first line or part of a pipe that fails. The signal ends the command and all its children. */
+  async run(lines: string, variables: Variables, signal: AbortSignal): Promise<Answer> {
+    const shell = $({
+      cwd: this.#directory,
+      env: this.environmentWith(variables),
+      detached: true,
+      nothrow: true,
+      quiet: true,
+      stdio: ["ignore", "pipe", "pipe"],
+      signal,
+    });
+    const { exitCode, stdout, stderr } = await shell`eval ${lines}`;
+    return {
+      exitCode: signal.aborted ? undefined : (exitCode ?? undefined),
+      stdout,
+      output: `${stdout.trimEnd()}\n${stderr}`.trim(),
+    };
+  }
+
+  /** Writes a script that gives a user's shell the directory and the variables of the steps. @returns its path */
+  writeProfile(variables: Variables): string {
+    const file = join(this.#directory, "profile.sh");
+    const exports = Object.entries({ PATH: this.#path, ...variables }).map(
+      ([name, value]) => `export ${name}=${quoted(value)}\n`,
+    );
+    writeFileSync(file, `cd ${quoted(this.#directory)}\n${exports.join("")}`);
+    return file;
+  }
+}
+
+function commandsOf({ target, etcdctl }: Programs): ReadonlyMap<string, Command> {
+  const commands = new Map([
+    ["faultline-etcd", faultlineCommand("etcd")],
+    ["faultline-etcdutl", faultlineCommand("etcdutl")],
+    ["etcdctl", faultlineCommand("etcdctl")],
+  ]);
+  const add = (name: string, command: string | undefined): void => {
+    if (command !== undefined) commands.set(name, { command, args: [] });
+  };
+  if (target.kind === "etcd") {
+    const find = (name: string) => [join(dirname(target.binary), name)].find(existsSync) ?? programNamed(name);
+    add("etcd", target.binary);
+    add("etcdctl", find("etcdctl"));
+    // Before 3.5, etcdctl has the commands of etcdutl.
+    add("etcdutl", find("etcdutl") ?? find("etcdctl"));
+  }
+  add("etcdctl", etcdctl);
+  return commands;
+}

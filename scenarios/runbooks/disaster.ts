@@ -1,0 +1,102 @@
+/*
+ * Recovers from lost machines and from disks that went back in time.
+ */
+import {
+  compare,
+  curl,
+  healthy,
+  makeLeader,
+  read,
+  runningCluster,
+  startApplications,
+  stopApplications,
+  write,
+} from "./cluster-steps.ts";
+import { join } from "./membership.ts";
+import { type Runbook, rehearsal } from "./runbook.ts";
+import { configure, crash, moveDataAside, start, stop } from "./service-steps.ts";
+import { firstThree } from "./site.ts";
+
+export const lostQuorum: Runbook = {
+  name: "lost-quorum",
+  purpose: "Rebuild a cluster from one survivor after the permanent loss of its quorum",
+  roles: ["survivor", "lost member", "lost member", "new member", "new member"],
+  steps: (site) => {
+    const [on, second, third, fourth, fifth] = site.machines;
+    return [
+      ...runningCluster(site, firstThree(site)),
+      // The checks allow no lost write, so the survivor must have all of them.
+      ...rehearsal(stopApplications, write(site, [on], "survives"), crash(second), crash(third)),
+      {
+        title: `Check that ${on.name} has no leader`,
+        note: `Continue only if ${second.name} and ${third.name} can never run again. Writes that ${on.name} did not receive are lost.`,
+        command: `${curl(site, on, "/metrics")} | grep ^etcd_server_has_leader`,
+        answer: ["etcd_server_has_leader 0"],
+        repeats: true,
+      },
+      stop(site, on),
+      {
+        title: "Keep a copy of its data",
+        on,
+        command: `cp -a ${on.dataDir} ${on.backupDir}/${on.name}.$(date +%Y%m%d-%H%M%S)`,
+      },
+      configure(on, { "force-new-cluster": "true" }),
+      start(site, on),
+      healthy(site, [on]),
+      {
+        ...configure(on, { "force-new-cluster": "false" }),
+        note: "Do not skip this step: the next start would remove all other members again.",
+      },
+      ...rehearsal(read(site, on, "survives"), startApplications),
+      ...join(site, [on], fourth),
+      ...join(site, [on, fourth], fifth),
+      ...compare(site, [on, fourth, fifth]),
+    ];
+  },
+};
+
+export const oldMachineImage: Runbook = {
+  name: "old-machine-image",
+  purpose: "Bring back a member whose machine was reset to an old image",
+  roles: ["member with the old image", "member", "member"],
+  ownMembersWhy: "etcd does not recover a member that lost acknowledged entries; follow replace-member instead",
+  steps: (site) => {
+    const members = firstThree(site);
+    const [on, second, third] = site.machines;
+    const image = `${on.backupDir}/image`;
+    return [
+      ...runningCluster(site, members),
+      ...rehearsal(
+        ...makeLeader(site, members, third),
+        { title: `Pause ${on.name}`, local: { type: "pause", member: on.name } },
+        { title: "Take an image of its disk", on, command: `cp -a ${on.dataDir} ${image}` },
+        { title: `Resume ${on.name}`, local: { type: "resume", member: on.name } },
+        // The image lacks a vote and some entries.
+        ...makeLeader(site, members, second),
+        write(site, [on], "after-image"),
+        crash(on),
+        moveDataAside(on),
+        { title: "Reset its disk to the image", on, command: `mv ${image} ${on.dataDir}` },
+      ),
+      { ...healthy(site, [second, third]), note: `${on.name} needs both other members for its recovery.` },
+      write(site, [second, third], "while-away"),
+      start(site, on),
+      {
+        title: `Check that ${on.name} has detected the old disk and recovered`,
+        note: "The log has no such lines if the image lacks nothing that the other members remember of this one.",
+        on,
+        command: `${on.logCommand} | grep 'lost state'`,
+        answer: [
+          "…its disk is probably an old copy…",
+          "…has recovered its lost state and counts towards a quorum again…",
+        ],
+        repeats: true,
+      },
+      healthy(site, members),
+      read(site, on, "while-away"),
+      ...compare(site, members),
+      // With the leader down, an election needs the vote of the recovered member.
+      ...rehearsal(crash(second), write(site, [on, third], "votes-again")),
+    ];
+  },
+};

@@ -1,0 +1,67 @@
+/*
+ * Every runbook on Faultline and on a stock etcd, and the ways in which a run ends early.
+ */
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { programNamed } from "../../../chaos/cluster/programs.ts";
+import { runbooks } from "../../../scenarios/runbooks/index.ts";
+import { whyNoStockEtcd } from "../stock-etcd.ts";
+import { runbookCommand } from "./command.ts";
+
+const patience = { timeout: 900_000 };
+const onFaultline = runbooks.filter(({ program }) => program !== "etcd");
+const onEtcd = runbooks.filter(({ ownMembersWhy }) => ownMembersWhy === undefined);
+
+async function passes(...args: string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await runbookCommand().runbook(...args, "--seed=1", "--keep=0");
+  expect(stdout, `${stderr}${stdout}`).toMatch(/^holds /);
+  expect(exitCode).toBe(0);
+}
+
+test.for(onFaultline)("$name passes on Faultline", patience, ({ name }) => passes(name));
+
+test.for(["new-cluster-config-file", "replace-member"])("%s passes with TLS", patience, (name) =>
+  passes(name, "--tls"),
+);
+
+describe.skipIf(whyNoStockEtcd !== undefined)(`stock programs ${whyNoStockEtcd ?? ""}`, () => {
+  test.for(onEtcd)("$name passes on etcd", patience, ({ name }) => passes(name, "--target=etcd"));
+
+  test.for(["rolling-restart", "old-machine-image", "enable-peer-tls"])(
+    "%s passes with etcd's etcdctl",
+    patience,
+    (name) => passes(name, `--etcdctl=${programNamed("etcdctl")}`),
+  );
+});
+
+const clustersIn = (directory: string) =>
+  readdirSync(directory).filter((name) => name.startsWith("faultline-runbook-"));
+
+test.for(["SIGINT", "SIGKILL"] as const)("early end: %s leaves a report and no cluster", patience, async (signal) => {
+  const { directory, runbook } = runbookCommand();
+  const running = runbook("stop-leader", "--seed=1");
+  await new Promise((resolve) =>
+    running.stderr.on("data", (text) => String(text).includes("Stop m1") && resolve(text)),
+  );
+  expect(clustersIn(directory)).toHaveLength(1);
+  running.child?.kill(signal);
+  expect((await running).exitCode).toBe(signal === "SIGINT" ? 130 : null);
+  await expect.poll(() => clustersIn(directory), { timeout: 120_000 }).toEqual([]);
+  const verdict = readFileSync(join(directory, "reports/out/runbook-stop-leader-1-faultline/verdict.json"), "utf8");
+  expect(JSON.parse(verdict).verdict).toBe("unknown");
+});
+
+test(
+  "early end: a command that hangs stops the run; --skip passes over it, and --stop removes the cluster",
+  patience,
+  async () => {
+    const { directory, runbook } = runbookCommand();
+    writeFileSync(join(directory, "hangs"), "#!/bin/sh\nsleep 3600\n", { mode: 0o755 });
+    const stopped = await runbook("new-cluster-flags", "--etcdctl=hangs", "--step-timeout=1", "--keep=5");
+    expect(stopped.stderr).toContain("received: no end within --step-timeout");
+    const [kept = ""] = clustersIn(directory);
+    expect((await runbook("--continue", kept, "--skip")).stderr).toContain("Unexpected answer: List the members");
+    expect([(await runbook("--stop", kept)).exitCode, clustersIn(directory)]).toEqual([0, []]);
+  },
+);

@@ -1,0 +1,19 @@
+/*
+ * Runs `faultline runbook` as a process, with reports and members in a directory of the current test.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { onTestFinished } from "vitest";
+import { $, type ProcessPromise } from "zx/core";
+import { builtProgram } from "../../kit/build.ts";
+
+export function runbookCommand(): {
+  readonly directory: string;
+  readonly runbook: (...args: string[]) => ProcessPromise;
+} {
+  const directory = mkdtempSync(join(tmpdir(), "runbook-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const shell = $({ cwd: directory, env: { ...process.env, TMPDIR: directory }, nothrow: true, quiet: true });
+  return { directory, runbook: (...args) => shell`exec ${process.execPath} ${builtProgram} runbook ${args}` };
+}
