@@ -214,7 +214,8 @@ class LeaseCheck {
       if (op !== undefined) observer = op;
     }
     if (observer === undefined) return;
-    const bound = this.#latestEnd(operations, observer.callMs);
+    // The call may have waited for a quorum to return, and so may the end of the lease.
+    const bound = this.#latestEnd(operations, { callsMs: observer.callMs, restartsMs: observer.retMs });
     if (bound === undefined || observer.callMs <= bound.latestEndMs + this.#context.options.leaseLateSlackMs) return;
     yield {
       rule: "lease-late",
@@ -225,23 +226,24 @@ class LeaseCheck {
   }
 
   /**
-   * Returns the latest time at which the lease must have ended, given the calls up to `byMs`. Returns undefined if that
-   * is not known.
+   * Returns the latest time at which the lease must have ended, given the calls and restarts up to these times. Returns
+   * undefined if that is not known.
    */
   #latestEnd(
     operations: LeaseOperations,
-    byMs: number,
+    by: { readonly callsMs: number; readonly restartsMs: number },
   ): { readonly latestEndMs: number; readonly renewals: readonly Op[] } | undefined {
-    if (operations.openRenewals.some((op) => op.callMs <= byMs)) return undefined;
+    if (operations.openRenewals.some((op) => op.callMs <= by.callsMs)) return undefined;
     if (operations.grants.some((op) => op.outcome !== "ok")) return undefined;
-    const renewals = [...operations.grants, ...operations.renewals].filter((op) => op.callMs <= byMs);
+    const renewals = [...operations.grants, ...operations.renewals].filter((op) => op.callMs <= by.callsMs);
     const happened: LeaseEvent[] = renewals.map((op) => ({
       type: "renewed",
       calledMs: op.callMs,
       answeredMs: op.retMs,
       ttlMs: ttlMsOf(op),
     }));
-    for (const restart of this.#restarts) if (restart.atMs <= byMs) happened.push({ type: "restarted", ...restart });
+    for (const restart of this.#restarts)
+      if (restart.atMs <= by.restartsMs) happened.push({ type: "restarted", ...restart });
     const { electionTimeoutMs, leaseCheckpointMs: checkpointMs } = this.#context.options;
     const window = leaseWindow(happened, { electionTimeoutMs, checkpointMs });
     return window === undefined ? undefined : { latestEndMs: window.latestEndMs, renewals };
@@ -270,7 +272,7 @@ class LeaseCheck {
         };
         return;
       }
-      const bound = this.#latestEnd(operations, query.retMs);
+      const bound = this.#latestEnd(operations, { callsMs: query.retMs, restartsMs: query.retMs });
       if (bound === undefined) continue;
       const endMs = query.callMs + answer.ttlSeconds * 1_000;
       if (endMs <= bound.latestEndMs + leaseLateSlackMs) continue;

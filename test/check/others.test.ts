@@ -118,6 +118,13 @@ describe("leases", () => {
     rejects("leases", granted().at(20_000).get(3, "k", 2, k2), "lease-late");
   });
 
+  test("a read that waited for a quorum may show the keys of a lease whose end waited as well", () => {
+    const started: HistoryEvent = { type: "life", atMs: 20_100, member: "b", event: "started", detail: "" };
+    const waiting = granted().at(20_000).call(3, { op: "range", key: "k" }).add(started).at(20_200);
+    expect(check("leases", waiting.ok(3, 2, { op: "range", kvs: [k2], count: 1, more: false }))?.verdict).toBe("holds");
+    rejects("leases", granted().at(20_000).get(3, "k", 2, k2).add(started), "lease-late");
+  });
+
   test("an unobserved end may belong to any lease: only observed keys can outlive their lease", () => {
     const two = (): Recorder =>
       granted()
