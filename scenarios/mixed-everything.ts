@@ -5,8 +5,10 @@
  * Most runs are short, because many different combinations find more bugs than a few long runs. Some runs are long,
  * because some bugs need time.
  */
+
 import { defaultMemberConfig, type MemberConfig, type Random } from "../core/index.ts";
 import { standardChecks } from "./checks.ts";
+import { withVisiblePauses } from "./clock/visible-pauses.ts";
 import { withOneStateLoss } from "./disk/one-state-loss.ts";
 import type { PlannedFault } from "./faults.ts";
 import { membershipChanges } from "./membership/random-changes.ts";
@@ -83,7 +85,7 @@ export default scenario({
     memberConfig: ofEach,
   },
   workload: combinedWorkload,
-  faults: everyFault,
+  faults: (context) => (context.config.leaseReads ? withVisiblePauses(everyFault(context)) : everyFault(context)),
   healAllAtOnce: (faults) => faults.some(({ fault }) => needsAll.includes(fault.fault)),
   durationMs: { sim: [4_000, 5_000, 6_000, 8_000, 10_000, 14_000, 20_000, 55_000], real: 30_000 },
   checks: [...standardChecks, "locks", "rights", "retention", "corruption"],

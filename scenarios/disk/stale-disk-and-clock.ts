@@ -8,6 +8,7 @@
  */
 
 import { standardChecks } from "../checks.ts";
+import { catchingUp } from "../membership/catching-up.ts";
 import { between } from "../random-values.ts";
 import { scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
@@ -17,7 +18,7 @@ export default scenario({
   name: "stale-disk-and-clock",
   why: "A member whose disk and clock are both set back is not mistaken for one of its previous incarnations.",
   worlds: ["sim", "real"],
-  cluster: { voters: 3, config: { tickMs: 50, electionTicks: 10 } },
+  cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10 } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 50_000 },
   workload: standardWorkload(),
   faults: (context) => {

@@ -6,6 +6,7 @@
  */
 
 import { standardChecks } from "../checks.ts";
+import { catchingUp } from "../membership/catching-up.ts";
 import { between } from "../random-values.ts";
 import { scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
@@ -15,7 +16,7 @@ export default scenario({
   name: "stale-during-election",
   why: "A member that lost acknowledged state helps to elect no leader, however long the other members are away.",
   worlds: ["sim", "real"],
-  cluster: { voters: 3, config: { tickMs: 50, electionTicks: 10 } },
+  cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10 } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 5_000 },
   workload: standardWorkload(),
   faults: (context) => {

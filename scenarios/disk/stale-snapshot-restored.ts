@@ -8,6 +8,7 @@
  */
 
 import { standardChecks } from "../checks.ts";
+import { catchingUp } from "../membership/catching-up.ts";
 import { between } from "../random-values.ts";
 import { scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
@@ -17,7 +18,7 @@ export default scenario({
   name: "stale-snapshot-restored",
   why: "A member restored from an old copy of its disk recovers what it lost and never serves old state as current.",
   worlds: ["sim", "real"],
-  cluster: { voters: 3, config: { tickMs: 50, electionTicks: 10, preVote: true, checkQuorum: true } },
+  cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10, preVote: true, checkQuorum: true } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 5_000 },
   workload: standardWorkload(),
   faults: (context) => {

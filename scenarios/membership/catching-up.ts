@@ -1,6 +1,6 @@
 /*
- * Settings for scenarios in which a member starts with no data. The smallest generated values would send it one entry a
- * round trip, and no run is long enough for that.
+ * Settings for scenarios in which a member starts with no data or with an old disk. The smallest generated values would
+ * send it one entry a round trip, and no run is long enough for that.
  */
 import type { MemberConfig } from "../../core/index.ts";
 
