@@ -1,6 +1,6 @@
 /*
  * The second step of `npm run build`: joins the compiled modules of each command into one file in `dist/bundles`.
- * `reports/start/bundles.ts` loads these files.
+ * `reports/start/bundles.ts` loads these files. The entry points of the library are bundled there too.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -23,24 +23,45 @@ const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
 
 const isOurs = (path: string): boolean => path.startsWith(`${dist}/`);
 
-const projectRules: Plugin = {
+/** @param folder an expression for the folder of the bundle at run time */
+const projectRules = (packages: RegExp, folder: string): Plugin => ({
   name: "project-rules",
   setup({ onLoad, onResolve }) {
     onResolve({ filter: /^[^./]/ }, ({ path, importer }) =>
-      isOurs(importer) && !bundledPackages.test(path) ? { external: true } : undefined,
+      isOurs(importer) && !packages.test(path) ? { external: true } : undefined,
     );
     // In a bundle, `import.meta` still describes the compiled module, so paths relative to it keep their meaning.
     onLoad({ filter: /\.js$/ }, ({ path }) => {
       if (!isOurs(path)) return undefined;
       const atRunTime = (to: string): string =>
-        `require("node:path").join(__dirname, ${JSON.stringify(relative(bundlesFolder, to))})`;
+        `process.getBuiltinModule("node:path").join(${folder}, ${JSON.stringify(relative(bundlesFolder, to))})`;
       const contents = readFileSync(path, "utf8")
-        .replaceAll("import.meta.url", `require("node:url").pathToFileURL(${atRunTime(path)}).href`)
-        .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
+        .replaceAll("import.meta.dirname", atRunTime(dirname(path)))
+        .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`);
       return { contents };
     });
   },
-};
+});
+
+/**
+ * Writes the entry points of the package as ES modules. They share their common code, so that each class exists once.
+ *
+ * @returns the files in the bundles
+ */
+async function writeLibrary(): Promise<readonly string[]> {
+  const { metafile } = await build({
+    entryPoints: ["index.js", "sim.js", "check.js"].map((file) => join(dist, file)),
+    outdir: bundlesFolder,
+    bundle: true,
+    splitting: true,
+    platform: "node",
+    format: "esm",
+    target: "node20.19",
+    plugins: [projectRules(/^@bufbuild\/protobuf/, "import.meta.dirname")],
+    metafile: true,
+  });
+  return Object.keys(metafile.inputs);
+}
 
 /** @returns the files in the bundle */
 async function writeBundle(name: string, module: string): Promise<readonly string[]> {
@@ -57,7 +78,7 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     banner: { js: '(function (module, require, __dirname) { "use strict";' },
     footer: { js: "return module.exports; })" },
     external,
-    plugins: [projectRules],
+    plugins: [projectRules(bundledPackages, "__dirname")],
     metafile: true,
   });
   writeFileSync(bytecodePath(name), runBundle(name).bytecode());
@@ -79,6 +100,7 @@ function licencesOf(files: readonly string[]): string {
 if (!Object.keys(bundledModules).every(isCurrent)) {
   rmSync(bundlesFolder, { recursive: true, force: true });
   mkdirSync(bundlesFolder);
+  const library = await writeLibrary();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
-  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf(files.flat()));
+  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat()]));
 }
