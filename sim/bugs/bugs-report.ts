@@ -10,6 +10,8 @@ export interface BugReport {
   readonly wallMs: number;
   /** CPU time of the simulations; null where it cannot be read. */
   readonly cpuMs: number | null;
+  /** The simulation that found the bug; null when no seed found it. */
+  readonly scope: "raft" | "cluster" | null;
   /** The first violated check and its text; null when no seed found the bug. */
   readonly check: string | null;
   readonly detail: string | null;
@@ -39,22 +41,37 @@ export function markdownOf(reports: readonly BugReport[], { commit, command, har
   const found = reports.filter((report) => report.found).length;
   const rows = reports.map((report) => {
     const cpuSeconds = report.cpuMs === null ? "–" : (report.cpuMs / 1_000).toFixed(1);
-    const cells = [`\`${report.bug}\``, report.check ?? "–", report.seeds, cpuSeconds, exhaustiveCell(report)];
+    const cells = [
+      `\`${report.bug}\``,
+      report.scope ?? "–",
+      report.check ?? "–",
+      report.seeds,
+      cpuSeconds,
+      exhaustiveCell(report),
+    ];
     return `| ${cells.join(" | ")} |`;
   });
   return `# Planted bugs found
 
 | | |
 |---|---|
-| commit | ${commit} |
-| method | \`${command}\`: random seeds over all scenarios until a check is violated; CPU time includes loading the sources |
-| hardware | ${hardware} |
 | found | ${found} of ${reports.length} |
+| median CPU seconds | ${medianOf(reports)} |
+| commit | ${commit} |
+| method | \`${command}\`: random seeds until a check is violated, for bugs of Raft first in Raft alone; CPU time includes the start of the program |
+| hardware | ${hardware} |
 
-| bug | violated check | seeds | CPU seconds | exhaustive search |
-|---|---|---|---|---|
+| bug | scope | violated check | seeds | CPU seconds | exhaustive search |
+|---|---|---|--:|--:|---|
 ${rows.join("\n")}
 `;
+}
+
+/** A bug that no seed found counts as slower than all others. */
+function medianOf(reports: readonly BugReport[]): string {
+  const found = reports.flatMap(({ check, cpuMs }) => (check === null || cpuMs === null ? [] : [cpuMs]));
+  const medianMs = found.sort((a, b) => a - b)[Math.floor(reports.length / 2)];
+  return medianMs === undefined ? "–" : (medianMs / 1_000).toFixed(1);
 }
 
 function exhaustiveCell({ exhaustive }: BugReport): string {

@@ -11,6 +11,12 @@ import { createInterface } from "node:readline";
 import { applyCodeChange } from "./code-change.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
+/** A command ends at the limit that it reaches first. */
+export interface TimeLimit {
+  readonly wallMs: number;
+  readonly cpuMs: number;
+}
+
 /** What a command printed and how it ended. */
 export interface CommandRun {
   /** Undefined when a signal ended the command. */
@@ -54,21 +60,25 @@ export class PlantedCopy {
    *
    * @param onLine called with each line of standard output; returning false ends the command
    */
-  async run(args: readonly string[], limitMs: number, onLine: (line: string) => boolean): Promise<CommandRun> {
+  async run(args: readonly string[], limit: TimeLimit, onLine: (line: string) => boolean): Promise<CommandRun> {
     const startedMs = performance.now();
-    const command = spawn(process.execPath, ["dist/faultline.js", ...args], {
+    // Most searches end before inlining has paid for its compile time.
+    const command = spawn(process.execPath, ["--no-turbo-inlining", "dist/faultline.js", ...args], {
       cwd: this.path,
       stdio: ["ignore", "pipe", "pipe"],
     });
     let wasStopped = false;
-    const timer = setTimeout(() => {
+    // A bug can cause an endless loop, in which the command handles no signal.
+    const stop = (): void => {
       wasStopped = true;
-      command.kill();
-    }, limitMs);
+      command.kill("SIGKILL");
+    };
+    const timer = setTimeout(stop, limit.wallMs);
     // The time of a process is gone once it has ended, so it is read while the process runs.
     let cpuMs: number | undefined;
     const readCpu = (): void => {
       cpuMs = cpuMsOf(command.pid) ?? cpuMs;
+      if (cpuMs !== undefined && cpuMs >= limit.cpuMs) stop();
     };
     const sampler = setInterval(readCpu, 250);
     let errors = "";
@@ -78,7 +88,7 @@ export class PlantedCopy {
     const ended = new Promise<number | null>((resolve) => command.on("close", resolve));
     for await (const line of createInterface({ input: command.stdout })) if (!onLine(line)) break;
     readCpu();
-    command.kill();
+    command.kill("SIGKILL");
     clearTimeout(timer);
     clearInterval(sampler);
     const code = (await ended) ?? undefined;

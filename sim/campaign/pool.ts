@@ -2,7 +2,7 @@
  * Runs many simulations on the cores of this machine. Results are reported in the order of the tasks, so the output
  * does not depend on which thread finishes first.
  */
-import { Piscina } from "piscina";
+import { setFlagsFromString } from "node:v8";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import runTask, { type RunTask, type TaskOutcome } from "./worker.ts";
@@ -15,8 +15,12 @@ export interface PoolOptions {
   readonly signal: AbortSignal;
 }
 
+/** Inlining makes V8's optimizing compiler much slower. It pays only after about this many runs on a thread. */
+const inliningRunsMin = 30;
+
 /** Resolves when every task has a result, or when the signal ends the work early. */
 export async function runTasks(tasks: readonly RunTask[], options: PoolOptions): Promise<void> {
+  if (tasks.length < inliningRunsMin * options.jobs) setFlagsFromString("--no-turbo-inlining");
   if (options.jobs === 1 || tasks.length === 1) await runHere(tasks, options);
   else await runOnThreads(tasks, options);
 }
@@ -31,6 +35,7 @@ async function runHere(tasks: readonly RunTask[], { onResult, signal }: PoolOpti
 }
 
 async function runOnThreads(tasks: readonly RunTask[], { jobs, onResult, signal }: PoolOptions): Promise<void> {
+  const { Piscina } = await import("piscina");
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
   const pool = new Piscina<RunTask, TaskOutcome>({
     filename: new URL(`./worker.${extension}`, import.meta.url).href,

@@ -13,18 +13,18 @@ import { didYouMean } from "../../scenarios/similar-names.ts";
 import { type BugReport, type ExhaustiveResult, markdownOf } from "../bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../bugs/planted-bugs.ts";
 import { PlantedCopy } from "../bugs/planted-copy.ts";
+import { type SeedResult, searchSeeds } from "../bugs/seed-search.ts";
 import { commitOf } from "./commit.ts";
 
 interface Flags {
   readonly budgetS: number;
+  readonly budgetCpuS?: number;
   readonly jobs?: number;
   readonly by?: "seeds" | "exhaustive";
   readonly withoutInvariants?: true;
   readonly out?: string;
   readonly json?: true;
 }
-
-const seedsMax = 1_000_000;
 
 export function run(argv: readonly string[]): Promise<number> {
   return runVerb("faultline bugs", argv, (program, setExit) => {
@@ -39,6 +39,11 @@ export function run(argv: readonly string[]): Promise<number> {
         "time limit for each bug and search, in seconds",
         wholeNumber({ min: 1, max: 86_400 }),
         60,
+      )
+      .option(
+        "--budget-cpu-s <n>",
+        "also limit the CPU seconds of random seeds for each bug, for comparable results on a busy machine",
+        wholeNumber({ min: 1, max: 86_400 }),
       )
       .option(
         "--jobs <n>",
@@ -139,7 +144,7 @@ async function searchOne(bug: PlantedBug, flags: Flags): Promise<BugReport> {
   }
   const copy = copyWith(bug);
   try {
-    const none = { seeds: 0, wallMs: 0, cpuMs: null, check: null, detail: null };
+    const none = { seeds: 0, wallMs: 0, cpuMs: null, scope: null, check: null, detail: null };
     const bySeeds = flags.by === "exhaustive" ? none : await simulate(bug, copy, flags);
     const exhaustive = flags.by === "seeds" ? null : await explore(bug, copy, flags);
     const found = bySeeds.check !== null || exhaustive?.found === true;
@@ -158,37 +163,20 @@ function copyWith(bug: PlantedBug): PlantedCopy {
   }
 }
 
-/** The fields of a run's JSON line that are used here. */
-interface RunLine {
-  readonly verdict: string;
-  readonly checks: readonly { readonly name: string; readonly verdict: string; readonly detail: string }[];
-}
-
-async function simulate(
-  { name }: PlantedBug,
-  copy: PlantedCopy,
-  flags: Flags,
-): Promise<Omit<BugReport, "bug" | "found" | "exhaustive">> {
+async function simulate(bug: PlantedBug, copy: PlantedCopy, flags: Flags): Promise<SeedResult> {
   const progress = new Progress();
-  const jobs = flags.jobs === undefined ? [] : ["--jobs", `${flags.jobs}`];
-  const more = flags.withoutInvariants ? [...jobs, "--without-invariants"] : jobs;
-  const args = ["sim", "--seeds", `${seedsMax}`, "--json", "--out", join(copy.path, "out"), ...more];
-  let seeds = 0;
-  let violated: RunLine | undefined;
-  const { code, errors, wallMs, cpuMs, wasStopped } = await copy.run(args, flags.budgetS * 1_000, (line) => {
-    const runLine = JSON.parse(line) as RunLine;
-    seeds += 1;
-    progress.show(`${name}: ${seeds} seeds`);
-    if (runLine.verdict === "violated") violated = runLine;
-    return violated === undefined;
-  });
-  progress.clear();
-  // A slow machine may not finish one run within the limit.
-  if (seeds === 0 && !wasStopped) {
-    throw new UsageError(`the simulator does not run with bug ${name} (exit code ${code}):\n${errors}`);
+  try {
+    return await searchSeeds(bug, copy, {
+      limit: { wallMs: flags.budgetS * 1_000, cpuMs: (flags.budgetCpuS ?? Number.POSITIVE_INFINITY) * 1_000 },
+      jobs: flags.jobs,
+      invariants: flags.withoutInvariants !== true,
+      onSeed: (seeds) => progress.show(`${bug.name}: ${seeds} seeds`),
+    });
+  } catch (error) {
+    throw new UsageError(`with bug ${bug.name}, ${error instanceof Error ? error.message : String(error)}`);
+  } finally {
+    progress.clear();
   }
-  const check = violated?.checks.find(({ verdict }) => verdict === "violated");
-  return { seeds, wallMs, cpuMs: cpuMs ?? null, check: check?.name ?? null, detail: check?.detail ?? null };
 }
 
 /** The fields of an exhaustive run's JSON line that are used here. */
@@ -201,7 +189,7 @@ interface ExhaustiveLine {
   readonly text: string | null;
 }
 
-/** Time to load the sources of the copy, which are not compiled. */
+/** Time for the copy to start on a busy machine. */
 const startMs = 20_000;
 
 async function explore(bug: PlantedBug, copy: PlantedCopy, flags: Flags): Promise<ExhaustiveResult | null> {
@@ -210,8 +198,8 @@ async function explore(bug: PlantedBug, copy: PlantedCopy, flags: Flags): Promis
   progress.show(`${bug.name}: exhaustive search of ${bug.smallScenario}`, true);
   const args = ["sim", "--exhaustive", bug.smallScenario, "--budget-s", `${flags.budgetS}`, "--json"];
   let line: ExhaustiveLine | undefined;
-  const limitMs = flags.budgetS * 1_000 + startMs;
-  const { code, errors, wallMs } = await copy.run([...args, "--out", join(copy.path, "out")], limitMs, (text) => {
+  const limit = { wallMs: flags.budgetS * 1_000 + startMs, cpuMs: Number.POSITIVE_INFINITY };
+  const { code, errors, wallMs } = await copy.run([...args, "--out", join(copy.path, "out")], limit, (text) => {
     line = JSON.parse(text) as ExhaustiveLine;
     return false;
   });

@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { Option } from "commander";
 import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
@@ -22,12 +23,16 @@ import {
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../runner.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
+import { searchRaft } from "./raft-scope-command.ts";
 import { runCampaign } from "./run-campaign.ts";
 import { defaultOut } from "./write-run-command.ts";
 
 const shrinkSDefault = 60;
 
+const raftSeedsDefault = "10000";
+
 interface Flags {
+  readonly scope?: "raft" | "cluster";
   readonly from?: readonly string[];
   readonly known?: string;
   readonly shrinkS?: number;
@@ -54,6 +59,12 @@ export function run(argv: readonly string[]): Promise<number> {
           "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
       )
       .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all)")
+      .addOption(
+        new Option(
+          "--scope <scope>",
+          `simulate whole clusters (default), or Raft alone with ${raftSeedsDefault} seeds by default`,
+        ).choices(["cluster", "raft"]),
+      )
       .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
       .option(
         "--seed <n>",
@@ -107,31 +118,39 @@ export function run(argv: readonly string[]): Promise<number> {
           "\nExamples:\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
           "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
       )
-      .action(async (names: readonly string[], flags: Flags) =>
-        setExit(await (flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags))),
-      );
+      .action(async (names: readonly string[], flags: Flags) => {
+        const search = flags.exhaustive ? exhaustive : flags.scope === "raft" ? raftAlone : campaign;
+        setExit(await search(names, flags));
+      });
   });
 }
 
+const exhaustiveFlags = ["depth", "statesMax", "budgetS"] as const;
+const clusterFlags = ["from", "known", "shrinkS", "jobs", "shard", "blob", "verify", "withoutInvariants"] as const;
+
+/** @throws UsageError if one of these flags is given */
+function refuse(flags: Flags, names: readonly (keyof Flags)[], text: (flag: string) => string): void {
+  const given = names.find((name) => flags[name] !== undefined);
+  if (given !== undefined) throw new UsageError(text(`--${given.replace(/[A-Z]/g, "-$&").toLowerCase()}`));
+}
+
+function raftAlone(names: readonly string[], flags: Flags): Promise<number> {
+  if (names.length > 0) throw new UsageError(`--scope raft has no scenarios: leave ${names.join(" ")} out`);
+  refuse(
+    flags,
+    [...clusterFlags, ...exhaustiveFlags],
+    (flag) => `${flag} cannot be combined with --scope raft: leave one of them out`,
+  );
+  const seeds = seedsOf(flags.seed === undefined ? { seeds: raftSeedsDefault, ...flags } : flags);
+  return searchRaft("seed" in seeds ? { from: seeds.seed, to: seeds.seed } : seeds, flags);
+}
+
 function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
-  for (const [flag, value] of [
-    ["--from", flags.from],
-    ["--known", flags.known],
-    ["--shrink-s", flags.shrinkS],
-    ["--seed", flags.seed],
-    ["--seeds", flags.seeds],
-    ["--jobs", flags.jobs],
-    ["--shard", flags.shard],
-    ["--blob", flags.blob],
-    ["--verify", flags.verify],
-    ["--without-invariants", flags.withoutInvariants],
-  ] as const) {
-    if (value !== undefined) {
-      throw new UsageError(
-        `${flag} applies to random seeds and cannot be combined with --exhaustive: leave one of them out`,
-      );
-    }
-  }
+  refuse(
+    flags,
+    ["scope", "seed", "seeds", ...clusterFlags],
+    (flag) => `${flag} applies to random seeds and cannot be combined with --exhaustive: leave one of them out`,
+  );
   const { depth, statesMax, budgetS, json } = flags;
   return exhaust(names, {
     out: flags.out ?? defaultOut,
@@ -143,13 +162,7 @@ function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
 }
 
 async function campaign(names: readonly string[], flags: Flags): Promise<number> {
-  for (const [flag, value] of [
-    ["--depth", flags.depth],
-    ["--states-max", flags.statesMax],
-    ["--budget-s", flags.budgetS],
-  ] as const) {
-    if (value !== undefined) throw new UsageError(`${flag} needs --exhaustive: add it, or leave ${flag} out`);
-  }
+  refuse(flags, exhaustiveFlags, (flag) => `${flag} needs --exhaustive: add it, or leave ${flag} out`);
   if (flags.shrinkS !== undefined && flags.known === undefined) {
     throw new UsageError("--shrink-s needs --known: add it, or leave --shrink-s out");
   }

@@ -15,10 +15,6 @@ export interface SearchOptions {
   readonly runsMax: number;
   /** Default: {@link defaultPlanOptions}. */
   readonly plan?: PlanOptions;
-  /** Checked before each run; false ends the search. */
-  readonly mayContinue?: () => boolean;
-  /** Called before each run. */
-  readonly onStart?: (world: World) => void;
 }
 
 export interface Finding {
@@ -40,14 +36,13 @@ export interface SearchResult {
 }
 
 export function search(options: SearchOptions): SearchResult {
-  const { firstSeed, runsMax, plan = defaultPlanOptions, mayContinue, onStart } = options;
+  const { firstSeed, runsMax, plan = defaultPlanOptions } = options;
   let events = 0;
   let digest = 0;
   let runs = 0;
-  while (runs < runsMax && mayContinue?.() !== false) {
+  while (runs < runsMax) {
     const seed = firstSeed + runs;
     const world = new World(seed, plan);
-    onStart?.(world);
     const finding = runOne(world, seed);
     runs += 1;
     events += world.events;
@@ -55,6 +50,15 @@ export function search(options: SearchOptions): SearchResult {
     if (finding !== undefined) return { runs, events, digest, finding };
   }
   return { runs, events, digest, finding: undefined };
+}
+
+/** Returns the plan of a seed, a line for each event of its run, and the broken rule if there is one. */
+export function traceOf(seed: number): readonly string[] {
+  const world = new World(seed, defaultPlanOptions);
+  const lines = [JSON.stringify(world.plan, (_key, value) => (typeof value === "bigint" ? `n${value}` : value))];
+  world.log = (line) => lines.push(line);
+  const finding = runOne(world, seed);
+  return finding === undefined ? lines : [...lines, `${finding.rule}: ${finding.text}`];
 }
 
 function runOne(world: World, seed: number): Finding | undefined {

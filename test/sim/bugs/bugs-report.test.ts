@@ -7,6 +7,7 @@ const missed: BugReport = {
   seeds: 103,
   wallMs: 60_000,
   cpuMs: 118_460,
+  scope: null,
   check: null,
   detail: null,
   exhaustive: null,
@@ -17,6 +18,7 @@ const found: BugReport = {
   found: true,
   seeds: 5,
   cpuMs: null,
+  scope: "cluster",
   check: "linearizable",
   detail: "a read returned an old value",
 };
@@ -29,7 +31,14 @@ test("the report names commit, command and hardware, and has a row for each bug"
   expect(text).toContain("`faultline bugs --budget-s 60`");
   expect(text).toContain("| hardware | 2 cores |");
   expect(text).toContain("| found | 2 of 3 |");
-  expect(text).toContain("| `longer-log-wins` | – | 103 | 118.5 |  |");
-  expect(text).toContain("| `read-without-proof` | linearizable | 5 | – |  |");
+  expect(text).toContain("| `longer-log-wins` | – | – | 103 | 118.5 |  |");
+  expect(text).toContain("| `read-without-proof` | cluster | linearizable | 5 | – |  |");
   expect(text).toContain("| two-leaders in `rival-tails`, 9 steps, 77 states |");
+});
+
+test("the median counts bugs that were not found", () => {
+  const after = (cpuMs: number): BugReport => ({ ...found, cpuMs });
+  const measurement = { commit: "", command: "", hardware: "" };
+  expect(markdownOf([missed, after(3_000), after(1_000)], measurement)).toContain("| median CPU seconds | 3.0 |");
+  expect(markdownOf([missed, missed, after(1_000)], measurement)).toContain("| median CPU seconds | – |");
 });
