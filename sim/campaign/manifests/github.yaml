@@ -1,0 +1,72 @@
+# A million seeds as a matrix of GitHub Actions. Copy this file to .github/workflows of a project that depends on faultline.
+name: faultline
+on: workflow_dispatch
+permissions:
+  contents: read
+concurrency: faultline
+env:
+  SEEDS: "1000000"
+  # Names or --from FILE. Empty: all built-in scenarios.
+  SCENARIOS: ""
+
+jobs:
+  shard:
+    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      # Only the number of combinations matters.
+      matrix:
+        tens: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]
+        ones: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]
+    env:
+      INDEX: ${{ strategy.job-index }}
+      TOTAL: ${{ strategy.job-total }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 22 }
+      - run: npm ci
+      - uses: actions/cache/restore@v4
+        with:
+          path: campaign/known
+          key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: faultline-known-
+      - run: >-
+          npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --shard "$((INDEX + 1))/$TOTAL"
+          --known campaign/known --out "campaign/results/$INDEX"
+        # Below the limit of the job, so that the failures found so far are uploaded.
+        timeout-minutes: 330
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: shard-${{ strategy.job-index }}
+          path: campaign
+          overwrite: true
+
+  merge:
+    needs: shard
+    if: always()
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 22 }
+      - run: npm ci
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: shard-*
+          path: campaign
+          merge-multiple: true
+      - run: npm exec --no -- faultline merge campaign/results --known campaign/known --out campaign/results
+      - uses: actions/cache/save@v4
+        # Without any artifact, an empty directory would replace the known failures.
+        if: always() && hashFiles('campaign/known/*/plan.json') != ''
+        with:
+          path: campaign/known
+          key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: report
+          path: campaign
+          overwrite: true

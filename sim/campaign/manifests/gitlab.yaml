@@ -1,0 +1,37 @@
+# A million seeds as parallel jobs of GitLab CI. Use this file as .gitlab-ci.yml of a project that depends on faultline.
+workflow:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" || $CI_PIPELINE_SOURCE == "web"
+stages: [simulate, merge]
+variables:
+  SEEDS: "1000000"
+  # Names or --from FILE. Empty: all built-in scenarios.
+  SCENARIOS: ""
+default:
+  image: node:22
+  before_script: [npm ci]
+
+shard:
+  stage: simulate
+  # faultline reads its shard from CI_NODE_INDEX and CI_NODE_TOTAL.
+  parallel: 100
+  timeout: 3h
+  variables:
+    # Below the limit of the job, so that the failures found so far are uploaded.
+    RUNNER_SCRIPT_TIMEOUT: 170m
+  retry: { max: 2, when: runner_system_failure }
+  cache: { key: faultline-known, paths: [campaign/known], policy: pull }
+  script:
+    - npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --known campaign/known --out "campaign/results/$CI_NODE_INDEX"
+  artifacts: { when: always, paths: [campaign] }
+
+merge:
+  stage: merge
+  when: always
+  cache: { key: faultline-known, paths: [campaign/known], when: always }
+  script:
+    - npm exec --no -- faultline merge campaign/results --known campaign/known --out campaign/results
+  artifacts:
+    when: always
+    paths: [campaign]
+    reports: { junit: campaign/results/junit.xml }

@@ -1,0 +1,62 @@
+# A million seeds as an Indexed Job, for Kubernetes 1.33 or later. ../README.md has the commands.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: faultline-campaign
+data:
+  # Give each campaign a new name, so that the merge cannot find results of an earlier one.
+  CAMPAIGN: first
+  SEEDS: "1000000"
+  # Names or --from FILE. Empty: all built-in scenarios.
+  SCENARIOS: ""
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: faultline-campaigns
+spec:
+  accessModes: [ReadWriteMany]
+  resources:
+    requests: { storage: 20Gi }
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: faultline-shards
+spec:
+  completionMode: Indexed
+  completions: 100
+  parallelism: 100
+  # A killed shard runs again. A failed shard does not stop the others.
+  backoffLimitPerIndex: 2
+  podFailurePolicy:
+    rules:
+      - action: Ignore
+        onPodConditions: [{ type: DisruptionTarget, status: "True" }]
+      # A failed check would fail again.
+      - action: FailIndex
+        onExitCodes: { operator: In, values: [1] }
+      # Wrong usage affects every shard.
+      - action: FailJob
+        onExitCodes: { operator: In, values: [2] }
+  template:
+    spec:
+      restartPolicy: Never
+      securityContext: { fsGroup: 10001 }
+      containers:
+        - name: shard
+          image: registry.example/faultline:0.1.0
+          workingDir: /campaigns
+          command:
+            - sh
+            - -c
+            - exec faultline sim $SCENARIOS --seeds "$SEEDS" --jobs 2 --known known --out "$CAMPAIGN/$JOB_COMPLETION_INDEX"
+          envFrom: [{ configMapRef: { name: faultline-campaign } }]
+          # Must equal `completions`. Kubernetes sets only JOB_COMPLETION_INDEX.
+          env: [{ name: JOB_COMPLETIONS, value: "100" }]
+          resources:
+            requests: { cpu: "2", memory: 2Gi }
+          volumeMounts: [{ name: campaigns, mountPath: /campaigns }]
+      volumes:
+        - name: campaigns
+          persistentVolumeClaim: { claimName: faultline-campaigns }

@@ -1,0 +1,72 @@
+/*
+ * Runs the commands of each manifest as its scheduler would, for two of its shards and with few seeds.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, cpSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { builtProgram } from "../kit/build.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { manifests } from "./manifests.ts";
+import { failingScenario, scenarioText } from "./scenario-texts.ts";
+
+function newMachine(): string {
+  const folder = temporaryFolder({
+    "package.json": "{}",
+    "fails.ts": failingScenario,
+    "holds.ts": scenarioText(),
+    "node_modules/.bin/faultline": `#!/bin/sh\nexec "${process.execPath}" "${builtProgram}" "$@"\n`,
+  });
+  chmodSync(join(folder, "node_modules/.bin/faultline"), 0o755);
+  return folder;
+}
+
+/** @param killAfter the job's process group gets SIGKILL when it has printed this text */
+async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, killAfter?: string) {
+  const env = {
+    ...variables,
+    PATH: `${cwd}/node_modules/.bin:${process.env["PATH"]}`,
+    npm_config_offline: "true",
+    npm_config_update_notifier: "false",
+  };
+  const child = spawn("sh", ["-c", `${command} 2>&1`], { cwd, env, detached: true });
+  let output = "";
+  let isKilled = false;
+  child.stdout.on("data", (text: Buffer) => {
+    output += text;
+    if (isKilled || killAfter === undefined || child.pid === undefined || !output.includes(killAfter)) return;
+    isKilled = process.kill(-child.pid, "SIGKILL");
+  });
+  const [code] = await once(child, "close");
+  return { code, output };
+}
+
+test.each(manifests)(
+  "$name names a killed shard, keeps its failure, and runs that first next time",
+  async (manifest) => {
+    const { carried, variables, shards } = manifest;
+    const merging = newMachine();
+    const machine = (): string => (carried === undefined ? merging : newMachine());
+    const [finished, killed, next] = [machine(), machine(), machine()];
+    const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, killAfter?: string) =>
+      job(cwd, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(index), ...own }, killAfter);
+    const few = { SEEDS: String(shards), SCENARIOS: "--from holds.ts" };
+
+    expect(await shard(finished, 0, few)).toMatchObject({ code: 0 });
+    expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, "violated")).toMatchObject({ code: null });
+    for (const from of [finished, killed]) {
+      if (carried !== undefined)
+        cpSync(join(from, carried.upload), join(merging, carried.download), { recursive: true });
+    }
+    const merged = await job(merging, manifest.mergeCommand, variables);
+    expect(merged.output).toMatch(
+      /^unknown 1 runs of 1 shards, 0 failed.*known\/mine\S+ \(new\).*shards 2, 3, .* are missing/s,
+    );
+    expect(merged.code).toBe(2);
+
+    if (carried !== undefined) cpSync(join(merging, carried.save), join(next, carried.restore), { recursive: true });
+    const again = await shard(next, 0, { ...few, CAMPAIGN: "second" });
+    expect(again).toMatchObject({ code: 1, output: expect.stringMatching(/known +mine.*2 runs, 1 failed/s) });
+  },
+);
