@@ -1,5 +1,6 @@
 import { defineConfig } from "vitest/config";
 import { compiledSources } from "./test/kit/compiled-sources.ts";
+import { LongestFirst } from "./test/kit/longest-first.ts";
 
 /** Tests that start processes, simulate whole clusters or search exhaustively. All others are quick. */
 const slow = [
@@ -23,7 +24,8 @@ export default defineConfig({
     // A test ends before inlining has paid for its compile time.
     execArgv: ["--no-turbo-inlining"],
     // Tests with real processes mostly wait, so more of them than cores run at a time.
-    maxWorkers: 4,
+    maxWorkers: 5,
+    sequence: { sequencer: LongestFirst },
     reporters: ["default", "./test/kit/plain-reporter.ts"],
     projects: [
       { extends: true, test: { name: "slow", include: slow, exclude: [long] } },

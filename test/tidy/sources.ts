@@ -28,7 +28,7 @@ const importPatterns: readonly RegExp[] = [
 
 /** Reads every .ts file below these folders, except generated code. */
 export function sourceFiles(folders: readonly string[]): readonly SourceFile[] {
-  return folders.flatMap((folder) => filesBelow(join(root, folder))).map(readSource);
+  return folders.flatMap((folder) => filesBelow(join(root, folder))).map(readOnce);
 }
 
 /** Returns the path of an imported file from the root, or the name of an imported package. */
@@ -55,6 +55,14 @@ function filesBelow(folder: string): string[] {
         return entry.name === "gen" || entry.name === "node_modules" ? [] : filesBelow(join(folder, entry.name));
       return entry.name.endsWith(".ts") ? [join(folder, entry.name)] : [];
     });
+}
+
+const sources = new Map<string, SourceFile>();
+
+function readOnce(file: string): SourceFile {
+  const source = sources.get(file) ?? readSource(file);
+  sources.set(file, source);
+  return source;
 }
 
 function readSource(file: string): SourceFile {
