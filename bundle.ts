@@ -4,15 +4,10 @@
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { Script } from "node:vm";
 import { build, type Plugin } from "esbuild";
-import {
-  bundledModules,
-  bundlePath,
-  bundlesFolder,
-  bytecodePath,
-  isCurrent,
-  runBundle,
-} from "./reports/start/bundles.ts";
+import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/start/bundles.ts";
 
 const dist = import.meta.dirname;
 
@@ -81,8 +76,16 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     plugins: [projectRules(bundledPackages, "__dirname")],
     metafile: true,
   });
-  writeFileSync(bytecodePath(name), runBundle(name).bytecode());
+  writeFileSync(bytecodePath(name), bytecodeOf(bundlePath(name)));
   return Object.keys(metafile.inputs);
+}
+
+/** Compiles every function. V8 accepts bytecode only under the flags that it was stored with, so they are reset first. */
+function bytecodeOf(filename: string): Uint8Array {
+  setFlagsFromString("--no-lazy");
+  const script = new Script(readFileSync(filename, "utf8"), { filename });
+  setFlagsFromString("--lazy");
+  return script.createCachedData();
 }
 
 /** The licences of the bundled packages, which must accompany copies of their code. */

@@ -28,7 +28,7 @@ export const bytecodePath = (name: string): string => join(bundlesFolder, `${nam
 
 /** @param importModule imports the module that the bundle stands for */
 export async function loadBundled<Module>(name: BundleName, importModule: () => Promise<Module>): Promise<Module> {
-  return isCurrent(name) ? runBundle<Module>(name).exports : importModule();
+  return isCurrent(name) ? runBundle<Module>(name) : importModule();
 }
 
 /** False if the bundle is missing, or if the compiler has run in this checkout after the bundle was written. */
@@ -41,10 +41,9 @@ export function isCurrent(name: string): boolean {
 }
 
 /** Like `require`, which cannot use stored bytecode in Node 20. The file contains the function around its code. */
-export function runBundle<Module>(name: string): { readonly exports: Module; readonly bytecode: () => Uint8Array } {
+function runBundle<Module>(name: string): Module {
   const filename = bundlePath(name);
   const cachedData = existsSync(bytecodePath(name)) ? readFileSync(bytecodePath(name)) : undefined;
   const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });
-  const exports: Module = script.runInThisContext()({}, createRequire(filename), dirname(filename));
-  return { exports, bytecode: () => script.createCachedData() };
+  return script.runInThisContext()({}, createRequire(filename), dirname(filename));
 }

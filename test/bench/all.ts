@@ -113,6 +113,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "late watches": versusEtcd("late-watch.ts", "--revisions", "50000", "--rounds", "1"),
   "large history": versusEtcd("large.ts", "--revisions", "100000"),
   "cluster start": versusEtcd("start.ts"),
+  commands: versusEtcd("commands.ts"),
   recovery: versusEtcd("recovery.ts"),
   "catch-up": versusEtcd("catch-up.ts"),
   failover: versusEtcd("failover.ts"),
