@@ -235,7 +235,9 @@ export function failureOf(error: ServiceError): CallFailure {
   if (error.code === statusNumbers.UNAVAILABLE && !/^(etcdserver|raft|lease|mvcc|auth)\b/.test(text)) {
     // A server refuses a stream only before it has processed any of it (RFC 9113 §8.7).
     if (text === "Stream refused by server") return { type: "connectionRefused" };
-    const reason = /^No connection established\. Last error: (.*)\. Resolution note:/s.exec(text)?.[1];
+    const reason = /^No connection established\. Last error: (.*?)(?: \(\d[^)]*Z\))?\. Resolution note:/s.exec(
+      text,
+    )?.[1];
     if (!/^(No connection established|Name resolution failed)/.test(text)) return { type: "connectionLost" };
     const isClosed = reason === undefined || reason.includes("ECONNREFUSED");
     return { type: "connectionRefused", ...(isClosed ? {} : { reason }) };

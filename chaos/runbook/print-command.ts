@@ -35,12 +35,19 @@ function membersOf(list: string, { name, roles }: Runbook): MemberAddress[] {
       `--members names ${members.length}, but ${name} needs ${roles.length}, in this order: ${roles.join(", ")}`,
     );
   }
+  // A new member may have the name and the host of one that it replaces.
+  for (const absent of [/^new /, /^(dead|lost|old) /]) {
+    checkDistinct(members.filter((_, position) => !absent.test(roles[position] ?? "")));
+  }
+  return members;
+}
+
+function checkDistinct(members: readonly MemberAddress[]): void {
   for (const field of ["name", "host"] as const) {
     const twice = members.map((member) => member[field]).find((value, position, all) => all.indexOf(value) < position);
     if (twice !== undefined)
       throw new UsageError(`--members has the ${field} ${twice} twice; each member needs its own`);
   }
-  return members;
 }
 
 function memberOf(entry: string): MemberAddress {

@@ -55,6 +55,8 @@ export function restoreState({ backend, config, logged, members, bumpRevisions }
     const data = encodeCommand({ ...request, id: { origin: memberIdOf(0n), incarnation: 0, sequence } });
     machine.apply({ kind: "command", index: indexOf(sequence + 1), term: base.term, data }, 0);
   }
+  // Members compare their restored content, so it must not depend on how far a compaction had come.
+  while (machine.store.compactionCounts.isPending) machine.tick();
   if (bumpRevisions !== undefined) {
     const revision = machine.store.currentRevision + bumpRevisions;
     backend.put("meta", utf8Encode("scheduledCompactRev"), encodeRevision(revision, 0, false));

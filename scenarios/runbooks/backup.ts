@@ -144,6 +144,7 @@ function saveSnapshot(site: Site, value: string): Step[] {
     },
     {
       title: "Check the snapshot",
+      note: "Begin here if the cluster is lost and you have a snapshot.",
       command: `${toolOf(site.program, "etcdutl")} snapshot status snapshot.db -w json`,
       answer: ['{"hash":…,"revision":…}'],
     },

@@ -15,7 +15,7 @@ export function join(site: Site, members: readonly Machine[], added: Machine): S
     ...certifyMember(site, added),
     {
       title: `Add ${added.name} as a learner`,
-      note: "The cluster refuses this until its members have been connected for five seconds.",
+      note: `${added.host} must have no data in ${added.dataDir}. The cluster refuses this step until its members have been connected for five seconds.`,
       command: `${etcdctl(site, members)} member add ${added.name} --learner --peer-urls=${peerUrl(site, added)}`,
       answer: ["Member … added …to cluster …", 'ETCD_INITIAL_CLUSTER_STATE="existing"'],
       repeats: true,

@@ -43,6 +43,7 @@ function paragraphsOf(step: Step): string[] {
     ...(note === undefined ? [] : [note]),
     ...(on === undefined ? [] : [`As root on ${on.host}:`]),
     ...(command === undefined ? [] : [block("bash", [command])]),
+    ...(step.saves === undefined ? [] : [`\`echo $${step.saves}\` prints one value.`]),
     ...(answer === undefined ? [] : [expectation, block("text", answer)]),
   ];
 }

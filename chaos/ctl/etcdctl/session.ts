@@ -200,9 +200,8 @@ export class Session {
   /** Prints why endpoints did not serve a command that failed. The error itself keeps etcdctl's text. */
   async printCauses(): Promise<void> {
     if (this.#unavailable.size === 0) return;
-    const { diagnose } = await import("../../client/diagnosis.ts");
     const lines = [...this.#unavailable].map(async (endpoint) => {
-      const cause = await diagnose(endpoint, this.#transport);
+      const cause = await this.#causeAt(endpoint);
       return cause === undefined ? "" : `${endpoint}: ${cause}\n`;
     });
     process.stderr.write((await Promise.all(lines)).join(""));
@@ -239,11 +238,19 @@ export class Session {
           this.#printTimeout("no answer from", [endpoint]);
         if (result.type !== "connectionRefused") return answered(method, result);
         // A wrong certificate does not become valid by trying again.
-        if (result.reason !== undefined && endpoint === this.endpoints.at(-1)) return answered(method, result);
+        if (result.reason !== undefined && endpoint === this.endpoints.at(-1)) {
+          this.#unavailable.delete(endpoint);
+          throw new CtlError(`no connection: ${(await this.#causeAt(endpoint)) ?? result.reason}`);
+        }
       }
       if (performance.now() + retryMs > endMs) throw this.#unreachable();
       await new Promise((resolve) => setTimeout(resolve, retryMs));
     }
+  }
+
+  async #causeAt(endpoint: string): Promise<string | undefined> {
+    const { diagnose } = await import("../../client/diagnosis.ts");
+    return diagnose(endpoint, this.#transport);
   }
 
   #unreachable(): CtlError {

@@ -108,7 +108,13 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStock
     await ask(`snapshot save ${early}`);
     const lease = (await ask("lease grant 3600")).split(" ")[1];
     const users = ["user add root:pw", "user grant-role root root", "user add ann:pw", "auth enable"];
-    for (const line of [`put leased 2 --lease=${lease}`, "del deleted", ...users, "--user=root:pw put last 3"])
+    for (const line of [
+      `put leased 2 --lease=${lease}`,
+      "del deleted",
+      "compaction --physical 3",
+      ...users,
+      "--user=root:pw put last 3",
+    ])
       await ask(line);
     expect((await ctl(`--endpoints=${cluster.endpoints} --user=ann:pw put denied 4`)).code).toBe(1);
     const keys = async () => JSON.parse(await ask("--user=root:pw get a --from-key -w json")).kvs;
@@ -116,7 +122,9 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStock
     expect(before).toHaveLength(2);
     const command = `convert --data-dir ${dataDirectory}`;
     expect((await utl(command)).stderr).toContain("a running etcd uses");
-    await cluster.members[0]?.end("SIGKILL");
+    await cluster.members[0]?.end("SIGTERM");
+    const complete = join(cluster.directory, "complete");
+    cpSync(dataDirectory, complete, { recursive: true });
     // After a crash, etcd's backend is behind its log.
     cpSync(early, backend);
 
@@ -130,6 +138,8 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStock
     renameSync(`${backend}.away`, backend);
     const converted = await utl(command);
     expect(converted).toMatchObject({ code: 0, stdout: expect.stringContaining("Converted member m1: revision 5 ") });
+    // A member whose backend was complete has the same content, so both accept each other.
+    expect((await utl(`convert --data-dir ${complete}`)).stdout.split("\n")[0]).toBe(converted.stdout.split("\n")[0]);
     expect((await utl(command)).stderr).toContain("of Faultline already");
 
     // The state after a crash before the last rename.

@@ -37,6 +37,11 @@ test.each(runbooks)("the page of $name is valid bash with only the user's values
   }
 });
 
+test("a new member may have the name and the host of the dead one", async () => {
+  const { stdout } = await runbook("replace-member", "--print", "--members=a=h,b=i,c=j,c=j");
+  expect(stdout).toContain("member add c --learner --peer-urls=http://j:2380");
+});
+
 test("the package contains the unit that the runbooks write", () => {
   const site = operatorSite({ program: "faultline", tls: false, members: [] });
   expect(readFileSync(join(root, "chaos/member/faultline.service"), "utf8")).toBe(
