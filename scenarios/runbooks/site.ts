@@ -2,7 +2,6 @@
  * The names, addresses and paths that a runbook fills into its commands. A page uses those of the operator's machines,
  * a run those of local members. No value contains a character that a shell interprets.
  */
-import type { Variables } from "./runbook.ts";
 
 export type Program = "faultline" | "etcd";
 
@@ -66,7 +65,7 @@ export const etcdctl = (site: Site, members: readonly Machine[]): string =>
   `etcdctl --endpoints=${members.map((member) => clientUrl(site, member)).join(",")}`;
 
 /** The variables that the workstation has before the first step. */
-export const workstationVariables = ({ clientTls }: Site): Variables =>
+export const workstationVariables = ({ clientTls }: Site): { readonly [name: string]: string } =>
   clientTls ? { ETCDCTL_CACERT: "ca.crt", ETCDCTL_CERT: "root.crt", ETCDCTL_KEY: "root.key" } : {};
 
 export interface MemberAddress {
