@@ -120,19 +120,23 @@ export function generateProgramFaults(random: Random, generation: Generation): P
 function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Generation): ProgramFault[] {
   const faults: ProgramFault[] = [];
   let atMs = between(random, { min: 1, max: Math.min(oneOf(random, [40, 400, 4_000]), untilMs - 1) });
+  const sparseness = oneOf(random, [1, 4, 10]);
   while (atMs < untilMs) {
     const fault = track.next(random, members);
-    const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, atMs), untilMs - atMs) : 0;
+    const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, fault, atMs), untilMs - atMs) : 0;
     faults.push(forMs === 0 ? { atMs, fault } : { atMs, fault, forMs });
-    // A track is quiet for more than half of the time, so that the program makes progress between faults.
-    const quietMsMax = 2 * forMs + Math.min(100 + 2 * atMs, 3_000) + (atMs >> 3);
-    atMs += forMs + between(random, { min: 1, max: quietMsMax });
+    // The program must make progress between faults. Faults of members stop all clients, so they are further apart.
+    const gapMs = isMemberFault(fault) ? 3_000 * sparseness : Math.min(100 + 2 * atMs, 3_000);
+    atMs += forMs + between(random, { min: 1, max: 2 * forMs + gapMs + (atMs >> 3) });
   }
   return faults;
 }
 
-/** Shorter than an election, about as long as one, longer than a short lease, or longer than a request's timeout. */
-function durationMs(random: Random, atMs: number): number {
-  const max = oneOf(random, [300, 2_000, 7_000, 14_000 + atMs]);
+/**
+ * Faults of members are mostly about as long as an election: while a cluster is down, the program does nothing new.
+ * Faults of a client must outlast its lease, while other clients go on.
+ */
+function durationMs(random: Random, fault: ProgramFault["fault"], atMs: number): number {
+  const max = oneOf(random, "client" in fault ? [300, 2_000, 7_000, 14_000 + atMs] : [100, 500, 2_500, 4_000 + atMs]);
   return between(random, { min: max >> 2, max });
 }

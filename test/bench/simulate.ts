@@ -18,12 +18,13 @@ const measure = async (what, goalMs, count, work) => {
 const { simulate } = await measure('import "faultline/sim"', 150, 1, () => import("faultline/sim"));
 const { Etcd3 } = await import("etcd3");
 const faults = ["partitions", "crashes", "pauses"];
-await measure("200 seeds of 50 calls of etcd3, with faults and checks", 5000, 1, () =>
-  simulate({ seeds: 200, faults }, async ({ connect }) => {
+await measure("200 seeds of 50 successful calls of etcd3, with faults and checks", 5000, 1, () =>
+  simulate({ seeds: 200, faults }, async ({ connect, sleep }) => {
     const etcd = new Etcd3(connect());
     for (let call = 0; call < 50; call++) {
       const key = "key/" + (call % 5);
-      await Promise.allSettled([call % 2 === 0 ? etcd.put(key).value(call) : etcd.get(key)]);
+      const attempt = () => (call % 2 === 0 ? etcd.put(key).value(call) : etcd.get(key)).then(() => true, () => false);
+      while (!(await attempt())) await sleep(500);
     }
   }),
 );
