@@ -25,7 +25,7 @@ const environment: Environment = {
 /**
  * Runs the program once for each seed against a new cluster, and checks the history of its calls.
  *
- * @throws SimulationFailure for the first seed in which the program throws or a check does not hold
+ * @throws SimulationFailure when the program throws or a check does not hold in a seed
  * @throws MisuseError when the options are wrong, or when the program leaves virtual time
  */
 export function simulate<Result>(

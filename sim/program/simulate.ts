@@ -1,6 +1,8 @@
 /*
- * Runs a program that uses an etcd client once for each seed, and explains the first seed that fails.
+ * Runs a program that uses an etcd client once for each seed, and explains the first failure.
  */
+
+import { isDeepStrictEqual } from "node:util";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
@@ -8,11 +10,12 @@ import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../clients/simulated-transport.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { MisuseError, SimulationFailure } from "./errors.ts";
-import { type Failure, failureOf, shrinkFailure } from "./failure.ts";
+import { type Failure, failureOf } from "./failure.ts";
 import { faultsOf, planOf, type Settings, type SimulateOptions, settingsOf } from "./options.ts";
 import { type RealWorld, runReal } from "./real-run.ts";
-import type { Program, TrialResult } from "./run-program.ts";
+import type { Program } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
+import { type Rerun, shrinkFailure } from "./shrink-failure.ts";
 import { runSimulated } from "./simulated-run.ts";
 
 /** A run in which the program returned and all checks hold. */
@@ -34,8 +37,6 @@ export interface Environment {
     out: string,
   ) => Promise<{ readonly message: string; readonly report: string | undefined }>;
 }
-
-type RunTrial<Result> = (faults: readonly ProgramFault[]) => Promise<TrialResult<Result>>;
 
 /** A simulation owns the timers and the error handlers of the process. */
 let isRunning = false;
@@ -72,41 +73,41 @@ async function runSeeds<Result>(
   const { limitMs, signal, selected } = settings;
   const { withServices, release } = environment;
   const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);
+  const faultsOfSeed = (seed: number) =>
+    faultsOf(settings, seed).filter((_fault, at) => selected?.includes(at) ?? true);
+  const runTrial = async (seed: number, faults: readonly ProgramFault[] = faultsOfSeed(seed)) => {
+    signal?.throwIfAborted();
+    const trial = { program, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
+    const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
+    signal?.throwIfAborted();
+    return { ...done, run: { ...done.run, plan: planOf(settings, seed, done.faults) } };
+  };
+  const rerun: Rerun = (seed, faults) => runTrial(seed, faults).then(failureOf);
   const runs: SimulatedRun<Result>[] = [];
   for (const seed of settings.seeds) {
-    const runTrial: RunTrial<Result> = async (faults) => {
-      signal?.throwIfAborted();
-      const trial = { program, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
-      const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
-      signal?.throwIfAborted();
-      return { ...done, run: { ...done.run, plan: planOf(settings, seed, done.faults) } };
-    };
-    const all = faultsOf(settings, seed);
-    const done = await runTrial(all.filter((_fault, position) => selected?.includes(position) ?? true));
+    const done = await runTrial(seed);
     const failure = failureOf(done);
     if (failure?.cause instanceof MisuseError) throw failure.cause;
-    if (failure !== undefined) throw await errorOf(failure, { environment, settings, all, runTrial });
+    if (failure !== undefined) throw await errorOf(environment, settings, failure, rerun);
     if ("result" in done.outcome) runs.push({ ...done.run, result: done.outcome.result, faults: done.faults });
   }
   return runs;
 }
 
-interface FailedSeed {
-  readonly environment: Environment;
-  readonly settings: Settings;
-  /** All faults of the seed. */
-  readonly all: readonly ProgramFault[];
-  readonly runTrial: RunTrial<unknown>;
-}
-
-async function errorOf(first: Failure, { environment, settings, all, runTrial }: FailedSeed): Promise<Error> {
-  const shrinks = settings.shrink && settings.target === "sim" && settings.selected === undefined;
-  const shrunk = shrinks ? await shrinkFailure(first, (faults) => runTrial(faults).then(failureOf)) : undefined;
-  const { run, text, faults, endedMs, cause } = shrunk ?? first;
-  const positions = shrunk?.faults.map((fault) => all.indexOf(fault)) ?? settings.selected;
+async function errorOf(environment: Environment, settings: Settings, first: Failure, rerun: Rerun): Promise<Error> {
+  const { seeds, selected } = settings;
+  const shrinks = settings.shrink && settings.target === "sim" && selected === undefined;
+  const laterSeeds = seeds.slice(seeds.indexOf(first.run.seed) + 1);
+  const shrunk = shrinks ? await shrinkFailure(first, laterSeeds, rerun) : undefined;
+  const { run, text, faults, endedMs, cause } = shrunk?.failure ?? first;
+  const positions = shrunk === undefined ? selected : positionsOf(faults, faultsOf(settings, run.seed));
   const selection = positions === undefined ? `${run.seed}` : `${run.seed}:${positions.join(",") || "none"}`;
   const shrinking = !shrinks ? "off" : shrunk === undefined ? "unrepeatable" : "done";
-  const failure = { run, text, faults, endedMs, faultsBefore: first.faults.length, shrinking, selection } as const;
+  const faultsBefore = shrunk?.faultsBefore ?? faults.length;
+  const failure = { run, text, faults, endedMs, faultsBefore, shrinking, selection } as const;
   const { message, report } = await environment.explain(failure, settings.out);
   return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
 }
+
+const positionsOf = (some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] =>
+  some.map((fault) => all.findIndex((other) => isDeepStrictEqual(fault, other)));

@@ -40,7 +40,9 @@ export const apiPrograms: readonly Case[] = [
       await sleep(1);
       const late = call(a, KV.method.put, { key }, { deadline: Date.now() + 100 });
       await expect(late).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
-      await expect(call(b, Lock.method.lock, { name: key })).rejects.toThrow("14 UNAVAILABLE: No connection established");
+      await expect(call(b, Lock.method.lock, { name: key })).rejects.toThrow(
+        "14 UNAVAILABLE: No connection established",
+      );
       const held = call(a, KV.method.put, { key });
       expect((await call(c, KV.method.range, { key })).count).toBe(0n);
       await heal();

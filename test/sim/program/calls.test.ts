@@ -9,7 +9,7 @@ import { at, simulate } from "../../../sim.ts";
 import { apiPrograms } from "./api-programs.ts";
 import { call, temporaryOut } from "./kit.ts";
 
-test.each(apiPrograms)("$rule", async ({ faults, program }) => {
+test.each(apiPrograms.map((one) => [one.rule, one] as const))("%s", async (_rule, { faults, program }) => {
   expect(await simulate({ faults }, program)).toMatchObject([{ verdict: "holds" }]);
 });
 

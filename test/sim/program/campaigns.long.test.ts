@@ -41,7 +41,11 @@ describe("simulated", () => {
             () => etcd.delete().key(key),
             () => etcd.getAll().minModRevision(5).keys(),
             () => etcd.get(key).serializable(true),
-            () => etcd.lock("lock/a/b").ttl(3).do(() => sleep(200)),
+            () =>
+              etcd
+                .lock("lock/a/b")
+                .ttl(3)
+                .do(() => sleep(200)),
             () => etcd.stm().transact(async (tx) => tx.put(key).value(Number(await tx.get(key)) + 1)),
           ];
           await Promise.allSettled([calls[Math.floor(Math.random() * calls.length)]?.(), sleep(300)]);
@@ -54,7 +58,7 @@ describe("simulated", () => {
 });
 
 describe.each(["faultline", "etcd"] as const)("real %s", (target) => {
-  test.each(apiPrograms)("$rule", async ({ faults, program }) => {
+  test.each(apiPrograms.map((one) => [one.rule, one] as const))("%s", async (_rule, { faults, program }) => {
     const runs = await simulate({ target, members: 1, faults, out: temporaryOut() }, program);
     expect(runs).toMatchObject([{ world: "real", target, verdict: "holds" }]);
   });

@@ -4,7 +4,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type DescMessage, create, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "@bufbuild/protobuf";
 import { type CallOptions, Client, credentials } from "@grpc/grpc-js";
 import { onTestFinished } from "vitest";
 import { type ClientOptions, type Program, type SimulateOptions, SimulationFailure, simulate } from "../../../sim.ts";

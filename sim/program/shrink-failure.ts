@@ -1,0 +1,69 @@
+/*
+ * Searches for the fewest faults with which a program fails in the same way.
+ *
+ * The removal of a fault changes the program's later timing and random choices, so a failure can depend on faults that
+ * do not explain it. If many faults remain, the search therefore continues with the same failure in later seeds.
+ */
+import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import { shrinkItems } from "../shrink-items.ts";
+import type { Failure } from "./failure.ts";
+
+/** Runs a seed with these faults, or with all of its own. Returns undefined if the run passes. */
+export type Rerun = (seed: number, faults?: readonly ProgramFault[]) => Promise<Failure | undefined>;
+
+export interface Shrunk {
+  readonly failure: Failure;
+  /** The number of faults of its seed before shrinking. */
+  readonly faultsBefore: number;
+}
+
+/** The limit counts runs and not time, so that shrinking has the same result on every machine. */
+const runsMax = 500;
+/** A plan with so few faults ends the search. */
+const fewFaults = 4;
+
+/** Returns undefined when the same faults do not cause the failure a second time. */
+export async function shrinkFailure(
+  first: Failure,
+  laterSeeds: readonly number[],
+  rerun: Rerun,
+): Promise<Shrunk | undefined> {
+  let runs = 0;
+  const mayGoOn = (): boolean => runs < runsMax;
+  const sameFailure: Rerun = async (seed, faults) => {
+    runs += 1;
+    const failure = await rerun(seed, faults);
+    return failure?.kind === first.kind ? failure : undefined;
+  };
+  if ((await sameFailure(first.run.seed, first.faults)) === undefined) return undefined;
+  let best = await shrinkSeed(first, sameFailure, mayGoOn);
+  for (const seed of laterSeeds) {
+    if (best.failure.faults.length <= fewFaults || !mayGoOn()) break;
+    const failure = await sameFailure(seed);
+    const other = failure === undefined ? best : await shrinkSeed(failure, sameFailure, mayGoOn);
+    if (other.failure.faults.length < best.failure.faults.length) best = other;
+  }
+  return best;
+}
+
+async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean): Promise<Shrunk> {
+  let smallest = failure;
+  const passed = new Set<string>();
+  const fails = async (faults: readonly ProgramFault[]): Promise<boolean> => {
+    const key = JSON.stringify(faults);
+    const again = passed.has(key) ? undefined : await rerun(failure.run.seed, faults);
+    if (again === undefined) passed.add(key);
+    else if (again.faults.length < smallest.faults.length) smallest = again;
+    return again !== undefined;
+  };
+  if (failure.faults.length > 0) await fails([]);
+  for (let before = Number.POSITIVE_INFINITY; smallest.faults.length < before && mayGoOn(); ) {
+    before = smallest.faults.length;
+    // A bug needs few kinds of faults, so whole kinds go first.
+    for (const name of new Set(smallest.faults.map(({ fault }) => fault.fault))) {
+      await fails(smallest.faults.filter(({ fault }) => fault.fault !== name));
+    }
+    await shrinkItems(smallest.faults, { fails, mayGoOn });
+  }
+  return { failure: smallest, faultsBefore: failure.faults.length };
+}
