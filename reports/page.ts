@@ -232,7 +232,7 @@ function violationBlock(check: CheckResult, violation: Violation, { pairOfId, wa
   const ids = calls.slice(0, evidenceShownMax).map(({ call }) => call.id);
   return [
     `<div class="violation ${check.verdict}"><div><span class="rule">${escapeHtml(violation.rule)}</span> <span class="quiet">in ${escapeHtml(check.name)}</span></div>`,
-    `<p>${escapeHtml(violation.text)}</p>`,
+    violation.text.includes("\n") ? `<pre>${escapeHtml(violation.text)}</pre>` : `<p>${escapeHtml(violation.text)}</p>`,
     rows.length === 0 ? "" : htmlTable(evidenceColumns, rows),
     ids.length > 1 ? `<p>${linkTo(`calls-${ids.join(",")}`, "Show these calls on the timeline")}</p>` : "",
     left > 0 ? `<p class="quiet">${left} more calls and watches are in verdict.json.</p>` : "",

@@ -80,7 +80,6 @@ export class World implements HostWorld<MemberHost> {
   readonly #endUs: number;
   #broken: BrokenInvariant | undefined;
   #over = false;
-  #isOperatorAwake = false;
   #lastEvent: ScheduledEvent | undefined;
 
   constructor(plan: Plan, options: WorldOptions) {
@@ -139,7 +138,11 @@ export class World implements HostWorld<MemberHost> {
     for (const { from, to, processNumber, message } of this.network.takeReleased()) {
       this.schedule.add(this.timeUs, messageOrder, kinds.peerMessage, to, processNumber, from, message);
     }
-    if (!this.#isOperatorAwake && isForOperator(fault)) this.#wakeOperator();
+  }
+
+  /** Starts the operator of a plan that has none. It changes the membership, and tells members of their connections. */
+  startOperator(): void {
+    this.#wakeOperator();
   }
 
   /** Starts a client that is not part of the plan. */
@@ -348,7 +351,6 @@ export class World implements HostWorld<MemberHost> {
   }
 
   #wakeOperator(): void {
-    this.#isOperatorAwake = true;
     this.operator.wake();
     const order = kindOrders[kinds.phases] ?? 0;
     const atUs = this.timeUs + operatorEveryMs * 1_000;
@@ -459,7 +461,5 @@ const messageOrder = kindOrders[kinds.peerMessage] ?? 0;
 
 /** Whether the plan contains membership changes, or faults after which alarms must be disarmed. */
 const needsOperator = ({ faults, members }: Plan): boolean =>
-  members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) || faults.some(({ fault }) => isForOperator(fault));
-
-const isForOperator = (fault: Fault): boolean =>
-  isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms";
+  members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) ||
+  faults.some(({ fault }) => isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms");

@@ -33,8 +33,8 @@ export function explain(
     "",
     `repeat  ${repeat}`,
   ].join("\n");
-  // The hash separates tests of the same name in different files.
-  const hash = createHash("sha256").update(command).digest("hex").slice(0, 4);
+  // The hash separates tests of the same name in different files, and different plans of one seed.
+  const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
   const path = resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${failure.run.seed}`));
   try {
     writeRun(path, { ...failure.run, scenario: name, repeat, story });

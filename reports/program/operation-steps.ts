@@ -56,7 +56,10 @@ const wasOpenAtEnd = ({ returned }: OperationPair): boolean =>
 
 function callStep(pair: OperationPair): StoryStep {
   const { call, returned } = pair;
-  const result = wasOpenAtEnd(pair) ? "no answer" : returnText(returned);
+  // The evidence in the report has the whole of a long answer.
+  const result = wasOpenAtEnd(pair)
+    ? "no answer"
+    : returnText(returned).replace(/(?<=^.{80}).{10,}(?= · revision)/, " …");
   const after = tookMs(pair) >= slowMs ? ` after ${durationText(tookMs(pair))}` : "";
   const text = `${call.caller ?? "final read"}: ${operationText(call.operation)} → ${result}${after}`;
   return { atMs: call.atMs, kind: "call", text, call: call.id };

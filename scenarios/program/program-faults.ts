@@ -58,6 +58,8 @@ export type ProgramFaultKind = (typeof programFaultKinds)[number];
 interface Track {
   readonly name: string;
   readonly kind: ProgramFaultKind;
+  /** The share of the seeds that use it. The cluster hides most faults of members, and none of the others. */
+  readonly percent: number;
   readonly next: (random: Random, members: readonly string[]) => ProgramFault["fault"];
 }
 
@@ -67,15 +69,17 @@ const anyMember = (random: Random, members: readonly string[]): string =>
   withProbability(random, 50) ? "leader" : oneOf(random, ["leader", ...members]);
 
 export const tracks: readonly Track[] = [
-  { name: "members", kind: "partitions", next: partitionOf },
+  { name: "members", kind: "partitions", percent: 50, next: partitionOf },
   {
     name: "clients",
     kind: "partitions",
+    percent: 85,
     next: (random) => ({ fault: oneOf(random, ["cutOff", "disconnect"]), client: anyClient(random) }),
   },
   {
     name: "crashes",
     kind: "crashes",
+    percent: 50,
     next(random, members) {
       const powerLoss = withProbability(random, 30);
       if (withProbability(random, 15)) return { fault: "killAll", powerLoss };
@@ -85,10 +89,16 @@ export const tracks: readonly Track[] = [
   {
     name: "pauses",
     kind: "pauses",
+    percent: 50,
     next: (random, members) => ({ fault: "pause", target: anyMember(random, members) }),
   },
-  { name: "replies", kind: "lostReplies", next: (random) => ({ fault: "loseReply", client: anyClient(random) }) },
-  { name: "compactions", kind: "compactions", next: () => ({ fault: "compact" }) },
+  {
+    name: "replies",
+    kind: "lostReplies",
+    percent: 60,
+    next: (random) => ({ fault: "loseReply", client: anyClient(random) }),
+  },
+  { name: "compactions", kind: "compactions", percent: 75, next: () => ({ fault: "compact" }) },
 ];
 
 function partitionOf(random: Random, members: readonly string[]): Fault {
@@ -111,7 +121,7 @@ interface Generation {
 /** Returns faults in the order of time. */
 export function generateProgramFaults(random: Random, generation: Generation): ProgramFault[] {
   const wanted = tracks.filter(({ kind }) => generation.kinds.includes(kind));
-  const subset = wanted.filter(({ name }) => withProbability(random.fork(`uses/${name}`), 65));
+  const subset = wanted.filter(({ name, percent }) => withProbability(random.fork(`uses/${name}`), percent));
   return (subset.length > 0 ? subset : wanted)
     .flatMap((track) => faultsOfTrack(track, random.fork(track.name), generation))
     .sort((a, b) => a.atMs - b.atMs);
@@ -121,22 +131,30 @@ function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Gener
   const faults: ProgramFault[] = [];
   let atMs = between(random, { min: 1, max: Math.min(oneOf(random, [40, 400, 4_000]), untilMs - 1) });
   const sparseness = oneOf(random, [1, 4, 10]);
+  let quietMs = atMs;
   while (atMs < untilMs) {
     const fault = track.next(random, members);
-    const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, fault, atMs), untilMs - atMs) : 0;
+    const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, fault, quietMs), untilMs - atMs) : 0;
     faults.push(forMs === 0 ? { atMs, fault } : { atMs, fault, forMs });
-    // The program must make progress between faults. Faults of members stop all clients, so they are further apart.
-    const gapMs = isMemberFault(fault) ? 3_000 * sparseness : Math.min(100 + 2 * atMs, 3_000);
-    atMs += forMs + between(random, { min: 1, max: 2 * forMs + gapMs + (atMs >> 3) });
+    // The program must recover and make progress. Faults of members stop all clients, so they are further apart.
+    const spreadMs = isMemberFault(fault) ? 4_000 * sparseness : Math.min(100 + 2 * atMs, 3_000);
+    const gapMs = forMs + between(random, { min: 1, max: spreadMs + (atMs >> 3) });
+    quietMs += gapMs;
+    atMs += forMs + gapMs;
   }
   return faults;
 }
 
 /**
  * Faults of members are mostly about as long as an election: while a cluster is down, the program does nothing new.
- * Faults of a client must outlast its lease, while other clients go on.
+ * Faults of a client must outlast its lease, while other clients go on. They grow with the time in which the client
+ * could work, because at first it holds nothing.
+ *
+ * @param quietMs time without a fault of this track so far
  */
-function durationMs(random: Random, fault: ProgramFault["fault"], atMs: number): number {
-  const max = oneOf(random, "client" in fault ? [300, 2_000, 7_000, 14_000 + atMs] : [100, 500, 2_500, 4_000 + atMs]);
+function durationMs(random: Random, fault: ProgramFault["fault"], quietMs: number): number {
+  const longMs = 12_000 + quietMs;
+  const ofClientMs = withProbability(random, 10) ? longMs : Math.min(300 + 3 * quietMs, longMs);
+  const max = "client" in fault ? ofClientMs : oneOf(random, [100, 500, 2_500, 4_000 + (quietMs >> 1)]);
   return between(random, { min: max >> 2, max });
 }

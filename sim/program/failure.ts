@@ -30,7 +30,8 @@ export function failureOf({ outcome, run, ...rest }: TrialResult<unknown>): Fail
   const rule = isError ? error.constructor.name : "thrown value";
   const text = isError ? stripVTControlCharacters(error.message).trim() || rule : `the program threw ${inspect(error)}`;
   const violations = [{ rule, text, calls: [], watches: [] }];
-  const own: CheckResult = { name: programCheck, verdict: "violated", detail: text, violations, judged: 1 };
+  const [detail = ""] = text.split("\n");
+  const own: CheckResult = { name: programCheck, verdict: "violated", detail, violations, judged: 1 };
   const kind = `${rule}${placeOf(placesOf((isError && error.stack) || ""))}`;
   return { kind, text, cause: error, run: { ...run, checks: [own, ...run.checks], verdict: "violated" }, ...rest };
 }

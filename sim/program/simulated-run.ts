@@ -18,6 +18,7 @@ export async function runSimulated<Result>(trial: Trial<Result>, release: Releas
   const startedMs = performance.now();
   const world = worldOf({ ...trial.plan, faults: [] });
   while (!world.isOver && !world.hosts.every(({ hasPublished }) => hasPublished)) world.stepEvent();
+  world.startOperator();
   const cluster = new SimulatedCluster(world, release);
   const run = new ProgramRun(trial, cluster);
   await cluster.drive(run);

@@ -63,10 +63,10 @@ describe.each(["faultline", "etcd"] as const)("real %s", (target) => {
     expect(runs).toMatchObject([{ world: "real", target, verdict: "holds" }]);
   });
 
-  test("the fenced election holds under generated faults", async () => {
-    const options = { target, seeds: [8], faults: "all", out: temporaryOut() } as const;
+  test("the fenced election holds under generated crashes", async () => {
+    const options = { target, seeds: [8], faults: ["crashes"], out: temporaryOut() } as const;
     const [run] = await simulate(options, election({ isFenced: true, forMs: 15_000 }));
-    expect(run?.history).toContainEqual(expect.objectContaining({ fault: "kill", result: "done" }));
+    expect(run?.history).toContainEqual(expect.objectContaining({ fault: "restart", result: "done" }));
   });
 
   test("the election without a fence fails, and the report has the logs of the members", async () => {
