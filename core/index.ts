@@ -2,6 +2,7 @@
  * The entry point of core for all other folders.
  */
 export { releaseOf } from "./apply/cluster-version.ts";
+export { decodeCommand } from "./apply/command.ts";
 export { type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { Credential } from "./auth/identity.ts";
@@ -21,6 +22,8 @@ export { nextIncarnation } from "./incarnation.ts";
 export type { Input } from "./input.ts";
 export type { Member } from "./member.ts";
 export type { CompactionHash } from "./mvcc/hash.ts";
+export { decodeKeyValue, StoredFields } from "./mvcc/key-value.ts";
+export { isTombstone, mainRevisionOf, subRevisionOf } from "./mvcc/revision.ts";
 export { hashOfStoredKeys } from "./mvcc/stored-hash.ts";
 export { openAppliedView } from "./mvcc/unfinished.ts";
 export type { LogOperation, MemberEvent, Output, Retention, StopCause } from "./output.ts";
@@ -47,6 +50,7 @@ export type * from "./request.ts";
 export { isReadOnlyTxn } from "./server/reads.ts";
 export { finish, type Sliced } from "./sliced.ts";
 export { type MemberStart, type MemberStarted, startMember } from "./start.ts";
+export { readLog } from "./storage/log-reader.ts";
 export type { DoubtfulBytes } from "./storage/log-store.ts";
 export { frameEnd } from "./storage/record.ts";
 export { installedAtName } from "./storage/snapshot.ts";

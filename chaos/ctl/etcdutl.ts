@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
 import { newCommand, wholeNumber } from "../../reports/command.ts";
+import { sizeText } from "../client/size-text.ts";
 import { BboltError } from "../member/backend/bbolt/reader.ts";
 import { defragment } from "../member/backend/defragment.ts";
 import { openBackend } from "../member/backend.ts";
@@ -25,7 +26,7 @@ import type { ConvertFlags } from "./convert.ts";
 import { runTool } from "./etcdctl/arguments.ts";
 import { CtlError, ctlExit } from "./etcdctl/failure.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
-import { sizeText, tableText } from "./etcdctl/print.ts";
+import { tableText } from "./etcdctl/print.ts";
 import { restore } from "./restore.ts";
 import { SnapshotError, SnapshotFile, type SnapshotStatus } from "./snapshot-file.ts";
 

@@ -36,6 +36,7 @@ import { createServers } from "./servers.ts";
 import type { ServiceManager } from "./service-manager.ts";
 import { StartError } from "./start-error.ts";
 import { etcdVersion, storageVersionOf } from "./version.ts";
+import type { OptionalRoutes } from "./web/optional-routes.ts";
 
 export interface ProcessStart {
   readonly flags: MemberFlags;
@@ -70,6 +71,7 @@ export class MemberProcess {
   readonly #calls: CallMeter;
   readonly #grpc: GrpcTransport;
   readonly #listeners: Listeners;
+  readonly #routes: OptionalRoutes;
   #end: (exitCode: number | "again") => void = () => {};
   #ending = false;
   #isServing = false;
@@ -136,9 +138,10 @@ export class MemberProcess {
       target,
       nowMs,
     };
-    const { grpc, listeners } = createServers(servers);
+    const { grpc, listeners, routes } = createServers(servers);
     this.#grpc = grpc;
     this.#listeners = listeners;
+    this.#routes = routes;
   }
 
   get core(): Pick<Member, "raft" | "members"> {
@@ -322,6 +325,7 @@ export class MemberProcess {
 
   #note(event: MemberEvent): void {
     this.#eventLog.write(event);
+    this.#routes.note(event);
     if (event.type === "published") this.#serveClients();
     else if (event.type === "membersChanged") this.#network.setPeers(this.#peers());
     else if (event.type === "leaderChanged") this.#metrics.noteLeader(event.leaderId !== undefined);

@@ -18,6 +18,8 @@ import type { Metrics } from "./metrics/metrics.ts";
 import type { PeerNetwork } from "./network.ts";
 import type { ClientAddresses } from "./ports/client-addresses.ts";
 import { Listeners, type TlsBySide } from "./ports/listeners.ts";
+import { HttpCallers } from "./services/http-callers.ts";
+import { OptionalRoutes } from "./web/optional-routes.ts";
 
 export interface ServersOptions {
   readonly flags: MemberFlags;
@@ -38,6 +40,7 @@ export interface ServersOptions {
 export function createServers(options: ServersOptions): {
   readonly grpc: GrpcTransport;
   readonly listeners: Listeners;
+  readonly routes: OptionalRoutes;
 } {
   const { flags, log, directory, member, metrics, target } = options;
   const grpc = createGrpc(options);
@@ -50,6 +53,18 @@ export function createServers(options: ServersOptions): {
     },
     metrics,
   } satisfies Pick<ClientHttpOptions, "health" | "metrics">;
+  // An anonymous caller is refused only while authentication is enabled.
+  const isAuthEnabled = (): boolean => member.refusalOfOperator(undefined, options.nowMs()) !== undefined;
+  const routes = new OptionalRoutes({
+    ...{ member, log, callBridge: options.callBridge, backend: directory.backend, traffic: options.network.traffic },
+    ...{
+      apiV2: flags.apiV2,
+      config: flags.config,
+      corsOrigins: flags.corsOrigins,
+      quotaBytes: flags.config.quotaBytes,
+    },
+    callers: new HttpCallers({ target, isAuthEnabled, certificateUsers: flags.clientTls.clientCertAuth }),
+  });
   const listeners = new Listeners({
     flags,
     tlsBySide: options.tlsBySide,
@@ -73,13 +88,12 @@ export function createServers(options: ServersOptions): {
       profiles: flags.profiles ? new Profiles() : undefined,
       hostWhitelist: flags.hostWhitelist,
       corsOrigins: flags.corsOrigins,
-      // An anonymous caller is refused only while authentication is enabled.
-      certificatesMatter: () =>
-        flags.clientTls.clientCertAuth && member.refusalOfOperator(undefined, options.nowMs()) !== undefined,
+      serveOther: (url, request, response) => routes.serve(url, request, response),
+      certificatesMatter: () => flags.clientTls.clientCertAuth && isAuthEnabled(),
     }),
     metricsHttp: metricsHttp(probes),
   });
-  return { grpc, listeners };
+  return { grpc, listeners, routes };
 }
 
 function createGrpc({ flags, member, target }: ServersOptions): GrpcTransport {

@@ -142,7 +142,7 @@ test("no source file imports a test", () => {
 });
 
 /** Folders of chaos/member in order. Each may import earlier ones. Files directly in chaos/member may import all. */
-const memberFolders = "disk log flags backend ports calls grpc metrics peers http services bootstrap".split(" ");
+const memberFolders = "disk log flags backend ports calls grpc metrics peers http services v2 web bootstrap".split(" ");
 /** The folder below chaos/member; undefined for its top-level files. */
 const memberFolder = (path: string): string | undefined => /^chaos\/member\/([^/]+)\//.exec(path)?.[1];
 

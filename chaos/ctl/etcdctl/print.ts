@@ -187,14 +187,6 @@ export const leaseText = (id: bigint): string => idText(id).padStart(16, "0");
 /** Ids that etcdctl pads with spaces. */
 export const paddedId = (id: bigint): string => idText(id).padStart(16, " ");
 
-/** Powers of 1000, one decimal below 10: 8.2 kB, 25 kB. */
-export function sizeText(bytes: number): string {
-  if (bytes < 10) return `${bytes} B`;
-  const power = Math.min(6, Math.floor(Math.log(bytes) / Math.log(1000)));
-  const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
-  return `${value < 10 && power > 0 ? value.toFixed(1) : value.toFixed(0)} ${["B", "kB", "MB", "GB", "TB", "PB", "EB"][power]}`;
-}
-
 /** Formats a table with borders, centred titles and right-aligned cells. */
 export function tableText(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = titles.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));

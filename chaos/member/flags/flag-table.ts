@@ -226,10 +226,11 @@ export const flagTable = {
     "History that automatic compaction keeps: hours or a duration in mode periodic, revisions in mode revision. 0: off.",
   ),
   "auto-compaction-mode": used("text", "periodic", "periodic or revision."),
+  "enable-v2": used("switch", "false", "Serve API v2 below /v2. Its keys are stored as v3 keys below /_v2/."),
   "v2-deprecation": used(
     "text",
     "write-only",
-    "not-yet, write-only, write-only-drop-data or gone. No effect: this member has no v2 store.",
+    "not-yet, write-only, write-only-drop-data or gone. No effect: this member has no separate v2 store.",
   ),
   // Security.
   "cert-file": used("text", "", "Certificate of the client port, in PEM format. Reloaded when it changes."),
@@ -372,17 +373,16 @@ export const formerFlags: { readonly [former: string]: FlagName } = {
   "experimental-watch-progress-notify-interval": "watch-progress-notify-interval",
 };
 
-const oldStore = "release 3.6 has no v2 store and no proxy; omit the flag";
+const noProxy = "release 3.6 has no proxy; omit the flag, and give clients the endpoints of all members";
 /** Flags of releases before 3.6 without a successor of the same meaning. They cause a warning. */
 export const goneFlags: { readonly [gone: string]: { readonly kind: FlagKind; readonly why: string } } = {
-  proxy: { kind: "text", why: oldStore },
-  "proxy-dial-timeout": { kind: "whole", why: oldStore },
-  "proxy-failure-wait": { kind: "whole", why: oldStore },
-  "proxy-read-timeout": { kind: "whole", why: oldStore },
-  "proxy-refresh-interval": { kind: "whole", why: oldStore },
-  "proxy-write-timeout": { kind: "whole", why: oldStore },
-  "enable-v2": { kind: "switch", why: oldStore },
-  "experimental-enable-v2v3": { kind: "text", why: oldStore },
+  proxy: { kind: "text", why: noProxy },
+  "proxy-dial-timeout": { kind: "whole", why: noProxy },
+  "proxy-failure-wait": { kind: "whole", why: noProxy },
+  "proxy-read-timeout": { kind: "whole", why: noProxy },
+  "proxy-refresh-interval": { kind: "whole", why: noProxy },
+  "proxy-write-timeout": { kind: "whole", why: noProxy },
+  "experimental-enable-v2v3": { kind: "text", why: "use --enable-v2, which keeps its keys below /_v2/" },
   debug: { kind: "switch", why: "use --log-level=debug" },
   "log-package-levels": { kind: "text", why: "use --log-level" },
   "log-output": { kind: "text", why: "use --log-outputs" },

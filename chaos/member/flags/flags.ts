@@ -59,6 +59,8 @@ export interface MemberFlags extends MemberSources {
   /** Logs unary calls that take longer. */
   readonly warnUnaryMs: number;
   readonly extensiveMetrics: boolean;
+  /** Serves /v2. */
+  readonly apiV2: boolean;
   /** Serves /debug/pprof. */
   readonly profiles: boolean;
   /** Serves the API as JSON below /v3. */
@@ -218,6 +220,7 @@ function interpret(given: Given): MemberFlags {
     warnApplyMs: duration("warning-apply-duration", 100),
     warnUnaryMs: duration("warning-unary-request-duration", 300),
     extensiveMetrics: metricsLevelOf(text("metrics")) === "extensive",
+    apiV2: switchOf(text("enable-v2")) === true,
     profiles: switchOf(text("enable-pprof")) === true,
     jsonGateway: switchOf(text("enable-grpc-gateway")) === true,
     corsOrigins: listOf(text("cors")),
@@ -284,7 +287,7 @@ function schemeWarnings({
 /** grpc-go's default minimum interval. */
 const grpcLeastMs = 300_000;
 
-/** Accepted for compatibility; this member has no v2 store. */
+/** Accepted for compatibility; this member has no separate v2 store. */
 const oldStoreStages = ["not-yet", "write-only", "write-only-skip-check", "write-only-drop-data", "gone"];
 
 function checkOldStore(stage: string): void {

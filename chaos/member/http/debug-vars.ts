@@ -5,7 +5,7 @@
 import { hexOf, type Member, type MemberId } from "../../../core/index.ts";
 import { descriptorLimit } from "../ports/file-descriptors.ts";
 
-const stateNames = {
+export const stateNames = {
   follower: "StateFollower",
   preCandidate: "StatePreCandidate",
   candidate: "StateCandidate",

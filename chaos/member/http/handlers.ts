@@ -14,6 +14,7 @@ import { createHttpServer, type TakeOver } from "./http-server.ts";
 import { type JsonGatewayOptions, serveJson } from "./json/gateway.ts";
 import { takesStream } from "./json/routes.ts";
 import { webSocketHandler } from "./json/web-socket.ts";
+import { allowsMethod, sendJson, sendPlain, sendText } from "./responses.ts";
 
 interface VersionSource {
   /** undefined until the cluster has set its version. */
@@ -29,6 +30,8 @@ export interface ClientHttpOptions extends VersionSource {
   readonly variables: () => { readonly [name: string]: unknown };
   /** /debug/pprof; undefined: not served. */
   readonly profiles: Profiles | undefined;
+  /** Serves further routes. Resolves to false for an unknown one. */
+  readonly serveOther: (url: URL, request: IncomingMessage, response: ServerResponse) => Promise<boolean>;
   /** Host names that clients may use; `*`: all. */
   readonly hostWhitelist: readonly string[];
   /** Web origins that may read responses; `*`: all. */
@@ -67,7 +70,8 @@ export function clientHttp(options: ClientHttpOptions): Server {
       return;
     }
     answer(options, url, request, response).catch((error: unknown) => {
-      sendText(response, 500, `${error instanceof Error ? error.message : String(error)}\n`);
+      if (response.headersSent) response.destroy();
+      else sendText(response, 500, `${error instanceof Error ? error.message : String(error)}\n`);
     });
   };
   return createHttpServer(serve, { isEndless, takeOver });
@@ -140,11 +144,17 @@ async function answer(
   response: ServerResponse,
 ): Promise<void> {
   if (url.pathname === "/version") {
-    if (onlyGet(request, response)) sendJson(response, versionsOf(options));
+    if (allowsMethod(request, response, ["GET"])) sendJson(response, versionsOf(options));
   } else if (url.pathname === "/debug/vars") {
-    if (onlyGet(request, response)) sendJson(response, options.variables(), "application/json; charset=utf-8");
+    if (allowsMethod(request, response, ["GET"]))
+      sendJson(response, options.variables(), "application/json; charset=utf-8");
   } else if (options.profiles?.serve(url, response) === true) return;
-  else if (!(await answerProbe(options, url, request, response))) sendText(response, 404, "404 page not found\n");
+  else if (
+    !(await answerProbe(options, url, request, response)) &&
+    !(await options.serveOther(url, request, response))
+  ) {
+    sendText(response, 404, "404 page not found\n");
+  }
 }
 
 /**
@@ -166,7 +176,7 @@ async function answerProbe(
   const isHealth = url.pathname === "/health";
   const checks = isHealth ? [] : checksAt(url.pathname);
   if (checks === undefined) return false;
-  if (!onlyGet(request, response)) return true;
+  if (!allowsMethod(request, response, ["GET"])) return true;
   const found = isHealth
     ? await health(options.health, url.searchParams)
     : await runChecks(options.health, checks, url.searchParams);
@@ -269,30 +279,4 @@ function membersText(members: readonly MemberRecord[]): string {
       `{"id":${memberId},"peerURLs":${JSON.stringify(peerUrls)},${isLearner ? `"isLearner":true,` : ""}"name":${JSON.stringify(name)},"clientURLs":${JSON.stringify(clientUrls)}}`,
   );
   return `[${texts.join(",")}]\n`;
-}
-
-// ---- responses -----------------------------------------------------------------------------------------------
-
-function onlyGet(request: IncomingMessage, response: ServerResponse): boolean {
-  if (request.method === "GET") return true;
-  response.setHeader("allow", "GET");
-  sendText(response, 405, "Method Not Allowed\n");
-  return false;
-}
-
-/** Sends a text with the headers of Go's `http.Error`. Browsers must not guess another content type. */
-function sendText(response: ServerResponse, status: number, text: string): void {
-  response.statusCode = status;
-  response.setHeader("x-content-type-options", "nosniff");
-  sendPlain(response, text);
-}
-
-function sendPlain(response: ServerResponse, text: string): void {
-  response.setHeader("content-type", "text/plain; charset=utf-8");
-  response.end(text);
-}
-
-function sendJson(response: ServerResponse, value: unknown, type = "application/json"): void {
-  response.setHeader("content-type", type);
-  response.end(JSON.stringify(value));
 }

@@ -97,6 +97,10 @@ class Http2Response extends Writable {
     return this;
   }
 
+  flushHeaders(): void {
+    if (!this.headersSent) this.#sendHead(false);
+  }
+
   drained(): void {
     const taken = this.#taken;
     this.#taken = undefined;

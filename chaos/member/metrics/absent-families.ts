@@ -6,7 +6,7 @@ import { type Family, histogram, labelled, plain, powers, type Sample, Tally } f
 
 const seconds = powers(0.001, 2, 14);
 
-const store = "Always 0: this member has no v2 store.";
+const store = "Always 0: this member has no separate v2 store.";
 const proxy = "Always 0: this is no gRPC proxy.";
 const snapshotFile = "Always 0: the backend serves as the snapshot, and there are no snapshot files.";
 const tree = "Always 0: a step of bbolt's commit, which LMDB does not have.";

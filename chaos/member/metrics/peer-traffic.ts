@@ -2,6 +2,7 @@
  * Counts the traffic with each other member for metrics.
  */
 import { hexOf, type MemberId } from "../../../core/index.ts";
+import { Latency, MessageRate } from "./append-traffic.ts";
 import { powers, TallyTable } from "./exposition.ts";
 
 export class PeerTraffic {
@@ -14,7 +15,15 @@ export class PeerTraffic {
   /** 1 while the other member answers probes. */
   readonly active = new Map<MemberId, number>();
   readonly roundTrips = new TallyTable(powers(0.0001, 2, 16), ["To"]);
+  readonly latencies = new Map<MemberId, Latency>();
+  readonly appendsTo = new Map<MemberId, number>();
+  readonly sentAppends = new MessageRate();
+  readonly receivedAppends = new MessageRate();
 
+  noteAppend(to: MemberId, bytes: number): void {
+    add(this.appendsTo, to, 1);
+    this.sentAppends.note(bytes);
+  }
   noteSent(to: MemberId, bytes: number): void {
     add(this.sentBytes, to, bytes);
   }
@@ -29,6 +38,8 @@ export class PeerTraffic {
   }
   noteRoundTrip(to: MemberId, ms: number): void {
     this.roundTrips.of(hexOf(to)).observe(ms / 1_000);
+    if (!this.latencies.has(to)) this.latencies.set(to, new Latency());
+    this.latencies.get(to)?.note(ms);
   }
 
   /** Adds or removes another member. */

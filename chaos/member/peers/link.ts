@@ -153,6 +153,7 @@ export class PeerLink {
       return;
     }
     const bytes = this.#options.encode(message);
+    if (message.type === "append") this.#traffic.noteAppend(message.to, bytes.length);
     this.#queue.push(bytes);
     this.#queuedBytes += bytes.length;
     const bytesMax = this.#options.queuedBytesMax ?? standardQueuedBytesMax;

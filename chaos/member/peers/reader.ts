@@ -192,6 +192,7 @@ export class PeerReader {
       }
       const problem = this.#options.problemOf?.(message);
       if (problem !== undefined) return problem;
+      if (message.type === "append") this.#traffic.receivedAppends.note(length);
       this.#options.onMessage(message);
     }
     return undefined;

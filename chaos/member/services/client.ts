@@ -72,7 +72,12 @@ export class OwnClient {
    * @throws CallFailure, ClientGone
    */
   watch(
-    range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array | undefined; readonly startRevision: number },
+    range: {
+      readonly key: Uint8Array;
+      readonly rangeEnd: Uint8Array | undefined;
+      readonly startRevision: number;
+      readonly prevKv?: boolean;
+    },
     visit: (reply: WatchReply) => boolean | Promise<boolean>,
   ): Promise<"enough" | "compacted"> {
     const wire = streamCalls.watch;
@@ -83,6 +88,7 @@ export class OwnClient {
           const reply = wire.decodeReply(bytes);
           if (reply.type !== "watch") return;
           if (reply.canceled && reply.compactRevision === 0) {
+            close();
             reject(new CallFailure(unknownStatus(reply.cancelReason)));
             return;
           }
@@ -94,14 +100,19 @@ export class OwnClient {
           };
           const enough = reply.events.length > 0 && visit(reply);
           if (typeof enough === "boolean") finish(enough);
-          else enough.then(finish, reject);
+          else {
+            enough.then(finish, (error: Error) => {
+              close();
+              reject(error);
+            });
+          }
         },
         end: (status) => reject(new CallFailure(asInner(status ?? unknownStatus("lost watcher waiting for delete")))),
       });
       if (stream === undefined) return close;
       close = once(() => stream.gone());
       const request = { progressNotify: false, noPut: false, noDelete: false, prevKv: false, fragment: false };
-      stream.message(wire.encodeRequest({ type: "watchCreate", ...range, ...request, watchId: watchIdOf(0n) }));
+      stream.message(wire.encodeRequest({ type: "watchCreate", ...request, ...range, watchId: watchIdOf(0n) }));
       return close;
     });
   }
