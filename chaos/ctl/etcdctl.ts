@@ -69,7 +69,9 @@ export async function run(typed: readonly string[]): Promise<number> {
   for (const add of commandGroups) add(context);
   arrangeHelp(program);
   const own = dashes < 0 || !takesCommand(argv) ? argv : argv.slice(0, dashes);
-  return runTool(program, own, () => exitCode);
+  const v2 = process.env["ETCDCTL_API"] === "2" ? await import("./v2/etcdctl.ts") : undefined;
+  const hint = async () => (await import("./v2/hints.ts")).todaysCommand(program, argv);
+  return (await v2?.runV2(program, argv)) ?? runTool(program, own, () => exitCode, hint);
 }
 
 const commandGroups: readonly ((context: CommandContext) => void)[] = [

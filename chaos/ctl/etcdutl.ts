@@ -27,6 +27,7 @@ import { runTool } from "./etcdctl/arguments.ts";
 import { CtlError, ctlExit } from "./etcdctl/failure.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { tableText } from "./etcdctl/print.ts";
+import { addInspectVerbs } from "./inspect/verbs.ts";
 import { restore } from "./restore.ts";
 import { SnapshotError, SnapshotFile, type SnapshotStatus } from "./snapshot-file.ts";
 
@@ -97,6 +98,7 @@ export function run(argv: readonly string[]): Promise<number> {
       const [major, minor] = etcdVersion.split(".");
       process.stdout.write(`etcdutl version: ${etcdVersion}\nAPI version: ${major}.${minor}\n`);
     });
+  addInspectVerbs(program, done);
   addCompletionVerb(program, "etcdutl");
   return runTool(program, argv, () => exitCode);
 }

@@ -39,6 +39,9 @@ export class ProtoFields {
   integer(number: number): bigint {
     return integerOfValue(this.all(number).at(-1) ?? 0n);
   }
+  count(number: number): number {
+    return Number(this.integer(number));
+  }
   bytes(number: number): Buffer {
     return bytesOfValue(this.all(number).at(-1) ?? new Uint8Array());
   }

@@ -4,8 +4,8 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
-import { crc32c, emptyBytes } from "../../core/index.ts";
+import { crc32c } from "../../core/index.ts";
+import { ProtoFields } from "./proto-fields.ts";
 import { SnapshotError } from "./snapshot-file.ts";
 
 export interface StockEntry {
@@ -24,49 +24,23 @@ export interface StockLog {
   readonly entries: readonly StockEntry[];
 }
 
-/** The fields of a protobuf message by their numbers. Absent ones have their default. */
-export class Fields {
-  readonly messages = new Map<number, Uint8Array>();
-  readonly #integers = new Map<number, bigint>();
-
-  /** @throws if the bytes are not a message */
-  constructor(bytes: Uint8Array) {
-    for (const reader = new BinaryReader(bytes); reader.pos < reader.len; ) {
-      const [field, type] = reader.tag();
-      if (type === WireType.Varint) this.#integers.set(field, BigInt(reader.uint64()));
-      else if (type === WireType.LengthDelimited) this.messages.set(field, reader.bytes());
-      else reader.skip(type);
-    }
-  }
-
-  id(field: number): bigint {
-    return this.#integers.get(field) ?? 0n;
-  }
-
-  count(field: number): number {
-    return Number(this.id(field));
-  }
-
-  bytes(field: number): Uint8Array {
-    return this.messages.get(field) ?? emptyBytes;
-  }
-}
-
 const recordTypes = { metadata: 1, entry: 2, checksum: 4, snapshot: 5 } as const;
 const sectorBytes = 512;
 
-/** @throws SnapshotError if the log is missing or damaged. A last record that a crash has torn is no damage */
-export function readStockLog(directory: string): StockLog {
+/**
+ * @param entries receives the entries, so that the caller has those before a damaged place too
+ * @throws SnapshotError if the log is missing or damaged. A last record that a crash has torn is no damage
+ */
+export function readStockLog(directory: string, entries: StockEntry[] = []): StockLog {
   const names = readdirSync(directory)
     .filter((name) => name.endsWith(".wal"))
     .sort();
   if (names.length === 0) throw new SnapshotError(`${directory} contains no log; give the --wal-dir of this etcd`);
-  const entries: StockEntry[] = [];
   let [memberId, snapshotIndex] = [0n, 0];
   for (const name of names) {
     for (const record of recordsOf(join(directory, name), name === names.at(-1))) {
-      const [type, fields] = [record.count(1), new Fields(record.bytes(3))];
-      if (type === recordTypes.metadata) memberId = fields.id(1);
+      const [type, fields] = [record.count(1), new ProtoFields(record.bytes(3))];
+      if (type === recordTypes.metadata) memberId = fields.integer(1);
       if (type === recordTypes.snapshot) snapshotIndex = Math.max(snapshotIndex, fields.count(1));
       if (type !== recordTypes.entry) continue;
       const index = fields.count(3);
@@ -77,7 +51,7 @@ export function readStockLog(directory: string): StockLog {
   return { memberId, snapshotIndex, entries };
 }
 
-function* recordsOf(path: string, isLast: boolean): Generator<Fields> {
+function* recordsOf(path: string, isLast: boolean): Generator<ProtoFields> {
   const bytes = readFileSync(path);
   let checksum = 0;
   for (let at = 0; at + 8 <= bytes.length; ) {
@@ -94,9 +68,9 @@ function* recordsOf(path: string, isLast: boolean): Generator<Fields> {
   }
 }
 
-function validRecord(bytes: Uint8Array, previousChecksum: number): Fields | undefined {
+function validRecord(bytes: Uint8Array, previousChecksum: number): ProtoFields | undefined {
   try {
-    const record = new Fields(bytes);
+    const record = new ProtoFields(bytes);
     const isValid =
       record.count(1) === recordTypes.checksum || crc32c(record.bytes(3), previousChecksum) === record.count(2);
     return isValid ? record : undefined;

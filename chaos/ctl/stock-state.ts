@@ -10,8 +10,9 @@ import { hashSync } from "@node-rs/bcrypt";
 import { type LoggedRequest, type Request, utf8Decode } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 import type { BboltFile } from "../member/backend/bbolt/reader.ts";
+import { ProtoFields } from "./proto-fields.ts";
 import { SnapshotError } from "./snapshot-file.ts";
-import { Fields, readStockLog } from "./stock-log.ts";
+import { readStockLog } from "./stock-log.ts";
 
 export interface StockState {
   /** Name of the member that wrote the files. */
@@ -61,7 +62,7 @@ export function readStockState(
   return {
     name: members.get(memberId.toString(16))?.name ?? "",
     initialCluster: urls.sort().join(","),
-    logged: tail.flatMap(({ isRequest, data }) => (isRequest ? requestsOf(new Fields(data)) : [])),
+    logged: tail.flatMap(({ isRequest, data }) => (isRequest ? requestsOf(new ProtoFields(data)) : [])),
   };
 }
 
@@ -74,9 +75,9 @@ function contentOf(database: BboltFile, bucket: string): ReadonlyMap<string, Buf
   return content;
 }
 
-const headerField = 100;
+export const headerField = 100;
 /** The fields of InternalRaftRequest that change keys, leases, alarms or users. */
-const changeFields = [
+export const changeFields = [
   [4, "put"],
   [5, "deleteRange"],
   [6, "txn"],
@@ -100,15 +101,15 @@ type Change = Extract<Request, { readonly type: (typeof changeFields)[number][1]
 const isChange = (request: Request): request is Change => changeFields.some(([, type]) => type === request.type);
 
 /** The log also contains requests that etcd refused, so each keeps its caller. Entries of API v2 have no header. */
-function requestsOf(entry: Fields): LoggedRequest[] {
-  if (!entry.messages.has(headerField)) return [];
-  const header = new Fields(entry.bytes(headerField));
+function requestsOf(entry: ProtoFields): LoggedRequest[] {
+  if (!entry.byNumber.has(headerField)) return [];
+  const header = new ProtoFields(entry.bytes(headerField));
   const name = utf8Decode(header.bytes(2));
   const identity: LoggedRequest["identity"] =
     name === "" ? { type: "anonymous" } : { type: "user", name, authRevision: header.count(3) };
   return changeFields.flatMap(([field, type]) => {
-    const bytes = entry.messages.get(field);
-    if (bytes === undefined) return [];
+    if (!entry.byNumber.has(field)) return [];
+    const bytes = entry.bytes(field);
     const request = unaryCalls[type].decodeRequest(bytes);
     return isChange(request)
       ? [{ identity: isUnchecked(request) ? { type: "member" } : identity, request: commandOf(request, bytes) }]
@@ -134,13 +135,13 @@ function commandOf(request: Change, bytes: Uint8Array): LoggedRequest["request"]
         type: "auth",
         change: {
           ...request,
-          passwordHash: request.noPassword ? "" : hashOf(request.password, new Fields(bytes).bytes(4)),
+          passwordHash: request.noPassword ? "" : hashOf(request.password, new ProtoFields(bytes).bytes(4)),
         },
       };
     case "userChangePassword":
       return {
         type: "auth",
-        change: { ...request, passwordHash: hashOf(request.password, new Fields(bytes).bytes(3)) },
+        change: { ...request, passwordHash: hashOf(request.password, new ProtoFields(bytes).bytes(3)) },
       };
     default:
       // All other changes of users and roles are replicated as the client sent them.

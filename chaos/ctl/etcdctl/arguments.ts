@@ -88,30 +88,6 @@ export function switchOf(flag: string, text: string): boolean {
 
 // ---- wrong usage -----------------------------------------------------------------------------------------------
 
-/** Commands of the client for etcd's API v2, and their replacements. */
-const formerVerbs: { readonly [verb: string]: string } = {
-  ls: "get --prefix --keys-only <key>",
-  set: "put <key> <value>",
-  update: "put <key> <value>",
-  mk: "txn with create(<key>) = 0 and a put",
-  rm: "del <key>, or del --prefix <key>",
-  rmdir: "del --prefix <key>",
-  mkdir: "nothing: there are no directories, and a key can contain slashes",
-  setdir: "nothing: there are no directories, and a key can contain slashes",
-  updatedir: "nothing: there are no directories; lease keep-alive renews a lease and its keys",
-  "exec-watch": "watch <key> -- <command>",
-  "cluster-health": "endpoint health --cluster",
-  backup: "snapshot save <filename>",
-  import: "put <key> <value> for each key",
-};
-
-/** Commands that etcd moved from etcdctl to etcdutl after 3.5. */
-const movedVerbs: { readonly [verbs: string]: string } = {
-  "snapshot status": "etcdutl snapshot status <filename>",
-  "snapshot restore": "etcdutl snapshot restore <filename> --data-dir <directory>",
-  migrate: "etcdutl migrate --data-dir <directory> --target-version 3.6",
-};
-
 /**
  * @param command the command that the arguments selected
  * @returns the text for standard error, and the exit code
@@ -119,25 +95,24 @@ const movedVerbs: { readonly [verbs: string]: string } = {
 function wrongUsage(
   { code, message }: CommanderError,
   command: Command,
+  hint: string | undefined,
 ): { readonly text: string; readonly exitCode: number } {
   const quoted = /'([^']*)'/.exec(message)?.[1] ?? "";
   const path = pathOf(command);
   const tool = toolOf(command);
-  const help = `Run '${tool}${path} --help' for usage.\n`;
+  const help =
+    hint !== undefined
+      ? `This is the syntax of an older etcdctl; use: ${hint}\n`
+      : `Run '${tool}${path} --help' for usage.\n`;
   const error = (text: string, exitCode: number = ctlExit.error) => ({ text: `Error: ${text}\n${help}`, exitCode });
   switch (code) {
     case "commander.unknownCommand": {
-      const hint = tool === "etcdctl" ? hintFor(`${path} ${quoted}`.trim()) : undefined;
       const guess = /\(Did you mean (.*)\?\)/s.exec(message)?.[1];
-      const suggestion = guess === undefined ? "" : `\nDid you mean ${guess}?`;
-      return error(`unknown command "${quoted}" for "${tool}${path}"${hint === undefined ? suggestion : `\n${hint}`}`);
+      const suggestion = guess === undefined || hint !== undefined ? "" : `\nDid you mean ${guess}?`;
+      return error(`unknown command "${quoted}" for "${tool}${path}"${suggestion}`);
     }
-    case "commander.unknownOption": {
-      const isOffline = path === " defrag" && quoted === "--data-dir";
-      return error(
-        `unknown flag: ${quoted}${isOffline ? "\nFor a stopped member use: etcdutl defrag --data-dir" : ""}`,
-      );
-    }
+    case "commander.unknownOption":
+      return error(`unknown flag: ${quoted}`);
     case "commander.optionMissingArgument":
       return error(`flag needs an argument: ${quoted.replace(/[ <].*$/, "")}`);
     case "commander.missingArgument":
@@ -151,14 +126,6 @@ function wrongUsage(
       // All other errors keep the text of the parser.
       return error(message.replace(/^error: /, ""));
   }
-}
-
-/** Returns the replacement for a command of an older release; undefined if it was never one. */
-function hintFor(verbs: string): string | undefined {
-  if (Object.hasOwn(formerVerbs, verbs)) {
-    return `"${verbs}" is a command of API v2, which etcd 3.6 no longer has; use ${formerVerbs[verbs]}`;
-  }
-  return Object.hasOwn(movedVerbs, verbs) ? `This command moved to etcdutl: ${movedVerbs[verbs]}` : undefined;
 }
 
 /** The name of the tool, independent of how it was started. */
@@ -180,8 +147,18 @@ const operandsOf = (command: Command): string =>
     })
     .join(" ");
 
-/** Runs a tool with its arguments. @returns its exit code: 0, unless `exitCode` returns another one */
-export async function runTool(program: Command, argv: readonly string[], exitCode: () => number): Promise<number> {
+/**
+ * Runs a tool with its arguments.
+ *
+ * @param onWrongUsage may return the command line to use instead
+ * @returns its exit code: 0, unless `exitCode` returns another one
+ */
+export async function runTool(
+  program: Command,
+  argv: readonly string[],
+  exitCode: () => number,
+  onWrongUsage?: () => Promise<string | undefined>,
+): Promise<number> {
   // Collect commander's output until it is known whether it is help or an error.
   let output = "";
   const hold = (text: string): void => {
@@ -201,7 +178,7 @@ export async function runTool(program: Command, argv: readonly string[], exitCod
         process.stdout.write(output);
         return 0;
       }
-      const wrong = wrongUsage(error, selected);
+      const wrong = wrongUsage(error, selected, await onWrongUsage?.());
       process.stderr.write(wrong.text);
       return wrong.exitCode;
     }

@@ -15,12 +15,13 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type DecodeFlags, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
 import { badArguments, CtlError, ctlExit } from "./failure.ts";
 import { readInput } from "./input.ts";
 import { countFrom, leaseIdFrom, type RangeFlags, rangeOf } from "./operands.ts";
-import { bytesLine, fieldLine, goQuote, headerFields, keyValueFields, keyValueLines, print } from "./print.ts";
+import { bytesLine, fieldLine, goJson, goQuote, headerFields, keyValueFields, keyValueLines, print } from "./print.ts";
 import type { Answered, GlobalFlags, Session } from "./session.ts";
 
 const sortTargets: { readonly [name: string]: SortTarget } = {
@@ -95,23 +96,28 @@ export function addKeyVerbs({ program, act }: CommandContext): void {
     .argument("[range-end]");
   for (const option of getOptions) get.addOption(option);
   get.option("--stream", "receive the keys in several messages; requires etcd 3.7");
-  get.action((key: string, rangeEnd: string | undefined, flags: GetFlags & { readonly stream?: boolean }) =>
-    act(async (session) => {
-      const { writeOut, hex } = session.flags;
-      if (flags.countOnly === true && writeOut === "simple")
-        throw badArguments("--count-only is only for `--write-out=fields`");
-      if (flags.printValueOnly === true && flags.keysOnly === true)
-        throw badArguments("only one of --keys-only and --print-value-only may be set");
-      const request = rangeRequest(key, rangeEnd, flags);
-      const answer = await (flags.stream === true
-        ? streamedRange(session, request)
-        : session.call(KV.method.range, request));
-      const { message } = answer;
-      print(writeOut, answer, {
-        simple: () => rangeLines(message, flags, hex),
-        fields: () => rangeFields(message),
-      });
-    }),
+  get.addOption(decodeOption());
+  get.action(
+    (key: string, rangeEnd: string | undefined, flags: GetFlags & DecodeFlags & { readonly stream?: boolean }) =>
+      act(async (session) => {
+        const { writeOut, hex } = session.flags;
+        if (flags.countOnly === true && writeOut === "simple")
+          throw badArguments("--count-only is only for `--write-out=fields`");
+        if (flags.printValueOnly === true && flags.keysOnly === true)
+          throw badArguments("only one of --keys-only and --print-value-only may be set");
+        const decoder = await loadDecoder(flags, writeOut);
+        const request = rangeRequest(key, rangeEnd, flags);
+        const answer = await (flags.stream === true
+          ? streamedRange(session, request)
+          : session.call(KV.method.range, request));
+        const { message } = answer;
+        print(writeOut, answer, {
+          simple: () =>
+            rangeLines(decoder ? { ...message, kvs: message.kvs.map(decoder.withYaml) } : message, flags, hex),
+          json: () => goJson(answer.schema, message, decoder?.jsonFields),
+          fields: () => rangeFields(message),
+        });
+      }),
   );
 
   const put = program

@@ -3,7 +3,7 @@
  * v3 contract, etcdctl, formats.
  */
 
-import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
+import type { DescField, DescMessage, Message, MessageShape } from "@bufbuild/protobuf";
 import { type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";
 import { unreachable } from "../../../core/index.ts";
 import type { ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
@@ -62,30 +62,34 @@ export function write(text: string | Buffer): void {
  * Encodes a message as Go's encoding/json encodes its struct: field names of the .proto file, integers as plain numbers
  * of any size, bytes in base64, enums as numbers. Zero values are omitted, and a oneof becomes an object with its name.
  */
-export function goJson<Desc extends DescMessage>(schema: Desc, message: MessageShape<Desc>): string {
-  return jsonOf(reflect(schema, message));
+export function goJson<Desc extends DescMessage>(schema: Desc, message: MessageShape<Desc>, more?: MoreFields): string {
+  return jsonOf(reflect(schema, message), more);
 }
 
-function jsonOf(message: ReflectMessage): string {
+/** Returns further fields of a message, each as `"name":value`. */
+type MoreFields = (message: Message) => readonly string[];
+
+function jsonOf(message: ReflectMessage, more?: MoreFields): string {
   const parts: string[] = [];
   for (const field of message.fields) {
     if (!message.isSet(field)) continue;
-    const value = jsonOfField(message, field);
+    const value = jsonOfField(message, field, more);
     if (field.oneof === undefined) parts.push(`"${field.name}":${value}`);
     else parts.push(`"${goName(field.oneof.name)}":{"${field.name}":${value}}`);
   }
+  if (more !== undefined) parts.push(...more(message.message));
   return `{${parts.join(",")}}`;
 }
 
-function jsonOfField(message: ReflectMessage, field: DescField): string {
+function jsonOfField(message: ReflectMessage, field: DescField, more?: MoreFields): string {
   switch (field.fieldKind) {
     case "message":
-      return jsonOf(message.get(field));
+      return jsonOf(message.get(field), more);
     case "list": {
       const list = message.get(field);
       const items: string[] = [];
       for (const item of list)
-        items.push(field.listKind === "message" ? jsonOf(item as ReflectMessage) : jsonOfValue(item));
+        items.push(field.listKind === "message" ? jsonOf(item as ReflectMessage, more) : jsonOfValue(item));
       return `[${items.join(",")}]`;
     }
     case "map":

@@ -16,6 +16,7 @@ import {
   WatchResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Event, EventSchema, Event_EventType as EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { type DecodeFlags, type Decoder, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { plain } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
 import { badArguments, CtlError, ctlExit } from "./failure.ts";
@@ -35,7 +36,7 @@ import {
 } from "./print.ts";
 import { type Session, streamErrorText } from "./session.ts";
 
-interface WatchFlags extends Pick<RangeFlags, "prefix"> {
+interface WatchFlags extends Pick<RangeFlags, "prefix">, DecodeFlags {
   readonly interactive?: boolean;
   readonly rev: string;
   readonly prevKv?: boolean;
@@ -60,11 +61,13 @@ export function addWatchVerb({ program, act, afterDashes }: CommandContext): voi
       "read `watch [options] <key> [range-end] [-- <command>]` and `progress` from standard input",
     );
   for (const option of watchOptions) watch.addOption(option);
+  watch.addOption(decodeOption());
   watch.action((key: string | undefined, rangeEnd: string | undefined, flags: WatchFlags) =>
     act(async (session) => {
       const operands = [key, rangeEnd].filter((each) => each !== undefined);
       const watched = flags.interactive === true ? undefined : watchedRange(operands);
-      const stream = new WatchStream(session, await session.bidi(Watch.method.watch, { requireLeader: true }));
+      const decoder = await loadDecoder(flags, session.flags.writeOut);
+      const stream = new WatchStream(session, decoder, await session.bidi(Watch.method.watch, { requireLeader: true }));
       if (watched === undefined) return interactive(stream);
       stream.add(watched.key, watched.rangeEnd, flags, afterDashes);
       return stream.ended;
@@ -114,6 +117,7 @@ class WatchStream {
   /** Never resolves; rejects when the stream ends or a command fails. */
   readonly ended: Promise<never>;
   readonly #session: Session;
+  readonly #decoder: Decoder | undefined;
   readonly #stream: ClientDuplexStream<Buffer, Buffer>;
   /** Commands by watch id. The server creates watches in the order of the requests. */
   readonly #commands = new Map<bigint, readonly string[]>();
@@ -122,8 +126,9 @@ class WatchStream {
   #working: Promise<void> = Promise.resolve();
   #hasEnded = false;
 
-  constructor(session: Session, stream: ClientDuplexStream<Buffer, Buffer>) {
+  constructor(session: Session, decoder: Decoder | undefined, stream: ClientDuplexStream<Buffer, Buffer>) {
     this.#session = session;
+    this.#decoder = decoder;
     this.#stream = stream;
     this.ended = new Promise<never>((_, reject) => {
       this.#fail = reject;
@@ -177,13 +182,13 @@ class WatchStream {
     switch (writeOut) {
       case "simple":
         if (response.events.length === 0) write(`progress notify: ${response.header?.revision ?? 0n}\n`);
-        write(Buffer.concat(response.events.map((event) => eventLines(event, hex))));
+        write(Buffer.concat(response.events.map((event) => eventLines(event, hex, this.#decoder))));
         return;
       case "fields":
         write(headerFields(response.header) + response.events.map(eventFields).join(""));
         return;
       case "json":
-        write(`${responseJson(response)}\n`);
+        write(`${responseJson(response, this.#decoder)}\n`);
         return;
       case "protobuf":
         write(Buffer.from(toBinary(WatchResponseSchema, response)));
@@ -205,8 +210,8 @@ class WatchStream {
 
 const typeOf = (event: Event): string => (event.type === EventType.DELETE ? "DELETE" : "PUT");
 
-function eventLines(event: Event, hex: boolean | undefined): Buffer {
-  const { kv, prevKv } = event;
+function eventLines(event: Event, hex: boolean | undefined, decoder: Decoder | undefined): Buffer {
+  const [kv, prevKv] = [event.kv, event.prevKv].map((each) => (each && decoder ? decoder.withYaml(each) : each));
   return Buffer.concat([
     Buffer.from(`${typeOf(event)}\n`),
     ...(prevKv === undefined ? [] : [keyValueLines(prevKv, hex)]),
@@ -224,9 +229,12 @@ function eventFields(event: Event): string {
 }
 
 /** The format of the struct in etcd's client library, which differs from the message. */
-function responseJson({ header, events, compactRevision, canceled, created, cancelReason }: WatchResponse): string {
+function responseJson(
+  { header, events, compactRevision, canceled, created, cancelReason }: WatchResponse,
+  decoder: Decoder | undefined,
+): string {
   const head = header === undefined ? "{}" : goJson(ResponseHeaderSchema, header);
-  const list = events.map((event) => goJson(EventSchema, event)).join(",");
+  const list = events.map((event) => goJson(EventSchema, event, decoder?.jsonFields)).join(",");
   return `{"Header":${head},"Events":[${list}],"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created},"CancelReason":${jsonOfValue(cancelReason)}}`;
 }
 

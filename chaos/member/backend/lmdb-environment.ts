@@ -2,7 +2,7 @@
  * Opens, measures and deletes one LMDB environment, which has a database for each bucket. backend.ts decides which
  * environment is the current backend.
  */
-import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type Database, open as openEnvironment, type RootDatabase } from "lmdb";
 import { type Bucket, buckets } from "../../../core/index.ts";
@@ -32,20 +32,25 @@ export interface Environment {
 }
 
 /** @throws BackendError if the file is missing or damaged, or LMDB cannot open it */
-export function openAt(directory: string, create: boolean): Environment {
+export function openAt(directory: string, create: boolean, { readOnly = false } = {}): Environment {
   if (create) mkdirSync(directory, { mode: 0o700 });
   else if (!existsSync(join(directory, "data.mdb"))) {
     throw new BackendError(
       `database file (${join(directory, "data.mdb")}) of the backend is missing; ${backendRemedy}`,
     );
   } else {
+    const changedMs = (): number => statSync(join(directory, "data.mdb")).mtimeMs;
+    const beforeMs = changedMs();
     const problem = problemOfBackend(directory);
-    if (problem !== undefined) throw new BackendError(`${problem}; ${backendRemedy}`);
+    // A running member reuses pages during the check of a reader. That member has checked the file itself.
+    if (problem !== undefined && !(readOnly && changedMs() !== beforeMs))
+      throw new BackendError(`${problem}; ${backendRemedy}`);
   }
   const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
   try {
     const root = openEnvironment<Bytes, Bytes>({
       path: directory,
+      readOnly,
       noSubdir: false,
       maxDbs: buckets.length + 1,
       overlappingSync: false,

@@ -7,6 +7,7 @@ import { durationMs } from "./durations.ts";
 import { FlagError, misuse, refuse } from "./flag-error.ts";
 import { helpText, usageText } from "./flag-help.ts";
 import { type FlagName, flagTable, formerFlags, goneFlags, isFlagName } from "./flag-table.ts";
+import { todaysFlags } from "./replaced-flags.ts";
 
 export type Environment = { readonly [name: string]: string | undefined };
 
@@ -46,7 +47,11 @@ export function readCommandLine(argv: readonly string[], version: readonly strin
     }
     if (!isFlagName(name)) {
       const kind = Object.hasOwn(goneFlags, name) ? goneFlags[name]?.kind : undefined;
-      if (kind === undefined) return misuse(`flag provided but not defined: -${name}\n${usageText}`);
+      if (kind === undefined) {
+        const today = todaysFlags(name, equals < 0 ? argv[position + 1] : body.slice(equals + 1));
+        const help = today === undefined ? usageText : `This is a flag of an older etcd; use: ${today}`;
+        return misuse(`flag provided but not defined: -${name}\n${help}`);
+      }
       if (equals < 0 && kind !== "switch") position += 1;
       warnings.push(goneWarning(name, equals < 0 ? argv[position] : body.slice(equals + 1)));
       continue;
@@ -103,7 +108,8 @@ export function readEnvironment(given: Given, environment: Environment): string[
     if (!variable.startsWith("ETCD_") || value === undefined || value === "") continue;
     const name = known.get(variable);
     if (name === undefined) {
-      warnings.push(`unrecognized environment variable: ${variable}=${value}`);
+      const today = todaysFlags(variable.slice("ETCD_".length).toLowerCase().replaceAll("_", "-"), value);
+      warnings.push(`unrecognized environment variable: ${variable}=${value}${today ? `; use: ${today}` : ""}`);
       continue;
     }
     if (given.has(name)) {

@@ -52,8 +52,7 @@ async function serveWrite(call: KeyCall, request: WriteRequest): Promise<void> {
 async function serveWatch(call: KeyCall, request: KeyRequest): Promise<void> {
   const { client, member, response } = call;
   const view = new TreeView(client, "serializable");
-  // Checks the permission, and finds the current revision.
-  await view.range({ ...watchedRange(request), countOnly: true });
+  const range = await watchedRange(view, request);
   const waitIndex = request.waitIndex ?? view.revision + 1;
   // A compaction at revision n also discards the deletions and previous values of n.
   if (waitIndex <= member.compactRevision) {
@@ -62,7 +61,7 @@ async function serveWatch(call: KeyCall, request: KeyRequest): Promise<void> {
   }
   setHeaders(call, view.revision);
   response.flushHeaders();
-  await watchChanges(client, { ...request, waitIndex }, (change) => {
+  await watchChanges(client, { ...request, waitIndex, range }, (change) => {
     return new Promise((resolve) => response.write(`${JSON.stringify(changeJson(change))}\n`, () => resolve()));
   });
   response.end();

@@ -37,7 +37,7 @@ function* piecesOf(top: Node, children: Children): Sliced<readonly Buffer[]> {
     if (piece.length < pieceLength) continue;
     pieces.push(Buffer.from(piece));
     piece = "";
-    yield pieceLength;
+    yield 1;
   }
   return [...pieces, Buffer.from(`${piece}}\n`)];
 }

@@ -21,11 +21,25 @@ import {
 } from "./nodes.ts";
 import { TreeView } from "./tree-view.ts";
 
-/** The keys of a watch. The range of /a also contains siblings such as /a-b, which `watchChanges` skips. */
-export const watchedRange = ({ path, recursive }: KeyRequest): KeyRange => ({
-  key: path === "" ? directoryKey(path) : fileKey(path),
-  rangeEnd: recursive ? treeEnd(path) : orderKey(path),
-});
+/**
+ * Returns the keys of a watch. The range of /a also contains siblings such as /a-b, which `watchChanges` skips.
+ *
+ * @throws CallFailure if the user may not read them
+ */
+export async function watchedRange(view: TreeView, { path, recursive }: KeyRequest): Promise<KeyRange> {
+  const rangeFrom = async (key: Uint8Array): Promise<KeyRange> => {
+    const range = { key, rangeEnd: recursive ? treeEnd(path) : orderKey(path) };
+    await view.range({ ...range, countOnly: true });
+    return range;
+  };
+  try {
+    return await rangeFrom(path === "" ? directoryKey(path) : fileKey(path));
+  } catch (error) {
+    // A permission for the prefix /a/ covers the directory /a, but not a file of that name.
+    if (!isRefusal(error, "permissionDenied") || (await view.get(directoryKey(path))) === undefined) throw error;
+    return rangeFrom(directoryKey(path));
+  }
+}
 
 /**
  * Reports changes in order: one, or all of them for a stream.
@@ -35,7 +49,7 @@ export const watchedRange = ({ path, recursive }: KeyRequest): KeyRange => ({
  */
 export function watchChanges(
   client: OwnClient,
-  request: KeyRequest & { readonly waitIndex: number },
+  request: KeyRequest & { readonly waitIndex: number; readonly range: KeyRange },
   report: (change: Change) => Promise<void>,
 ): Promise<"enough" | "compacted"> {
   const { path, recursive, stream, waitIndex } = request;
@@ -49,7 +63,7 @@ export function watchChanges(
     return false;
   };
   let isDone = Promise.resolve(false);
-  return client.watch({ ...watchedRange(request), startRevision: waitIndex, prevKv: true }, ({ events }) => {
+  return client.watch({ ...request.range, startRevision: waitIndex, prevKv: true }, ({ events }) => {
     isDone = isDone.then((done) => done || reportAll(events));
     return isDone;
   });

@@ -4,7 +4,14 @@
  * The page uses only this member's state, so it also works without a leader.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type Backend, hexOf, type Member, type MemberId, type MemberRecord } from "../../../core/index.ts";
+import {
+  type Backend,
+  hexOf,
+  type Member,
+  type MemberId,
+  type MemberRecord,
+  openAppliedView,
+} from "../../../core/index.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import { sizeText } from "../../client/size-text.ts";
 import { scanInSlices } from "../backend/slices.ts";
@@ -82,7 +89,7 @@ export class StatusPage {
     };
     checkWanted();
     const counter = new SpaceCounter({ prefix: Buffer.from(prefix), depth: prefix === "" ? 2 : 1 });
-    const view = backend.openView();
+    const view = openAppliedView(backend);
     try {
       await scanInSlices(view, "key", (revision, stored) => counter.add(revision, stored), checkWanted);
     } finally {

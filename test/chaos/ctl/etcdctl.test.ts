@@ -48,22 +48,6 @@ describe("wrong usage", () => {
     expect(await wrong("get", "a", "--prefix=maybe")).toEqual([1, expect.stringContaining('"maybe" for "--prefix"')]);
   });
 
-  test("a command of API v2 names its replacement", async () => {
-    const { code, stderr } = await ctl("ls", "/");
-    expect([code, stderr.split("\n")[1]]).toEqual([
-      1,
-      '"ls" is a command of API v2, which etcd 3.6 no longer has; use get --prefix --keys-only <key>',
-    ]);
-  });
-
-  test("a command or flag that moved to etcdutl names its new place", async () => {
-    const second = async (...args: string[]): Promise<string> => (await ctl(...args)).stderr.split("\n")[1] ?? "";
-    expect(await second("snapshot", "restore", "f")).toBe(
-      "This command moved to etcdutl: etcdutl snapshot restore <filename> --data-dir <directory>",
-    );
-    expect(await second("defrag", "--data-dir", "d")).toBe("For a stopped member use: etcdutl defrag --data-dir");
-  });
-
   test("a command that only has subcommands prints its help and succeeds", async () => {
     for (const args of [["member"], ["lease"], ["check"]]) {
       expect(await ctl(...args)).toMatchObject({ code: 0, stdout: expect.stringContaining("Commands:"), stderr: "" });

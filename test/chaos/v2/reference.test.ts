@@ -1,11 +1,12 @@
 /*
  * Sends the same requests of API v2 to a member and to a stock etcd, and compares the answers byte for byte.
  */
+import { spawnSync } from "node:child_process";
 import fc from "fast-check";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
-import { alignIndex, send, urlOf } from "./requests.ts";
+import { alignIndex, ctlV2, patient, send, urlOf } from "./requests.ts";
 
 let clusters: readonly RealCluster[] = [];
 
@@ -57,7 +58,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`API v2 and a stock etcd ${whyNoSt
       await cluster.ready();
       // etcd stores the version of the cluster in its v2 store, which takes an index.
       const version = async () => (await fetch(`${urlOf(cluster)}/version`)).text();
-      await expect.poll(version, { timeout: 240_000 }).not.toContain("not_decided");
+      await vi.waitUntil(async () => !(await version()).includes("not_decided"), 240_000);
       await alignIndex(urlOf(cluster));
     }
   });
@@ -114,4 +115,40 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`API v2 and a stock etcd ${whyNoSt
         (await textOf(await send(url, `GET /${route}`))).replace(/:"[\da-f][^"]*"/g, ':""').replace(/:\d+/g, ":0"),
       ),
   );
+
+  test("the v2 etcdctl prints what the stock one prints", async () => {
+    const [ours = "", theirs = ""] = clusters.map((cluster) => urlOf(cluster));
+    const expectSameOutput = async (line: string, reference: string): Promise<void> => {
+      const args = [...patient, ...line.split(" ")];
+      const env = { PATH: process.env["PATH"], ETCDCTL_API: "2" };
+      const { status, stdout, stderr } = spawnSync("etcdctl", ["-C", reference, ...args], { env, encoding: "utf8" });
+      expect.soft(await ctlV2("-C", ours, ...args), line).toEqual({ code: status, stdout, stderr });
+    };
+    for (const line of [
+      ...[
+        "set /c/a 1",
+        "set c/a 2 --swap-with-value 1",
+        "set /c/a 3 -swap-with-index 1",
+        "set -- /c/n -1",
+        "mk /c/a 1",
+      ],
+      ...["mk --in-order /c/q job", "update /c/a 4", "update /c/x 1", "mkdir /c/d", "mkdir /c/d", "setdir /c/e"],
+      ...[
+        "get /c/a",
+        "get /c",
+        "get /c/x",
+        "ls --sort /c",
+        "ls --sort -r -p /c",
+        "ls /c/a",
+        "updatedir /c/a/b --ttl 9",
+      ],
+      ...["-o json get /c/a", "-o json ls --sort /c", "-o extended get -q /c/a", "-o extended set /c/a 5"],
+      ...["-o json mkdir /c/f", "watch --after-index 10 /k", "watch -r --after-index 12 /k", "rm /c", "rmdir /c"],
+      ...["rm --with-value 5 /c/a", "-o extended rm /c/n", "set /c/a 1", "rm /c/a", "rmdir /c/d", "rm -r /c"],
+    ]) {
+      await expectSameOutput(line, theirs);
+    }
+    // These print ids and ports, so the stock client asks our member.
+    for (const line of ["member list", "cluster-health"]) await expectSameOutput(line, ours);
+  });
 });

@@ -1,6 +1,9 @@
 /*
  * Sends requests of API v2, written as one line: method, path below /v2, and an optional body.
  */
+import { vi } from "vitest";
+import { run } from "../../../chaos/ctl/etcdctl.ts";
+import { printedBy } from "../../kit/printed.ts";
 import type { RealCluster } from "../../kit/real-members.ts";
 
 export const urlOf = (cluster: RealCluster, position = 0): string =>
@@ -42,3 +45,12 @@ export async function callV3(url: string, path: string, request: object = {}, to
   if (!response.ok) throw new Error(`${path}: ${text}`);
   return text;
 }
+
+/** Runs our etcdctl in this process with ETCDCTL_API=2. */
+export function ctlV2(...args: readonly string[]): ReturnType<typeof printedBy> {
+  vi.stubEnv("ETCDCTL_API", "2");
+  return printedBy(() => run(args)).finally(() => vi.unstubAllEnvs());
+}
+
+/** Time limits of the v2 client for a busy machine. */
+export const patient = ["--timeout=120s", "--total-timeout=120s"];

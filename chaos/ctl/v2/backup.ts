@@ -1,0 +1,93 @@
+/*
+ * The command backup of API v2: copies the data directory of a running or stopped member, for a later start with
+ * --force-new-cluster. It copies the backend first, so that the copy of the log reaches at least as far.
+ */
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readLog } from "../../../core/index.ts";
+import { closeEnvironment, openAt } from "../../member/backend/lmdb-environment.ts";
+import { syncDirectory, syncFile } from "../../member/disk/sync.ts";
+import { readSegments } from "../../member/disk.ts";
+import { BackendError } from "../../member/start-error.ts";
+import { findLog } from "../inspect/log.ts";
+import { locate, metaNumber, withSource } from "../inspect/source.ts";
+import { SnapshotError } from "../snapshot-file.ts";
+import { v2Error, v2Exit } from "./client.ts";
+
+export interface BackupFlags {
+  readonly dataDir: string;
+  readonly backupDir: string;
+  readonly walDir?: string;
+  readonly backupWalDir?: string;
+}
+
+/** @throws CtlError */
+export async function backup(flags: BackupFlags): Promise<void> {
+  try {
+    await copyMember(flags);
+  } catch (error) {
+    const isExpected =
+      error instanceof SnapshotError || error instanceof BackendError || (error instanceof Error && "syscall" in error);
+    throw isExpected ? v2Error(error.message, v2Exit.badArguments) : error;
+  }
+  const wal = flags.backupWalDir === undefined ? "" : ` --wal-dir ${flags.backupWalDir}`;
+  process.stderr.write(
+    `To restore this backup, start the member with --data-dir ${flags.backupDir}${wal} --force-new-cluster\n`,
+  );
+}
+
+/** The directory `member` appears only when the copy is complete. */
+async function copyMember({ dataDir, backupDir, walDir, backupWalDir }: BackupFlags): Promise<void> {
+  const location = locate(dataDir);
+  if (location.kind !== "faultline") {
+    throw new SnapshotError(
+      `${dataDir} is not a data directory of Faultline; use: etcdctl snapshot save ${backupDir}.db`,
+    );
+  }
+  const log = findLog(walDir ?? location.memberDirectory);
+  const target = join(backupDir, "member");
+  const taken = [target, join(backupWalDir ?? target, "wal")].find(existsSync);
+  if (taken !== undefined) throw new SnapshotError(`${taken} exists already; give a new directory for each backup`);
+  mkdirSync(backupDir, { recursive: true, mode: 0o700 });
+  const part = mkdtempSync(`${target}.part-`);
+  try {
+    await copyBackend({ from: location.backend, to: join(part, "snap", "db-1") });
+    const appliedIndex = withSource(part, (source) => metaNumber(source, "consistent_index"));
+    copyLog({ from: log, to: join(backupWalDir ?? part, "wal") }, appliedIndex);
+    copyFileSync(join(location.memberDirectory, "identity.json"), join(part, "identity.json"));
+    syncFile(join(part, "identity.json"));
+    for (const directory of [join(part, "snap"), backupWalDir ?? part, part]) syncDirectory(directory);
+    renameSync(part, target);
+    syncDirectory(backupDir);
+  } finally {
+    rmSync(part, { recursive: true, force: true });
+  }
+}
+
+type Copy = { readonly from: string; readonly to: string };
+
+async function copyBackend({ from, to }: Copy): Promise<void> {
+  mkdirSync(to, { recursive: true, mode: 0o700 });
+  const environment = openAt(from, false, { readOnly: true });
+  try {
+    await environment.root.backup(to, true);
+  } catch (error) {
+    throw new BackendError(`cannot copy ${from} to ${to}: ${error instanceof Error ? error.message : String(error)}`);
+  } finally {
+    closeEnvironment(environment);
+  }
+  syncFile(join(to, "data.mdb"));
+  syncDirectory(to);
+}
+
+function copyLog({ from, to }: Copy, appliedIndex: number): void {
+  const segments = readSegments(from);
+  const log = readLog(segments);
+  if (!log.ok || log.base.index > appliedIndex) {
+    const finding = log.ok ? "it was compacted during the copy" : (log.damage?.text ?? log.reason);
+    throw new SnapshotError(`cannot copy the log in ${from}: ${finding}; try again, or use etcdctl snapshot save`);
+  }
+  mkdirSync(to, { recursive: true, mode: 0o700 });
+  for (const { name, bytes } of segments) writeFileSync(join(to, name), bytes, { mode: 0o600, flush: true });
+  syncDirectory(to);
+}
