@@ -133,6 +133,8 @@ function sendError(response: ServerResponse, error: unknown): void {
   if (error instanceof KeyError) {
     response.setHeader("X-Etcd-Index", error.body.index);
     sendJsonLine(response, error.status, error.body);
-  } else if (error instanceof RouteError) sendJsonLine(response, error.status, { message: error.message });
-  else throw error;
+  } else if (error instanceof RouteError) {
+    response.statusCode = error.status;
+    sendJson(response, { message: error.message });
+  } else throw error;
 }

@@ -118,5 +118,4 @@ export const changeJson = ({ node, prevNode }: Change) => ({
   action: node.action,
   node: nodeJson(node),
   prevNode: prevNode === undefined ? undefined : nodeJson(prevNode),
-  refresh: node.silent || undefined,
 });
