@@ -3,13 +3,13 @@
  * timers. Otherwise its keep-alives and loops would run into the next seed, and keep the process alive.
  */
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
+import { setImmediate } from "node:timers/promises";
 import { assert } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
-import { programWaits } from "./sandbox/virtual-time.ts";
 
 /** Starts the processes, calls `body`, heals the cluster, and checks the history. `body` tells whether it passed. */
 export type RealWorld = (plan: Plan, body: (cluster: ProgramCluster) => Promise<boolean>) => Promise<RunResult>;
@@ -42,7 +42,8 @@ async function drive<Result>(run: ProgramRun<Result>, scope: Scope): Promise<boo
   try {
     scope.run(true, () => run.start());
     await run.ended;
-    await programWaits();
+    // Pending promise jobs of the program may still set timers.
+    await setImmediate();
     return run.hasReturned;
   } finally {
     hook.disable();

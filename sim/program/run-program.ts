@@ -90,6 +90,7 @@ export class ProgramRun<Result> {
 
   start(): void {
     const { program, plan, faults, limitMs, signal } = this.#trial;
+    signal?.throwIfAborted();
     this.#restoreHandlers = catchUncaught(this.fail);
     signal?.addEventListener("abort", this.fail);
     const remedy = "end its loops, give its calls a deadline, import its modules before simulate(), or raise limitMs";

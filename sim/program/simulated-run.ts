@@ -8,7 +8,8 @@ import { resultOf, worldOf } from "../runner.ts";
 import type { World } from "../world.ts";
 import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
 import { detectEscapes } from "./sandbox/escapes.ts";
-import { programWaits, VirtualTime } from "./sandbox/virtual-time.ts";
+import { Turns } from "./sandbox/turns.ts";
+import { VirtualTime } from "./sandbox/virtual-time.ts";
 
 /** Links of the program's clients are numbered from here; planned clients have small numbers. */
 const firstLink = 1_000_000;
@@ -70,11 +71,13 @@ class SimulatedCluster implements ProgramCluster {
 
   /** Runs the program to its end in virtual time. */
   async drive<Result>(run: ProgramRun<Result>): Promise<void> {
+    const turns = new Turns();
+    await turns.next();
     const time = new VirtualTime(this.#world.plan.seed, run.fail);
-    const stopDetecting = detectEscapes(run.fail);
+    const stopDetecting = detectEscapes(run.fail, turns.isInTurn);
     try {
       run.start();
-      for (await programWaits(); !run.isOver; await programWaits()) this.#advance(time, run.fail);
+      for (await turns.next(); !run.isOver; await turns.next()) this.#advance(time, run.fail);
     } finally {
       stopDetecting();
       time.restore();

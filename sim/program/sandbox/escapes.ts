@@ -25,11 +25,14 @@ const escapes: ReadonlyMap<string, string> = new Map([
   ["Timeout", "uses a real timer; call the global setTimeout, and not a copy that was saved before simulate()"],
 ]);
 
-/** @returns a function that ends the detection */
-export function detectEscapes(fail: (error: unknown) => void): () => void {
+/**
+ * @param isProgramRunning false while other code of the process runs, for example the callback of an earlier test
+ * @returns a function that ends the detection
+ */
+export function detectEscapes(fail: (error: unknown) => void, isProgramRunning: () => boolean): () => void {
   const init = (_id: number, type: string): void => {
     const problem = type === "PROMISE" ? undefined : escapes.get(type);
-    if (problem === undefined) return;
+    if (problem === undefined || !isProgramRunning()) return;
     const callers = callersOf(init);
     const [caller] = callers;
     // Node and the test runner keep timers of their own, for example to flush the console.

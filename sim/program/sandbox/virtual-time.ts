@@ -9,15 +9,10 @@ import { callersOf, placeOf } from "./escapes.ts";
 import { replace, seedRandomSources } from "./random-sources.ts";
 
 const epochMs = Date.UTC(2026, 0, 1);
-/** Node's own function. Its callback runs after all pending promise jobs and process.nextTick callbacks. */
-const realImmediate = setImmediate;
 /** A program that sets more immediates without a pause polls. Each further one takes a millisecond. */
 const immediatesMax = 1_000;
 /** A program that reads the clock more often without waiting is in a loop that only real time would end. */
 const clockReadsMax = 100_000;
-
-/** Resolves when the program waits for a timer or a reply. */
-export const programWaits = (): Promise<void> => new Promise((resolve) => realImmediate(resolve));
 
 /** @throws MisuseError while the fake timers of a test runner are installed */
 export function assertRealTimers(): void {

@@ -6,7 +6,7 @@ import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -14,7 +14,7 @@ import { at, type Program, simulate } from "../../../sim.ts";
 import { failureOf } from "./kit.ts";
 
 const one = { members: 1 };
-const savedTimeout = setTimeout;
+const [savedTimeout, savedImmediate] = [setTimeout, setImmediate];
 
 test("clocks and timers are virtual, and random numbers follow the seed", async () => {
   const runs = await simulate({ ...one, seeds: [1, 1, 2] }, async () => {
@@ -55,6 +55,12 @@ test.each<[string, Program]>([
   ["uses a real timer", () => savedTimeout(() => {}, 1)],
 ])("a program that %s is named", async (problem, program) => {
   await expect(simulate(one, program)).rejects.toThrow(new RegExp(`^the program leaves virtual time.*: it ${problem}`));
+});
+
+test("real work of other code in the process does not fail the program", async () => {
+  const later = nextTurn().then(() => new Promise((resolve) => savedImmediate(() => resolve(readFile(import.meta.filename)))));
+  expect(await simulate(one, ({ sleep }) => sleep(100))).toHaveLength(1);
+  await later;
 });
 
 function closeServer(this: ReturnType<typeof createServer>): void {
