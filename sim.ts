@@ -1,12 +1,10 @@
 /*
  * The entry point "faultline/sim": runs a program that uses an etcd client under faults (sim/program/README.md). This
- * file joins the simulator with real processes and reports, which sim/ does not import. Both are loaded on demand.
+ * file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
  */
-import { etcdVersion, storageVersionOf } from "./chaos/member/version.ts";
-import { withServices } from "./chaos/program/services.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Program } from "./sim/program/run-program.ts";
-import { type Environment, type SimulatedRun, simulateIn } from "./sim/program/simulate.ts";
+import type { Environment, SimulatedRun } from "./sim/program/simulate.ts";
 
 export type { ProgramFault, ProgramFaultKind } from "./scenarios/program/program-faults.ts";
 export { at } from "./scenarios/timeline.ts";
@@ -15,12 +13,22 @@ export { MisuseError, SimulationFailure } from "./sim/program/errors.ts";
 export type { Simulation } from "./sim/program/run-program.ts";
 export type { Program, SimulatedRun, SimulateOptions };
 
-const environment: Environment = {
-  release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
-  withServices,
-  realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
-  explain: async (failure, out) => (await import("./reports/program/explain.ts")).explain(failure, out),
-};
+async function load(): Promise<typeof simulate> {
+  const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
+    import("./sim/program/simulate.ts"),
+    import("./chaos/program/services.ts"),
+    import("./chaos/member/version.ts"),
+  ]);
+  const environment: Environment = {
+    release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
+    withServices,
+    realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
+    explain: async (failure, out) => (await import("./reports/program/explain.ts")).explain(failure, out),
+  };
+  return (options, program) => simulateIn(environment, options, program);
+}
+
+let loading: Promise<typeof simulate> | undefined;
 
 /**
  * Runs the program once for each seed against a new cluster, and checks the history of its calls.
@@ -28,9 +36,10 @@ const environment: Environment = {
  * @throws SimulationFailure when the program throws or a check does not hold in a seed
  * @throws MisuseError when the options are wrong, or when the program leaves virtual time
  */
-export function simulate<Result>(
+export async function simulate<Result>(
   options: SimulateOptions,
   program: Program<Result>,
 ): Promise<readonly SimulatedRun<Result>[]> {
-  return simulateIn(environment, options, program);
+  loading ??= load();
+  return (await loading)(options, program);
 }

@@ -5,7 +5,7 @@
  */
 import { execFileSync } from "node:child_process";
 
-/** Runs in a new process without the TypeScript loader. The 200 seeds include the warm-up of V8, as in a test. */
+/** Runs in a new process without the TypeScript loader. The 200 seeds include loading the simulator and warming up V8. */
 const measurement = `
 const measure = async (what, goalMs, count, work) => {
   const [startedMs, cpu] = [performance.now(), process.cpuUsage()];

@@ -58,7 +58,10 @@ test.each<[string, Program]>([
 });
 
 test("real work of other code in the process does not fail the program", async () => {
-  const later = nextTurn().then(() => new Promise((resolve) => savedImmediate(() => resolve(readFile(import.meta.filename)))));
+  await simulate(one, () => {});
+  const later = nextTurn().then(
+    () => new Promise((resolve) => savedImmediate(() => resolve(readFile(import.meta.filename)))),
+  );
   expect(await simulate(one, ({ sleep }) => sleep(100))).toHaveLength(1);
   await later;
 });
