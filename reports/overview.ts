@@ -46,7 +46,9 @@ export function overviewOf(rows: readonly OverviewRow[], requested?: number, oth
     `<title>Faultline: ${holding} of ${planned} runs hold</title><style>${style}</style></head><body><main>`,
     `<div class="head"><h1>${countText(holding)} of ${countText(planned)} runs hold</h1><span class="badge ${worst}">${worst}</span></div>`,
     missing > 0 ? `<p>${countText(missing)} runs did not take place, because the command ended early.</p>` : "",
-    missingShards === undefined ? "" : `<p>Incomplete: ${missingShards}. They count as neither passed nor failed.</p>`,
+    missingShards === undefined
+      ? ""
+      : `<p>Incomplete: ${missingShards}. A missing shard has neither passed nor failed.</p>`,
     scenarioTable(rows, unlisted),
     runTable(sorted, done),
     "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main></body></html>",

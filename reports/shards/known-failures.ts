@@ -5,7 +5,7 @@
  * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
  */
 import { createHash } from "node:crypto";
-import { accessSync, constants, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Plan } from "../../scenarios/plan.ts";
 import { parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
@@ -22,7 +22,7 @@ export interface SettledFailure {
 export class KnownFailures {
   readonly #path: string;
 
-  /** Creates the directory if necessary. @throws UsageError when it cannot be written */
+  /** Creates the directory if necessary. @throws UsageError when it cannot be written, or contains runs */
   constructor(path: string) {
     this.#path = path;
     try {
@@ -30,6 +30,13 @@ export class KnownFailures {
       accessSync(path, constants.W_OK);
     } catch (cause) {
       throw new UsageError(`--known ${path}: ${String(cause)}; give a directory that can be written`, { cause });
+    }
+    // `settle` would replace the plan of a run by its shrunk.json.
+    const run = this.names().find((name) => existsSync(join(path, name, "history.jsonl")));
+    if (run !== undefined) {
+      throw new UsageError(
+        `--known ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
+      );
     }
   }
 

@@ -54,7 +54,7 @@ function merge(paths: readonly string[], flags: Flags): number {
   const summaries = runs.map(({ summary }) => summary);
   const unseen = missingViolations(summaries);
   const failed = summaries.filter((run) => run.verdict !== "holds");
-  const gap = missing.length === 0 ? undefined : `shards ${missing.join(", ")} of ${count} are missing`;
+  const gap = missingText(missing, count);
   // Shards without any run have proved nothing: worstVerdict returns "unknown" for an empty list.
   const ofRuns = unseen.length > 0 ? "violated" : worstVerdict(summaries.map((run) => run.verdict));
   const verdict = gap === undefined ? ofRuns : worstVerdict([ofRuns, "unknown"]);
@@ -74,9 +74,15 @@ function merge(paths: readonly string[], flags: Flags): number {
   process.stdout.write(`${lines.join("\n")}\n`);
   if (gap === undefined) return exitCodeOfVerdict(verdict);
   process.stderr.write(
-    `faultline: ${gap} and count as neither passed nor failed; run each again, as with --shard ${missing[0]}/${count}, then merge again\n`,
+    `faultline: ${gap}, which is neither a pass nor a failure; run each missing shard again, as with --shard ${missing[0]}/${count}, then merge again\n`,
   );
   return failed.length + unseen.length > 0 ? exitCodes.failed : exitCodes.usage;
+}
+
+function missingText(missing: readonly number[], count: number): string | undefined {
+  if (missing.length === 0) return undefined;
+  const numbers = `${missing.join(", ")} of ${count}`;
+  return missing.length === 1 ? `shard ${numbers} is missing` : `shards ${numbers} are missing`;
 }
 
 function shardFilesOf(path: string): readonly string[] {

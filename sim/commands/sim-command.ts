@@ -3,7 +3,7 @@
  */
 import { createHash } from "node:crypto";
 import { availableParallelism } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { Option } from "commander";
 import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
@@ -165,6 +165,9 @@ async function campaign(names: readonly string[], flags: Flags): Promise<number>
   refuse(flags, exhaustiveFlags, (flag) => `${flag} needs --exhaustive: add it, or leave ${flag} out`);
   if (flags.shrinkS !== undefined && flags.known === undefined) {
     throw new UsageError("--shrink-s needs --known: add it, or leave --shrink-s out");
+  }
+  if (flags.known !== undefined && resolve(flags.known) === resolve(flags.out ?? defaultOut)) {
+    throw new UsageError(`--known ${flags.known} is also the directory of --out: give another one`);
   }
   const files = await loadScenarioFiles(flags.from ?? [], names);
   const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];

@@ -53,7 +53,7 @@ test("merge writes one page and one JUnit file; an incomplete set of shards is w
   expect(JSON.parse(printed.stdout)).toMatchObject({ verdict: "holds", runs: 2, failures: [] });
   expect(existsSync(join(out, "overview.html")) && existsSync(join(out, "junit.xml"))).toBe(true);
   expect(await run(["merge", paths[0] ?? "", "--out", out])).toBe(2);
-  expect(printed.stderr).toContain("shards 2 of 2 are missing");
+  expect(printed.stderr).toContain("shard 2 of 2 is missing");
 });
 
 test("list prints scenarios, faults, checks and bugs, with --json one object a line", async () => {

@@ -33,7 +33,7 @@ test("a shard shrinks the plan of a shard that left no result, and merge keeps o
   const [found = ""] = readdirSync(join(known, failure));
   const bytesBefore = statSync(join(known, failure, found)).size;
   // This shard has no seed of its own.
-  await sim("fails.ts", "--seeds 1 --shard 1/2");
+  await sim("fails.ts", "--seeds 1 --shard 1/2 --shrink-s 280");
   expect(await merge()).toMatchObject({ code: 1, verdict: "violated", missingShards: [2], known: [{ isNew: true }] });
   expect(readdirSync(join(known, failure))).toEqual(["plan.json"]);
   expect(statSync(plan).size).toBeLessThan(bytesBefore / 2);
@@ -91,4 +91,13 @@ test("a large campaign counts the passed runs that it does not list", async () =
   expect(await merge()).toMatchObject({ runs: 3 });
   expect(readFileSync(join(out, "overview.html"), "utf8")).toContain("3 of 3 runs hold");
   expect(readFileSync(join(out, "junit.xml"), "utf8")).toContain("2 more runs hold");
+});
+
+test("a directory of runs is refused as the directory of known failures", async () => {
+  const { out, sim } = project();
+  expect((await sim("holds.ts", `--known ${out}`)).stderr).toContain("is also the directory of --out");
+  await sim("holds.ts");
+  expect((await printedBy(() => runReports(["merge", out, "--known", out]))).stderr).toContain(
+    "contains the run mine-1",
+  );
 });

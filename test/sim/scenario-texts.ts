@@ -4,7 +4,7 @@
 
 /** `fields` stand in line 3 and replace the defaults. */
 export const scenarioText = (fields = ""): string => `import { at, faults, scenario, workload } from "faultline";
-const small: object = { name: "mine", durationMs: 1_000, workload: workload({ clients: 1, operationsPerSecond: 10, watchers: 0, operations: { put: 1 } }) };
+const small: object = { name: "mine", durationMs: 1_000, workload: workload({ clients: 1, operationsPerSecond: 5, watchers: 0, operations: { put: 1 } }) };
 export default scenario({ ...small, cluster: { voters: 3, swarm: false }, ...{ ${fields} } });
 `;
 
