@@ -1,6 +1,6 @@
 /*
  * Measures the longest pause between two acknowledged writes when the leader of three members gets SIGKILL or SIGTERM,
- * for Faultline and a stock etcd in turns, with the same timers.
+ * for Faultline and a stock etcd in turns, with the same timers. Also measures a write at a leader that was frozen.
  *
  *     npx tsc -b && node --import tsx test/bench/failover.ts [--kills 10] [--ends 5]
  *         [--heartbeat-ms 100] [--election-ms 1000]
@@ -79,7 +79,34 @@ async function pauseAt(cluster: Cluster, signal: "SIGKILL" | "SIGTERM"): Promise
   return longest;
 }
 
+/** @returns the duration of a write that reaches the leader when it continues, after its connections have timed out */
+async function writeAfterFreeze(cluster: Cluster): Promise<number> {
+  const leader = await leaderOf(cluster);
+  const client = new BenchClient(leader.clientPort);
+  const put = putOf("frozen", new Uint8Array(16));
+  await client.ask(put);
+  process.kill(leader.pid, "SIGSTOP");
+  const writer = new Writer(cluster.servers.filter((server) => server !== leader).map((server) => server.clientPort));
+  await pause(7_000);
+  process.kill(leader.pid, "SIGCONT");
+  const resumedMs = performance.now();
+  // A write that fails is repeated once, as a client would do.
+  await client.ask(put).catch(() => client.ask(put));
+  const tookMs = performance.now() - resumedMs;
+  await writer.stop();
+  client.close();
+  return tookMs;
+}
+
 await sideBySide(3, flags, async (pair) => {
+  const frozen = await pair.inTurns(1, writeAfterFreeze);
+  print({
+    what: "first write at a leader that was frozen for 7 s",
+    unit: "ms",
+    ours: median(frozen.own),
+    reference: median(frozen.reference),
+    better: "less",
+  });
   for (const [signal, count] of [["SIGKILL", values.kills] as const, ["SIGTERM", values.ends] as const]) {
     const { own, reference } = await pair.inTurns(Number(count), (cluster) => pauseAt(cluster, signal));
     const what = `longest pause of writes around the leader's ${signal} (${count} times each)`;

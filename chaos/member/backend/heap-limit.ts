@@ -13,23 +13,32 @@ const heapPerBackendByte = 1.85;
 const otherHeapBytes = 128 * mib;
 
 /**
+ * Parts of the heap limit. They differ, so that the state does not change with every collection. The margin is wide: V8
+ * lets the heap grow halfway to its limit before the next full collection, and the table of keys doubles at once.
+ */
+const fullAbove = 0.6;
+const freeBelow = 0.5;
+
+/** Limit for long-lived objects. V8's own figure adds 48 MiB or more for new objects, which matters at small limits. */
+function heapLimitBytes(): number {
+  const options = `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;
+  const given = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  return given === undefined ? getHeapStatistics().heap_size_limit : Number(given) * mib;
+}
+
+/**
  * Returns a warning if small keys can reach the heap limit before the storage quota.
  *
  * @param quotaBytes −1: no quota
  */
-export function heapLimitWarning(
-  quotaBytes: number,
-  limitBytes = getHeapStatistics().heap_size_limit,
-): string | undefined {
+export function heapLimitWarning(quotaBytes: number, limitBytes = heapLimitBytes()): string | undefined {
   const neededBytes = quotaBytes * heapPerBackendByte + otherHeapBytes;
   if (quotaBytes < 0 || neededBytes <= limitBytes) return undefined;
-  const [limit, quota, needed] = [limitBytes, quotaBytes, neededBytes].map((bytes) => Math.ceil(bytes / mib));
+  const [limit, quota, needed] = [limitBytes, quotaBytes, neededBytes / fullAbove].map((bytes) =>
+    Math.ceil(bytes / mib),
+  );
   return `many small keys can reach V8's heap limit (${limit} MiB) before the storage quota (${quota} MiB); set NODE_OPTIONS=--max-old-space-size=${needed}, or lower --quota-backend-bytes`;
 }
-
-/** Parts of the heap limit. They differ, so that the state does not change with every collection. */
-const fullAbove = 0.9;
-const freeBelow = 0.8;
 
 /**
  * Reports when the heap comes close to its limit, and when it has space again. It looks only after full garbage
@@ -39,7 +48,10 @@ const freeBelow = 0.8;
  */
 export function watchHeap(
   onChange: (isFull: boolean) => void,
-  statistics: () => Pick<HeapInfo, "used_heap_size" | "heap_size_limit"> = getHeapStatistics,
+  statistics: () => Pick<HeapInfo, "used_heap_size" | "heap_size_limit"> = () => ({
+    ...getHeapStatistics(),
+    heap_size_limit: heapLimitBytes(),
+  }),
 ): () => void {
   let isFull = false;
   const observer = new PerformanceObserver((list) => {

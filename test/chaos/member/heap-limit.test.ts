@@ -12,8 +12,8 @@ import { waitUntil } from "../../kit/wait-until.ts";
 const gib = 1024 ** 3;
 
 test("the warning names a heap limit that is enough for the quota", () => {
-  expect(heapLimitWarning(2 * gib, 2 * gib)).toContain("NODE_OPTIONS=--max-old-space-size=3917");
-  expect(heapLimitWarning(8 * gib, 4 * gib)).toContain("NODE_OPTIONS=--max-old-space-size=15284");
+  expect(heapLimitWarning(2 * gib, 2 * gib)).toContain("NODE_OPTIONS=--max-old-space-size=6529");
+  expect(heapLimitWarning(8 * gib, 4 * gib)).toContain("NODE_OPTIONS=--max-old-space-size=25473");
   expect(heapLimitWarning(2 * gib, 3918 * 1024 ** 2)).toBeUndefined();
   expect(heapLimitWarning(-1, gib)).toBeUndefined();
 });
@@ -31,7 +31,7 @@ test("a heap close to its limit is reported once, and again when it has space", 
     await waitUntil(() => reports.length === count, "a report after a full collection");
   };
   await collect(95, 1);
-  await collect(70, 2);
+  await collect(40, 2);
   stop();
   expect(reports).toEqual([true, false]);
 });
