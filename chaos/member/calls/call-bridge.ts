@@ -26,7 +26,6 @@ import { callsByPath, type StreamCall, type UnaryCall } from "../../../core/wire
 import { encodeWatchSliced } from "../../../core/wire/large-answers.ts";
 import type { ServerFacts } from "../../../core/wire/maintenance.ts";
 import { finishInSlices } from "../backend/turn-budget.ts";
-import type { DurationFamilies } from "../metrics/duration-families.ts";
 import { Fragments } from "./fragments.ts";
 import { SendQueue } from "./send-queue.ts";
 import { SharedReplies } from "./shared-replies.ts";
@@ -84,7 +83,10 @@ export interface CallBridgeOptions {
   /** Adds an input for the member. The reply may come before this returns. */
   readonly submit: (input: WithoutTime<ClientInput>) => void;
   readonly facts: ServerFacts;
-  readonly durations?: Pick<DurationFamilies, "noteRequest" | "noteWatchReply">;
+  readonly durations?: {
+    noteRequest(request: Request, reply: Reply, seconds: number): void;
+    noteWatchReply(reply: WatchReply, seconds: number): void;
+  };
   /** Splits larger watch responses if the watch allows it; absent: never. */
   readonly fragmentBytesMax?: number;
   /**
