@@ -406,7 +406,13 @@ class Install implements BackendInstall {
   }
 }
 
-/** LMDB's fast read returns one reused buffer, whose `length` is that of the value. */
+/**
+ * LMDB's fast read returns one reused buffer, whose `length` is that of the value. Small copies come from Node's pool:
+ * with one allocation for each of 300,000 values, a garbage collection takes 0.1 s.
+ */
 function copied(lent: Buffer | undefined): Bytes | undefined {
-  return lent === undefined ? undefined : new Uint8Array(lent.buffer, lent.byteOffset, lent.length).slice();
+  if (lent === undefined) return undefined;
+  const copy = plain(Buffer.allocUnsafe(lent.length));
+  copy.set(new Uint8Array(lent.buffer, lent.byteOffset, lent.length));
+  return copy;
 }

@@ -305,8 +305,10 @@ export class Store implements HistorySource {
     const to = encodeRevision(revision + 1, 0, false);
     for (let subRevision = 0; revision >= this.#compacted; ) {
       const piece: Change[] = [];
-      this.#backend.scan("key", { from: encodeRevision(revision, subRevision, false), to }, (key, value) => {
-        piece.push(changeOf(key, value));
+      this.#backend.scanLent("key", { from: encodeRevision(revision, subRevision, false), to }, (key, value) => {
+        const copy = this.#slab.take(value.length);
+        copy.set(value);
+        piece.push(changeOf(key, copy));
         return piece.length < this.#entriesPerPiece;
       });
       if (piece.length === 0) return;

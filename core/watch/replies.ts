@@ -3,7 +3,7 @@
  * them. Answers to requests are always sent. Events and notices wait until the stream has space; the hub checks that
  * with `hasRoom`. Replies leave in the order of the calls. Source: etcd v3 API, Watch.
  */
-import { assert } from "../assert.ts";
+import { assert, at } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { Revision, StreamId, WatchId } from "../ids.ts";
 import type { WatchEvent, WatchReply } from "../request.ts";
@@ -121,12 +121,17 @@ const plainReply = {
   events: [],
 } as const;
 
-/** Size of the keys and values of the events; at least 1. */
+/** Events that {@link sizeOf} measures. A pass over 300,000 would delay heartbeats. */
+const samplesMax = 4_096;
+
+/** Size of the keys and values of the events; at least 1. For very many events it is an estimate from a sample. */
 function sizeOf(events: readonly WatchEvent[]): number {
-  let bytes = 1;
-  for (const { keyValue, prevKv } of events) {
+  const stride = Math.ceil(events.length / samplesMax);
+  let bytes = 0;
+  for (let position = 0; position < events.length; position += stride) {
+    const { keyValue, prevKv } = at(events, position);
     bytes += keyValue.key.length + keyValue.value.length;
     if (prevKv !== undefined) bytes += prevKv.key.length + prevKv.value.length;
   }
-  return bytes;
+  return 1 + bytes * stride;
 }
