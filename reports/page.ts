@@ -92,7 +92,8 @@ function headOf(run: RunResult): string {
 /** What the reader can run next. `plan.json` is in the directory of the page. */
 function commandsOf(run: RunResult): readonly (readonly [purpose: string, command: string])[] {
   const again = ["run it again", repeatLine(run)] as const;
-  if (run.story !== undefined) return [again];
+  // The plans of programs and runbooks do not contain their calls.
+  if (run.story !== undefined || run.repeat?.startsWith("faultline runbook ") === true) return [again];
   if (run.world === "real") {
     const network = run.network === undefined ? "" : ` --network ${run.network}`;
     const command = `faultline drill --plan plan.json --target ${run.target}${network}`;

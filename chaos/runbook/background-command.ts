@@ -55,7 +55,10 @@ export async function runInBackground(job: Job, announce: (started: Started) => 
     announce({ directory: open.run.directory });
     exitCode = await serve(open);
   } catch (error) {
-    const problem = error instanceof Error && !("syscall" in error) ? `internal error\n${error.stack}` : String(error);
+    const problem =
+      error instanceof Error && !("syscall" in error)
+        ? `internal error\n${error.stack}`
+        : `${error}; --out and TMPDIR must be writable directories with free space`;
     announce({ problem });
     terminal.print("stderr", [`faultline: ${problem}`]);
   } finally {
@@ -71,7 +74,7 @@ async function openRun(job: Job, terminal: Terminal, signal: AbortSignal): Promi
   const random = seededRandom(String(seed));
   const complete = loadPlan(runbook, { seed, random });
   const plan = { ...complete, clients: complete.clients.map((client) => ({ ...client, calls: [] })) };
-  const report = RunDirectory.create(join(job.out, fileNameOf(`runbook-${runbook.name}-${seed}-${target.kind}`)), plan);
+  const report = RunDirectory.create(join(job.out, fileNameOf(`${plan.scenario}-${seed}-${target.kind}`)), plan);
   const run = await RunbookRun.open({
     ...{ ...job, plan: complete, random, signal },
     logFileOf: (member) => resolve(report.memberLog(member)),
@@ -124,7 +127,7 @@ function writeReport(
   const { runbook, seed, target, tls, etcdctl } = job;
   const more = `${tls ? " --tls" : ""}${etcdctl === undefined ? "" : ` --etcdctl ${shellWord(etcdctl)}`}`;
   const result: RunResult = {
-    ...{ scenario: runbook.name, seed, target: target.kind, plan, history, checks },
+    ...{ scenario: plan.scenario, seed, target: target.kind, plan, history, checks },
     world: "real",
     verdict: worstVerdict(checks.map((check) => check.verdict)),
     wallMs: Math.round(performance.now()),

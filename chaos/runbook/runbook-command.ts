@@ -72,7 +72,7 @@ function addOptions(program: Command): void {
     .option(
       "--keep <minutes>",
       "keep the cluster this long; 0: remove it at once",
-      wholeNumber({ min: 0, max: 1_440 }),
+      wholeNumber({ min: 0, max: 720 }),
       60,
     )
     .addOption(new Option("--continue <dir>", "repeat the step, and continue").conflicts([...ofStart, "stop"]))

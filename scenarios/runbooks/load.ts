@@ -16,8 +16,8 @@ import type { Runbook } from "./runbook.ts";
 
 /** The load ends with the last step. This is an upper bound, without the times in which the load is stopped. */
 const loadMsMax = 15 * 60_000;
-/** Includes the time in which a run waits for its user. */
-const runMsMax = 7 * 24 * 3_600_000;
+/** Includes the time in which a run waits for its user. Plan files allow no more. */
+const runMsMax = 24 * 3_600_000;
 /** Longer than the time limit of a member, so that a client receives the member's own error. */
 const timeoutMs = 10_000;
 
@@ -25,7 +25,7 @@ const timeoutMs = 10_000;
 export function loadPlan(runbook: Runbook, options: { readonly seed: number; readonly random: Random }): Plan {
   const sources = [puts(4), gets(3), compareAndSets(2), serializableGets(1), deletes(1)];
   const load = scenario({
-    name: runbook.name,
+    name: `runbook-${runbook.name}`,
     why: runbook.purpose,
     worlds: ["real"],
     cluster: { voters: runbook.roles.length, swarm: false },

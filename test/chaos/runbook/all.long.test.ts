@@ -3,9 +3,14 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
+import { seededRandom } from "../../../chaos/member/random.ts";
+import { RunbookRun } from "../../../chaos/runbook/run.ts";
+import { restoreSnapshot } from "../../../scenarios/runbooks/backup.ts";
 import { runbooks } from "../../../scenarios/runbooks/index.ts";
+import { loadPlan } from "../../../scenarios/runbooks/load.ts";
+import type { Runbook } from "../../../scenarios/runbooks/runbook.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
 import { runbookCommand } from "./command.ts";
 
@@ -33,6 +38,25 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`stock programs ${whyNoStockEtcd ?
     patience,
     (name) => passes(name, `--etcdctl=${programNamed("etcdctl")}`),
   );
+});
+
+test("the checks detect a runbook that loses writes although all its answers are right", patience, async () => {
+  const { directory } = runbookCommand();
+  const runbook: Runbook = {
+    ...restoreSnapshot,
+    steps: (site) => restoreSnapshot.steps(site).filter(({ local }) => local?.type !== "stopLoad"),
+  };
+  const random = seededRandom("1");
+  const run = await RunbookRun.open({
+    ...{ runbook, random, plan: loadPlan(runbook, { seed: 1, random }), tls: false, stepMs: 240_000 },
+    target: { kind: "faultline" },
+    logFileOf: (member) => join(directory, `${member}.log`),
+    onStep: () => {},
+    signal: new AbortController().signal,
+  });
+  onTestFinished(() => run.close());
+  expect(await run.proceed()).toBeUndefined();
+  expect((await run.check(undefined)).find(({ name }) => name === "linearizable")?.verdict).toBe("violated");
 });
 
 const clustersIn = (directory: string) =>

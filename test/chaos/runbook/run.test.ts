@@ -5,7 +5,9 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { $ } from "zx/core";
+import { run as runReports } from "../../../reports/cli.ts";
 import { builtProgram } from "../../kit/build.ts";
+import { printedBy } from "../../kit/printed.ts";
 import { runbookCommand } from "./command.ts";
 
 test("an unexpected answer stops the run, keeps the cluster, and the printed command continues", {
@@ -40,6 +42,8 @@ exec ${process.execPath} ${builtProgram} etcdctl --command-timeout=120s "$@"
 
   const continued = await runbook("--continue", kept);
   expect(continued.stderr).toBe(" 15. Read the key through m3\n");
-  expect(continued.stdout).toMatch(/^holds +new-cluster-systemd seed 1 on faultline/);
+  expect(continued.stdout).toMatch(/^holds +runbook-new-cluster-systemd seed 1 on faultline/);
   expect([continued.exitCode, existsSync(kept)]).toEqual([0, false]);
+  const report = join(directory, "reports/out/runbook-new-cluster-systemd-1-faultline");
+  expect(await printedBy(() => runReports(["check", report]))).toMatchObject({ code: 0 });
 });
