@@ -103,7 +103,9 @@ export class HistoryParts<Stream> {
     if (this.#whole?.begins(from) === true) return { part: this.#whole, isFresh: false };
     if (from === this.#largeRevision) return undefined;
     const { watchRevisionsPerReplyMax, keysPerStepMax } = this.#bounds;
-    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax, keysPerStepMax);
+    // A large revision takes a reply of its own. If it were smaller than a full reply, a watch might never catch up.
+    const changesMax = Math.max(keysPerStepMax, watchRevisionsPerReplyMax);
+    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax, changesMax);
     if (read.next === from) {
       this.#largeRevision = from;
       return undefined;

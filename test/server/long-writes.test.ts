@@ -21,7 +21,7 @@ const revoke: Request = { type: "leaseRevoke", leaseId };
 
 /** A cluster whose keys share a lease, and whose members change three keys in one step. */
 function filled(config: Partial<MemberConfig> = {}, size = 1) {
-  const cluster = new TestCluster({ size, config: { keysPerStepMax: 3, ...config } });
+  const cluster = new TestCluster({ size, config: { keysPerStepMax: 3, watchRevisionsPerReplyMax: 3, ...config } });
   const member = cluster.elect();
   for (const id of [leaseId, otherLeaseId]) cluster.call(member, { type: "leaseGrant", leaseId: id, ttlSeconds: 600 });
   for (const key of keys.toReversed()) accepted(cluster.call(member, putOf(key, "v", { lease: leaseId })));
