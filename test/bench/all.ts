@@ -116,6 +116,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   commands: versusEtcd("commands.ts"),
   recovery: versusEtcd("recovery.ts"),
   "catch-up": versusEtcd("catch-up.ts"),
+  "API v2": versusEtcd("api-v2.ts"),
   failover: versusEtcd("failover.ts"),
   snapshot: versusEtcd("snapshot.ts"),
   responsiveness: versusEtcd("responsiveness.ts"),

@@ -111,9 +111,10 @@ function problemOf(error: unknown, isTls: boolean): string {
   if (/alert.*certificate/.test(text))
     return "the server requires a valid client certificate: use --cert-file and --key-file";
   if (/self.signed|unable to verify/.test(text)) return `${text}: give the server's authority with --ca-file`;
-  return !isTls && /hang up|Parse Error/.test(text)
-    ? `${text}; if the server speaks TLS, use https:// and --ca-file`
-    : text;
+  if (!/hang up|Parse Error|ECONNRESET/.test(text)) return text;
+  return isTls
+    ? `${text}; if the server requires a client certificate, use --cert-file and --key-file`
+    : `${text}; if the server speaks TLS, use https:// and --ca-file`;
 }
 
 function bodyOf<Body>(

@@ -22,8 +22,8 @@ import { type Act, addMemberVerbs } from "./members.ts";
 type TextFlag = "endpoints" | "endpoint" | "peers" | "discoverySrv" | "caFile" | "certFile" | "keyFile" | "username";
 type GlobalFlags = { readonly [Name in TextFlag]?: string } & {
   readonly output: Output;
-  readonly timeout: number;
-  readonly totalTimeout: number;
+  readonly timeout?: number;
+  readonly totalTimeout?: number;
   readonly insecureDiscovery?: boolean;
   readonly debug?: boolean;
 };
@@ -87,10 +87,8 @@ function newProgram(): Command {
     .option("--cert-file <file>", "PEM file with the client certificate")
     .option("--key-file <file>", "PEM file with the key of the client certificate")
     .option("-u, --username <user>", "user name, or name:password")
-    .addOption(new Option("--timeout <duration>", "time limit for connecting").default(2_000, "2s").argParser(timeMs))
-    .addOption(
-      new Option("--total-timeout <duration>", "time limit for an answer").default(5_000, "5s").argParser(timeMs),
-    )
+    .option("--timeout <duration>", "time limit for connecting (default: 2s)", timeMs)
+    .option("--total-timeout <duration>", "time limit for an answer (default: 5s)", timeMs)
     .option("--debug", "print each request as a curl command");
 }
 
@@ -129,8 +127,9 @@ async function clientOf(flags: GlobalFlags): Promise<V2Client> {
     user === undefined || user.includes(":")
       ? user
       : `${user}:${variable("PASSWORD") ?? (await readPassword("Password: "))}`;
-  const { timeout: connectMs, totalTimeout: totalMs, debug = false } = flags;
-  return new V2Client({ endpoints, ca, cert, key, auth, connectMs, totalMs, debug });
+  const connectMs = flags.timeout ?? timeMs(variable("DIAL_TIMEOUT") ?? "2s");
+  const totalMs = flags.totalTimeout ?? timeMs(variable("COMMAND_TIMEOUT") ?? "5s");
+  return new V2Client({ endpoints, ca, cert, key, auth, connectMs, totalMs, debug: flags.debug === true });
 }
 
 function readPem(flag: string, path: string | undefined): Buffer | undefined {

@@ -10,8 +10,8 @@ import { KeyError } from "./errors.ts";
 import { contentOf, directoryKey, fileKey, type Node, nodeOf, parentOf, treeEnd } from "./nodes.ts";
 
 const root: Node = { action: "set", path: "", dir: true, createdIndex: 0, modifiedIndex: 0 };
-/** Number of keys that one turn of the event loop decodes. */
-const pageKeys = 256;
+/** One turn of the event loop decodes one page. Each page counts all remaining keys, so pages of small values grow. */
+const page = { firstKeys: 64, keysMax: 4_096, bytes: 1024 * 1024 };
 
 export class TreeView {
   readonly #client: OwnClient;
@@ -69,13 +69,16 @@ export class TreeView {
 
   /** Visits the nodes below a directory, each parent before its children. */
   async visit(path: string, depth: "children" | "all", visit: (node: Node) => void): Promise<void> {
+    let limit = page.firstKeys;
     for (let range = contentOf(path); ; await nextTurn()) {
-      const { keyValues, more } = await this.range({ ...range, limit: pageKeys });
+      const { keyValues, more } = await this.range({ ...range, limit });
       for (const node of keyValues.map(nodeOf)) {
         if (node !== undefined && (depth === "all" || parentOf(node.path) === path)) visit(node);
       }
       const last = keyValues.at(-1)?.key;
       if (!more || last === undefined) return;
+      const bytes = keyValues.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      limit = Math.min(page.keysMax, 2 * limit, Math.ceil((limit * page.bytes) / bytes));
       // A page that ends inside a child directory continues after that directory.
       const slash = depth === "all" ? -1 : last.indexOf("/".charCodeAt(0), directoryKey(path).length);
       const next = slash < 0 ? [last, Buffer.from("\0")] : [last.subarray(0, slash), Buffer.from("0")];

@@ -11,7 +11,7 @@ const style = `
 :root { color-scheme: light dark; font: 15px/1.5 system-ui, sans-serif }
 body { max-width: 68rem; margin: 2rem auto; padding: 0 1rem }
 h1 { font-size: 1.5rem; overflow-wrap: anywhere } h2 { font-size: 1.1rem; margin: 2rem 0 .5rem }
-dl { display: flex; flex-wrap: wrap; gap: .75rem 2.5rem } dt, th { opacity: .7; font-weight: normal }
+dl { display: flex; flex-wrap: wrap; gap: .75rem 1.75rem } dt, th { opacity: .7; font-weight: normal }
 dd { margin: 0; font-size: 1.15rem } section { overflow-x: auto }
 table { border-collapse: collapse; width: 100%; font-variant-numeric: tabular-nums }
 th, td { text-align: left; padding: .3rem 1rem .3rem 0; border-bottom: 1px solid #8884 }

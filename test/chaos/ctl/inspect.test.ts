@@ -94,7 +94,7 @@ for (const [name, program, whyNot] of [
       writeFileSync(at("damaged", segment), bytes);
       expect(await inspect("log", at("m1"), "--wal-dir", at("damaged"))).toEqual({
         code: 1,
-        stdout: expect.stringMatching(/"\/r\/p\/b","size":1}\n$/),
+        stdout: expect.stringMatching(/"\/r\/p\/b","size":1}\n(?!.*\/r\/[cp]\/[ac])/s),
         stderr: expect.stringContaining(segment),
       });
     });

@@ -52,7 +52,12 @@ test.each([
 test.skipIf(whyNoEtcdctl() !== undefined)(
   "the stock etcdctl, if installed, runs the lines with the old effect",
   async () => {
-    const env = { PATH: process.env["PATH"], ETCDCTL_ENDPOINTS: url, ETCDCTL_COMMAND_TIMEOUT: "120s" };
+    const env = {
+      PATH: process.env["PATH"],
+      ETCDCTL_ENDPOINTS: url,
+      ETCDCTL_DIAL_TIMEOUT: "120s",
+      ETCDCTL_COMMAND_TIMEOUT: "120s",
+    };
     const value = 'it\'s "$HOME"\n';
     for (const [args, after] of [
       [["update", "/k", "1"], ""],
@@ -89,8 +94,8 @@ test("the old prefix of the gateway, and an old flag of a member", async () => {
 
 test("commands of API v3 still work with ETCDCTL_API=2", async () => {
   const ctl = (...args: string[]) => ctlV2("--endpoints", url, ...args);
-  expect(await ctl("--command-timeout=120s", "put", "a", "1")).toEqual({ code: 0, stdout: "OK\n", stderr: "" });
-  expect(await ctl("--command-timeout=120s", "get", "--prefix", "a")).toMatchObject({ stdout: "a\n1\n", stderr: "" });
+  expect(await ctl("put", "a", "1")).toEqual({ code: 0, stdout: "OK\n", stderr: "" });
+  expect(await ctl("get", "--prefix", "a")).toMatchObject({ stdout: "a\n1\n", stderr: "" });
   expect(await ctl("get", "a")).toMatchObject({ stdout: "a\n1\n", stderr: expect.stringContaining("using API v3") });
   expect(lineIn((await ctl("set", "a", "2")).stderr)).toBe(`etcdctl --endpoints=${url} put a 2`);
 });

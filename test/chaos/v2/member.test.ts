@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
-import { ask, callV3, ctlV2, patient, send, urlOf } from "./requests.ts";
+import { ask, callV3, ctlV2, send, urlOf } from "./requests.ts";
 
 let cluster: RealCluster;
 let restored: RealMember | undefined;
@@ -154,7 +154,7 @@ describe("with authentication", () => {
 
   test("a user reaches only the keys of their permissions", async () => {
     const watch = await send(url, "GET /keys/team/app?wait=true&recursive=true", "app:p:w");
-    expect(await ctlV2("-C", url, ...patient, "-u", "app:p:w", "set", "/team/app/b/c", "2")).toMatchObject({ code: 0 });
+    expect(await ctlV2("-C", url, "-u", "app:p:w", "set", "/team/app/b/c", "2")).toMatchObject({ code: 0 });
     expect(await watch.json()).toMatchObject({ node: { key: "/team/app/b/c" } });
     for (const line of [
       ...["GET /keys/secret/a", "GET /keys", "GET /keys/secret?wait=true", "PUT /keys/secret/a prevValue=x"],

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
-import { alignIndex, ctlV2, patient, send, urlOf } from "./requests.ts";
+import { alignIndex, ctlV2, send, urlOf } from "./requests.ts";
 
 let clusters: readonly RealCluster[] = [];
 
@@ -119,7 +119,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`API v2 and a stock etcd ${whyNoSt
   test("the v2 etcdctl prints what the stock one prints", async () => {
     const [ours = "", theirs = ""] = clusters.map((cluster) => urlOf(cluster));
     const expectSameOutput = async (line: string, reference: string): Promise<void> => {
-      const args = [...patient, ...line.split(" ")];
+      const args = ["--timeout=120s", "--total-timeout=120s", ...line.split(" ")];
       const env = { PATH: process.env["PATH"], ETCDCTL_API: "2" };
       const { status, stdout, stderr } = spawnSync("etcdctl", ["-C", reference, ...args], { env, encoding: "utf8" });
       expect.soft(await ctlV2("-C", ours, ...args), line).toEqual({ code: status, stdout, stderr });

@@ -49,8 +49,6 @@ export async function callV3(url: string, path: string, request: object = {}, to
 /** Runs our etcdctl in this process with ETCDCTL_API=2. */
 export function ctlV2(...args: readonly string[]): ReturnType<typeof printedBy> {
   vi.stubEnv("ETCDCTL_API", "2");
+  for (const limit of ["DIAL", "COMMAND"]) vi.stubEnv(`ETCDCTL_${limit}_TIMEOUT`, "120s");
   return printedBy(() => run(args)).finally(() => vi.unstubAllEnvs());
 }
-
-/** Time limits of the v2 client for a busy machine. */
-export const patient = ["--timeout=120s", "--total-timeout=120s"];
