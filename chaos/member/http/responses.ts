@@ -39,6 +39,7 @@ export function sendJsonLine(response: ServerResponse, status: number, value: un
 export function closeSignal(response: ServerResponse): AbortSignal {
   const abort = new AbortController();
   if (response.destroyed) abort.abort();
-  else response.once("close", () => abort.abort());
+  // Without a reason, each request would pay for the stack trace of an exception.
+  else response.once("close", () => abort.abort("closed"));
   return abort.signal;
 }

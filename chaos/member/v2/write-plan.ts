@@ -45,6 +45,8 @@ export async function planWrite(view: TreeView, request: WriteRequest, conflicts
   }
   switch (request.action) {
     case "set":
+      // Most sets write a file into an existing directory. The first plan assumes that, and needs no read.
+      return conflicts === 0 && !request.refresh ? creationOf(request, undefined, []) : planCreation(view, request);
     case "create":
       return planCreation(view, request);
     case "update":
@@ -60,11 +62,16 @@ export async function planWrite(view: TreeView, request: WriteRequest, conflicts
 }
 
 async function planCreation(view: TreeView, request: WriteRequest): Promise<WritePlan> {
-  const { action, path, dir, refresh } = request;
+  const { action, path, refresh } = request;
   const previous = await (refresh ? view.require(path) : view.find(path));
   if (previous !== undefined && action === "create") throw new KeyError("keyExists", path, view.revision);
   if (previous?.dir === true) throw new KeyError("notFile", path, view.revision);
-  const missing = await view.missingDirectories(parentOf(path));
+  return creationOf(request, previous, await view.missingDirectories(parentOf(path)));
+}
+
+/** @param missing the parents to create, from the top down */
+function creationOf(request: WriteRequest, previous: Node | undefined, missing: readonly string[]): WritePlan {
+  const { action, path, dir, refresh } = request;
   const base = parentOf(missing[0] ?? path);
   const record = recordOf(request, previous);
   return {
