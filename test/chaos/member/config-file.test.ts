@@ -140,7 +140,7 @@ describe("beside other sources", () => {
     expect(result).toMatchObject({ kind: "start", flags: { name: "a", logLevel: "debug", profiles: true } });
     const said = result.kind === "start" ? result.warnings.slice(1) : [];
     expect(said.filter((text) => !/has no effect|is deprecated/.test(text))).toEqual([]);
-    expect(said).toHaveLength(10);
+    expect(said).toHaveLength(9);
   });
   const start = (argv: string[], environment = {}): Extract<FlagsRead, { kind: "start" }> => {
     const result = readFlags(argv, environment, []);
