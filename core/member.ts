@@ -279,6 +279,10 @@ export class Member {
       this.#hub.work.size + this.#leaseCalls.work.size + this.#corruption.work.size > 0
     );
   }
+  /** True between two slices of one entry. */
+  get isApplying(): boolean {
+    return this.#machine.isApplying;
+  }
   /** The part of {@link counts} that is cheap to read. */
   get readCounts(): MemberCounts["reads"] {
     return this.#reads.counts;

@@ -45,7 +45,7 @@ export function arrangeHelp(program: Command): void {
         ),
     })
     .addHelpText("after", () =>
-      new Help().boxWrap(`Global flags: ${program.options.map(({ long }) => long).join(" ")}`, 100),
+      new Help().boxWrap(`Global flags: ${program.options.map(({ long }) => long).join(" ")} --help`, 100),
     )
     .addHelpText(
       "afterAll",

@@ -287,7 +287,7 @@ export class MemberProcess {
       onStop: (reason) => (reason.kind === "removed" ? this.#leave(reason.text) : this.#fail(reason)),
       onLaterIncarnation: (incarnation) => this.#startAgain(incarnation),
       onCommit: (durationMs) => this.#metrics.noteCommit(durationMs),
-      onStep: (atMs) => this.#metrics.noteStep(atMs),
+      onStep: (atMs) => this.#metrics.noteStep(atMs, this.#member.isApplying),
       onTicked: (atMs, tookMs) => {
         this.#metrics.noteTick(atMs, tookMs);
         this.#eventLog.afterTick(atMs);

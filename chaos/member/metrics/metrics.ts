@@ -169,8 +169,9 @@ export class Metrics {
   // ---- recording -----------------------------------------------------------------------------------------------
 
   /** Call at the start of each step. The duration of the first applied operation is measured from here. */
-  noteStep(nowMs: number): void {
-    this.#appliedAtMs = nowMs;
+  noteStep(nowMs: number, continuesEntry: boolean): void {
+    // The duration of a large write includes all its steps.
+    if (!continuesEntry) this.#appliedAtMs = nowMs;
   }
 
   /**
