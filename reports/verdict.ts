@@ -25,7 +25,7 @@ export function repeatLine(
   if (run.repeat !== undefined) return run.repeat;
   if (run.world === "sim") return `faultline sim ${run.scenario} --seed ${run.seed}`;
   const network = run.network === undefined ? "" : ` --network ${run.network}`;
-  return `faultline drill ${run.scenario} --target ${run.target} --seed ${run.seed}${network}`;
+  return `faultline drill ${run.scenario} --target ${shellWord(run.target)} --seed ${run.seed}${network}`;
 }
 
 /** Quotes a path for a shell if necessary. */
@@ -39,6 +39,7 @@ export function findingOf({
   target,
 }: Pick<RunResult, "verdict" | "world" | "target">): string | undefined {
   if (verdict !== "violated" || world !== "real" || /^faultline(?:-tls)?$/.test(target)) return undefined;
+  if (target.startsWith("nodes:")) return "this is how your cluster behaves under these faults";
   return `this is how ${target} itself behaves under these faults; no Faultline member took part`;
 }
 

@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type Answer, type Header, type Request, refusals } from "../../core/index.ts";
-import { type CallResult, EtcdClient } from "../client/client.ts";
+import { type CallResult, type ClientOptions, EtcdClient } from "../client/client.ts";
 import { Transport, TransportError } from "../client/transport.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";
 
@@ -80,6 +80,12 @@ export class AdminClient {
     throw failure;
   }
 
+  /** For a client of its own with the same certificates. @throws OptionError when the text is not an endpoint */
+  clientOptionsOf(endpoint: string): ClientOptions {
+    const { target, credentials } = checked(() => this.#transport.reach(endpoint));
+    return { endpoint: target, credentials };
+  }
+
   close(): void {
     for (const client of this.#clients.values()) client.close();
     this.#clients.clear();
@@ -107,8 +113,7 @@ export class AdminClient {
   #clientOf(endpoint: string): EtcdClient {
     let client = this.#clients.get(endpoint);
     if (client === undefined) {
-      const { target, credentials } = checked(() => this.#transport.reach(endpoint));
-      client = new EtcdClient({ endpoint: target, credentials });
+      client = new EtcdClient(this.clientOptionsOf(endpoint));
       this.#clients.set(endpoint, client);
     }
     return client;

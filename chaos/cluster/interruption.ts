@@ -12,7 +12,7 @@ export class Interruption {
   readonly #controller = new AbortController();
   readonly #handle = () => {
     if (this.#controller.signal.aborted) process.exit(interruptedExitCode);
-    process.stderr.write("\nfaultline: stopping the members; press Ctrl-C again to exit immediately\n");
+    process.stderr.write("\nfaultline: cleaning up; press Ctrl-C again to exit immediately\n");
     this.#controller.abort();
   };
 

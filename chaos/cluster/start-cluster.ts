@@ -3,15 +3,13 @@
  */
 import { readFileSync } from "node:fs";
 import type { ClientOptions, Cluster, ClusterLink, ClusterMember, MemberOrName } from "./cluster.ts";
-import { ClusterError, OptionError } from "./cluster-error.ts";
+import { OptionError } from "./cluster-error.ts";
+import { retryTakenPorts } from "./link/free-ports.ts";
 import { type Link, linksBetween } from "./link/links.ts";
 import type { LinkState } from "./link/proxy.ts";
 import { type LocalMember, LocalMembers } from "./local-members.ts";
 import { type ClusterOptions, type ClusterSettings, settingsOf } from "./options.ts";
 import { Readiness } from "./readiness.ts";
-
-/** Another program can take a free port before the member binds it. */
-const attemptsMax = 3;
 
 /**
  * Starts a cluster on free ports and in a temporary directory. It resolves when every member serves. The processes and
@@ -21,7 +19,7 @@ const attemptsMax = 3;
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const settings = settingsOf(options);
-  for (let attempt = 1; ; attempt++) {
+  return retryTakenPorts(async () => {
     const local = new LocalMembers(settings);
     try {
       await local.open();
@@ -29,10 +27,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     } catch (error) {
       await local.close();
       options.signal?.throwIfAborted();
-      const isPortTaken = error instanceof ClusterError && error.message.includes("address already in use");
-      if (!isPortTaken || attempt === attemptsMax) throw error;
+      throw error;
     }
-  }
+  });
 }
 
 async function firstReadiness(

@@ -6,11 +6,15 @@ import { setTimeout as pause } from "node:timers/promises";
 import { compareIds, type MemberId } from "../../core/index.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
-import { Transport } from "../client/transport.ts";
+import { AdminClient } from "../cluster/admin-client.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
+import { crashReason } from "../cluster/crash-reason.ts";
+import { retryTakenPorts } from "../cluster/link/free-ports.ts";
+import type { ProcessState } from "../cluster/supervisor.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import { driveOperator } from "./faults/operator-driver.ts";
-import { MemberProcesses } from "./member-processes.ts";
+import { MemberProcesses, type OwnClusterOptions } from "./member-processes.ts";
+import { Nodes } from "./nodes/nodes.ts";
 import type { Target } from "./target.ts";
 
 /** The status that one member reports. */
@@ -32,17 +36,21 @@ export class Cluster {
   #disarming: Promise<void> | undefined;
   /** undefined: the cluster was running before the drill. */
   readonly processes: MemberProcesses | undefined;
+  /** undefined unless an operator described the nodes of that cluster. */
+  readonly nodes: Nodes | undefined;
 
   private constructor(
     names: readonly string[],
     clients: readonly EtcdClient[],
     processes: MemberProcesses | undefined,
+    nodes?: Nodes,
   ) {
+    this.nodes = nodes;
     this.names = names;
     this.clients = clients;
     this.#alarms = new AlarmDisarmer({
       members: names.length,
-      canAnswer: (member) => processes === undefined || processes.stateOf(names[member] ?? "") === "running",
+      canAnswer: (member) => this.stateOf(names[member] ?? "") === "running",
     });
     this.processes = processes;
   }
@@ -50,25 +58,24 @@ export class Cluster {
   /** @throws ClusterError when a member does not serve in time; no process is left then */
   static async open(options: ClusterOptions): Promise<Cluster> {
     const { target } = options;
+    if (target.kind === "endpoints" && target.nodes !== undefined) {
+      const nodes = await Nodes.open(target.nodes, options.signal);
+      const names = target.nodes.nodes.map(({ name }) => name);
+      return new Cluster(names, nodes.clients, undefined, nodes);
+    }
     if (target.kind === "endpoints") {
       const clients = target.endpoints.map((endpoint) => new EtcdClient({ endpoint }));
       const cluster = new Cluster(target.endpoints, clients, undefined);
       await cluster.#ready(options);
       return cluster;
     }
-    const processes = await MemberProcesses.open({ ...options, target });
-    const { certificates } = processes;
-    const transport = new Transport({
-      ...(certificates === undefined
-        ? {}
-        : { cacert: certificates.caFile, cert: certificates.certFile, key: certificates.keyFile }),
-      insecureTransport: true,
-      insecureSkipTlsVerify: false,
-    });
-    const clients = processes.addresses.map(({ clientUrl }) => {
-      const { target: endpoint, credentials } = transport.reach(clientUrl);
-      return new EtcdClient({ endpoint, credentials });
-    });
+    return retryTakenPorts(() => Cluster.#start({ ...options, target }));
+  }
+
+  static async #start(options: OwnClusterOptions): Promise<Cluster> {
+    const processes = await MemberProcesses.open(options);
+    const admin = new AdminClient(processes.certificates ?? {});
+    const clients = processes.addresses.map(({ clientUrl }) => new EtcdClient(admin.clientOptionsOf(clientUrl)));
     const cluster = new Cluster(processes.names, clients, processes);
     try {
       await Promise.all(cluster.initialMembers.map((name) => processes.start(name)));
@@ -78,6 +85,10 @@ export class Cluster {
       await cluster.close();
       throw error;
     }
+  }
+
+  stateOf(name: string): ProcessState {
+    return (this.processes ?? this.nodes?.control)?.stateOf(name) ?? "running";
   }
 
   /** What the members are. */
@@ -135,6 +146,7 @@ export class Cluster {
     await this.#disarming;
     for (const client of this.clients) client.close();
     await this.processes?.close();
+    await this.nodes?.close();
   }
 
   async #ready({ signal, logFileOf }: ClusterOptions): Promise<void> {
@@ -147,7 +159,7 @@ export class Cluster {
       const dead = this.initialMembers.find((name) => this.processes?.stateOf(name) === "down");
       if (dead !== undefined)
         throw new ClusterError(
-          `member ${dead} ended while the cluster started (${this.processes?.lastEnd(dead)}); see ${logFileOf(dead)}`,
+          `member ${dead} ended while the cluster started (${this.processes?.lastEnd(dead)}): ${crashReason(logFileOf(dead)) ?? "its log is empty"}; see ${logFileOf(dead)}`,
         );
       if (performance.now() > deadlineMs) {
         const silent = this.initialMembers.filter((_, member) => all[member]?.leaderId === undefined);

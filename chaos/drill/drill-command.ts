@@ -26,6 +26,7 @@ import {
 import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
 import { probeMachine } from "./machine/probe-machine.ts";
+import { planOnNodes } from "./nodes/node-plan.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
 
 interface DrillFlags {
@@ -54,7 +55,7 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option(
         "--target <target>",
-        "faultline, etcd (a stock binary), or host:port,host:port of a running cluster",
+        "faultline, etcd (a stock binary), nodes:FILE (your own nodes, over ssh), or host:port,host:port of a running cluster",
         "faultline",
       )
       .option(
@@ -89,6 +90,7 @@ Examples:
   faultline drill leader-cut-off --network netns
   faultline drill leader-cut-off --tls
   faultline drill --probe --network netns --target etcd
+  faultline drill leader-killed --target nodes:staging.yaml
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
@@ -98,13 +100,21 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   if ("problem" in target) throw new UsageError(target.problem);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
   const { from = [] } = flags;
+  const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
+  if (runsAll && "nodes" in target) {
+    throw new UsageError("name the scenarios for your own nodes, for example leader-killed: some stop every node");
+  }
   const plans =
     flags.plan === undefined
       ? await plansOf({ names, from }, target, seed)
       : [readPlan(flags.plan, [...names, ...from])];
   const chosen = await chooseNetwork(flags.network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
-  return runDrills(plans, { target, network: chosen.network, flags });
+  return runDrills(flags.probe === true ? [] : fittedPlans(plans, target), {
+    target,
+    network: chosen.network,
+    flags,
+  });
 }
 
 async function plansOf(
@@ -125,6 +135,16 @@ async function plansOf(
     ...builtIn.map((scenario) => generateDrill(scenario, seed)),
     ...files.map(({ compiled }) => verifiedPlanOfFile(compiled, seed, generateDrill)),
   ];
+}
+
+function fittedPlans(plans: readonly Plan[], target: Target): readonly Plan[] {
+  const nodes = target.kind === "endpoints" ? target.nodes : undefined;
+  if (nodes === undefined) return plans;
+  return plans.map((plan) => {
+    const fitted = planOnNodes(plan, nodes);
+    if ("problem" in fitted) throw new UsageError(fitted.problem);
+    return fitted;
+  });
 }
 
 function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: Target): string | undefined {

@@ -177,7 +177,7 @@ function repeatOf(plan: Plan, { target, machine }: DrillOptions, directory: stri
   const generated = scenario?.worlds.includes("real") ? serialisePlan(generateDrill(scenario, plan.seed)) : undefined;
   if (generated === serialisePlan(plan)) return undefined;
   const network = machine.network === "netns" ? " --network netns" : "";
-  return `faultline drill --plan ${shellWord(join(directory, "plan.json"))} --target ${targetName(target)}${network}`;
+  return `faultline drill --plan ${shellWord(join(directory, "plan.json"))} --target ${shellWord(targetName(target))}${network}`;
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");

@@ -2,7 +2,9 @@
  * Processes, disks and links of the members that the drill started: addresses, data directories, disk copies, and which
  * members belong to the cluster. `close` leaves no process and no file behind.
  */
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
@@ -27,7 +29,7 @@ import { commandOf, type Target } from "./target.ts";
 /** Exit code of Faultline's own member when its disk fails. */
 const diskExitCode = 74;
 
-type OwnClusterOptions = ClusterOptions & { readonly target: Exclude<Target, { kind: "endpoints" }> };
+export type OwnClusterOptions = ClusterOptions & { readonly target: Exclude<Target, { kind: "endpoints" }> };
 
 /**
  * Whether a member belongs to the cluster: not yet, now, or no longer. A drill does not start processes of the first
@@ -81,6 +83,7 @@ export class MemberProcesses {
   readonly #joinedAmong = new Map<string, readonly string[]>();
   /** Disk copies by label. */
   readonly #copies = new Map<string, { readonly owner: string; readonly path: string }>();
+  #copying: Promise<void> | undefined;
 
   private constructor(options: OwnClusterOptions, parts: Parts) {
     this.#options = options;
@@ -253,13 +256,13 @@ export class MemberProcesses {
   /**
    * Copies the member's disk. A running process is stopped while its files are copied, so that the copy is consistent.
    */
-  copyDisk(name: string, label: string): void {
+  async copyDisk(name: string, label: string): Promise<void> {
     const { dataDir } = this.#addressOf(name);
     const copy = join(this.#root, "copies", `${this.#copies.size}`);
     const paused = this.#supervisor.stateOf(name) === "running" && this.#supervisor.pause(name);
     try {
       mkdirSync(copy, { recursive: true });
-      if (existsSync(dataDir)) cpSync(dataDir, copy, { recursive: true });
+      if (existsSync(dataDir)) await this.#copy({ from: dataDir, to: copy });
     } finally {
       if (paused) this.#supervisor.resume(name);
     }
@@ -276,10 +279,16 @@ export class MemberProcesses {
     await this.#supervisor.kill(copy.owner);
     const { dataDir } = this.#addressOf(copy.owner);
     rmSync(dataDir, { recursive: true, force: true });
-    cpSync(copy.path, dataDir, { recursive: true });
+    await this.#copy({ from: copy.path, to: dataDir });
     // All bytes of a copy count as synced.
     rmSync(durableRecordOf(this.#pointsFileOf(copy.owner)), { force: true });
     return copy.owner;
+  }
+
+  /** Must not block: the proxies run in this thread, so all links would stop and the members would elect a new leader. */
+  #copy({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
+    this.#copying = cp(from, to, { recursive: true });
+    return this.#copying;
   }
 
   /** Kills the member and deletes its disk. */
@@ -381,6 +390,8 @@ export class MemberProcesses {
 
   async close(): Promise<void> {
     await this.#supervisor.killAll();
+    // A copy in progress would create its directory again. Its fault reports its error.
+    await Promise.allSettled([this.#copying]);
     await this.links.close();
     await this.#disks?.close();
     await this.#supervisor.close();

@@ -2,13 +2,10 @@
  * Base class of observers: each asks the members the same question repeatedly and records what it sees.
  */
 import type { HistoryEvent } from "../../scenarios/history.ts";
-import type { Supervisor } from "../cluster/supervisor.ts";
 import type { Cluster } from "./cluster.ts";
 
 export interface Observation {
-  readonly cluster: Pick<Cluster, "names" | "clients" | "status"> & {
-    readonly processes: Pick<Supervisor, "stateOf"> | undefined;
-  };
+  readonly cluster: Pick<Cluster, "names" | "clients" | "status" | "stateOf">;
   readonly nowMs: () => number;
   readonly record: (event: HistoryEvent) => void;
 }

@@ -26,7 +26,7 @@ export class RoleObserver extends Observer {
 
   async #ask(position: number, name: string): Promise<void> {
     const { cluster } = this.observed;
-    const stateNow = (): ProcessState => cluster.processes?.stateOf(name) ?? "running";
+    const stateNow = (): ProcessState => cluster.stateOf(name);
     const state = stateNow();
     if (state !== "running") return this.note(name, state);
     const status = await cluster.status(position, askTimeoutMs);

@@ -1,18 +1,19 @@
 /*
  * The target of a drill: Faultline's own member, a stock etcd binary, or a cluster that is already running. The first
- * two take the same flags, so a drill treats both as black boxes. For the third, the drill has no process to signal.
+ * two take the same flags, so a drill treats both as black boxes. The third gets faults only if a file describes its nodes.
  */
 import type { PlannedMember } from "../../scenarios/plan.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { type InitialCluster, jsonLogFlags, type MemberAddresses, memberFlags } from "../cluster/member-flags.ts";
 import { etcdCommand, type MemberProgram, stockEtcd } from "../cluster/programs.ts";
+import { type NodesFile, readNodesFile } from "./nodes/nodes-file.ts";
 
 export type Target =
   | { readonly kind: "faultline"; readonly tls?: boolean }
   | { readonly kind: "etcd"; readonly binary: string; readonly tls?: boolean }
   /** `host:port` of each member. */
-  | { readonly kind: "endpoints"; readonly endpoints: readonly string[] };
+  | { readonly kind: "endpoints"; readonly endpoints: readonly string[]; readonly nodes?: NodesFile };
 
 /** @returns `problem` names the error and the remedy */
 export function parseTarget(text: string): Target | { readonly problem: string } {
@@ -21,25 +22,32 @@ export function parseTarget(text: string): Target | { readonly problem: string }
     return "problem" in plain ? plain : overTls(plain);
   }
   if (text === "faultline") return { kind: "faultline" };
-  if (text === "etcd") {
+  // "nodes:2379" is an endpoint.
+  if (text === "etcd" || /^nodes:(?!\d+(,|$))/.test(text)) {
     try {
-      return stockEtcd();
+      if (text === "etcd") return stockEtcd();
+      const nodes = readNodesFile(text.slice("nodes:".length));
+      return { kind: "endpoints", endpoints: nodes.nodes.map(({ endpoint }) => endpoint), nodes };
     } catch (error) {
-      if (error instanceof OptionError) return { problem: `--target etcd: ${error.message}` };
+      if (error instanceof OptionError) return { problem: `--target ${text.split(":")[0]}: ${error.message}` };
       throw error;
     }
   }
   const endpoints = text.split(",").map((endpoint) => endpoint.trim().replace(/^http:\/\//, ""));
   const bad = endpoints.find((endpoint) => !/^[^\s:/]+:\d{1,5}$/.test(endpoint));
   if (bad !== undefined) {
-    return { problem: `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd or host:port,host:port,…` };
+    return {
+      problem: `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, nodes:FILE or host:port,host:port,…`,
+    };
   }
   return { kind: "endpoints", endpoints };
 }
 
 /** The name of the target in histories and reports. */
-export const targetName = (target: Target): string =>
-  target.kind === "endpoints" ? target.endpoints.join(",") : `${target.kind}${target.tls === true ? "-tls" : ""}`;
+export function targetName(target: Target): string {
+  if (target.kind !== "endpoints") return `${target.kind}${target.tls === true ? "-tls" : ""}`;
+  return target.nodes === undefined ? target.endpoints.join(",") : `nodes:${target.nodes.path}`;
+}
 
 /**
  * Returns the same target with TLS on every port. A running cluster has its own certificates, so that is a `problem`.

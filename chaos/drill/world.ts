@@ -19,6 +19,7 @@ import { Cluster } from "./cluster.ts";
 import { makeFault } from "./faults/faults.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import { abilityOf, type NetworkKind } from "./machine/capabilities.ts";
+import { withoutOtherWriters } from "./nodes/other-writers.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
 import { RoleObserver } from "./roles.ts";
 import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
@@ -108,13 +109,22 @@ class DrillRun {
       this.#zeroMs = performance.now();
       this.#recordMeta(cluster, startRevision);
       outcome = await this.#drive(cluster);
-    } finally {
-      this.#closing = true;
-      this.#roles?.close();
-      this.#alarms?.close();
-      await cluster.close();
+    } catch (error) {
+      // If the cluster cannot be closed either, the user needs both errors.
+      await this.#close(cluster).catch((later: Error) => {
+        throw error instanceof ClusterError ? new ClusterError(`${error.message}\n${later.message}`) : later;
+      });
+      throw error;
     }
+    await this.#close(cluster);
     return this.#resultOf(outcome);
+  }
+
+  async #close(cluster: Cluster): Promise<void> {
+    this.#closing = true;
+    this.#roles?.close();
+    this.#alarms?.close();
+    await cluster.close();
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
@@ -173,7 +183,7 @@ class DrillRun {
 
   async #makeFault(fault: Fault, cluster: Cluster): Promise<void> {
     if (this.#closing) return;
-    const before = new Map(cluster.names.map((name) => [name, cluster.processes?.stateOf(name)]));
+    const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await makeFault(fault, {
       cluster,
       capabilities: this.#options.capabilities,
@@ -181,10 +191,13 @@ class DrillRun {
       record: (event) => this.#recorder.record(event),
     });
     for (const name of cluster.names) {
-      const state = cluster.processes?.stateOf(name);
+      const state = cluster.stateOf(name);
       if (before.get(name) === "down" && state === "running") {
         const detail = "process started";
         this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "started", detail });
+      }
+      if (cluster.nodes !== undefined && before.get(name) !== "down" && state === "down") {
+        this.#handleEnd({ name, how: "kill over ssh", exitCode: null, signal: null, expected: true });
       }
       if (state === "paused") this.#roles?.note(name, "paused");
     }
@@ -193,7 +206,8 @@ class DrillRun {
   #resultOf(outcome: PlanOutcome): RunResult {
     const { history } = this.#recorder;
     const { problem } = this.#stalls;
-    const all = [...checkRun(history, this.#plan), ...this.#ownChecks(outcome)];
+    const planned = withoutOtherWriters(checkRun(history, this.#plan), this.#cluster?.nodes?.otherWriter);
+    const all = [...planned, ...this.#ownChecks(outcome)];
     const checks = problem === undefined ? all : withoutMissedLimits(all, problem);
     const verdict = worstVerdict(checks.map((check) => check.verdict));
     return {
@@ -217,14 +231,10 @@ class DrillRun {
    * run, a run without its faults.
    */
   #ownChecks({ missing, interrupted }: PlanOutcome): CheckResult[] {
-    const results: CheckResult[] = [
-      checkOf(
-        "members-stay-up",
-        this.#unexpectedEnds,
-        "no member's process ended by itself",
-        this.#plan.members.length,
-      ),
-    ];
+    const success = "no member's process ended by itself";
+    const stayUp = checkOf("members-stay-up", this.#unexpectedEnds, success, this.#plan.members.length);
+    // The drill does not see the processes on an operator's nodes.
+    const results = this.#cluster?.nodes === undefined ? [stayUp] : [];
     if (interrupted) {
       const detail = "the run was interrupted; the other checks cover what happened before";
       return [...results, { name: "run-complete", verdict: "unknown", detail, violations: [], judged: 0 }];
@@ -267,7 +277,7 @@ async function emptyStoreRevision(cluster: Cluster): Promise<number> {
   const { header, answer } = result.reply;
   if (answer.count > 0) {
     throw new ClusterError(
-      `the cluster holds ${answer.count} keys; a drill needs an empty key space, because its checks know only what it wrote`,
+      `the cluster holds ${answer.count} keys; a drill needs an empty key space, because its checks know only what it wrote; with --target nodes:FILE it keeps to a prefix`,
     );
   }
   return header.revision;

@@ -9,12 +9,35 @@ import { createServer } from "node:net";
 /** Below 32,768, where Linux's default range begins (`ip_local_port_range`), and above the ports of most services. */
 const range = { from: 10_000, to: 30_000 } as const;
 
+let cursor = randomInt(range.from, range.to);
+
+/** Goes round the range, so that two clusters that start at the same time in this process never get the same port. */
+function nextPorts(count: number): number {
+  const first = cursor + count > range.to ? range.from : cursor;
+  cursor = first + count;
+  return first;
+}
+
+const attemptsMax = 3;
+
+/** Repeats a start that failed because another program took a free port before the member could bind it. */
+export async function retryTakenPorts<Result>(start: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await start();
+    } catch (error) {
+      const isPortTaken = error instanceof Error && error.message.includes("address already in use");
+      if (!isPortTaken || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
 /** Returns that many different ports of 127.0.0.1 on which no process listens. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
-    const port = randomInt(range.from, range.to);
-    if (!ports.includes(port) && (await isFree(port))) ports.push(port);
+    const port = nextPorts(1);
+    if (await isFree(port)) ports.push(port);
   }
   return ports;
 }
@@ -22,7 +45,7 @@ export async function freePorts(count: number): Promise<number[]> {
 /** Returns the first of two consecutive free ports. */
 export async function freePortPair(): Promise<number> {
   for (;;) {
-    const port = randomInt(range.from, range.to);
+    const port = nextPorts(2);
     if ((await isFree(port)) && (await isFree(port + 1))) return port;
   }
 }

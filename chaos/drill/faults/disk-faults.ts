@@ -26,7 +26,7 @@ export async function makeDiskFault(fault: DiskFault, { cluster, processes }: Fa
   switch (fault.fault) {
     case "copyDisk":
       return withMember(fault.target, cluster, async (name) => {
-        processes.copyDisk(name, fault.label);
+        await processes.copyDisk(name, fault.label);
         return { members: [name], detail: `disk copied as "${fault.label}"` };
       });
     case "restoreDisk": {

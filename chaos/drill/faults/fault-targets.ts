@@ -41,6 +41,6 @@ export async function withMember(
   if (!isRole(target)) return cluster.names.includes(target) ? make(target) : skipped(`no member is called ${target}`);
   const leader = await cluster.leader();
   if (target === "leader") return leader === undefined ? skipped("no member knows a leader now") : make(leader);
-  const follower = cluster.names.find((name) => name !== leader && cluster.processes?.stateOf(name) === "running");
+  const follower = cluster.names.find((name) => name !== leader && cluster.stateOf(name) === "running");
   return follower === undefined ? skipped("no follower is running now") : make(follower);
 }

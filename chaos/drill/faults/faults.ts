@@ -11,6 +11,7 @@ import { abilityOf, whyNot } from "../machine/capabilities.ts";
 import { makeDiskFault } from "./disk-faults.ts";
 import { type FaultContext, type FaultResult, namesIn, roleNote, skipped, withMember } from "./fault-targets.ts";
 import { makeLinkFault } from "./link-faults.ts";
+import { makeNodeFault } from "./node-faults.ts";
 import { hasMajority, makeMembershipFault, replaceMember } from "./operator.ts";
 
 export interface FaultOptions {
@@ -23,14 +24,8 @@ export interface FaultOptions {
 /** Makes one fault and records its result. Faults are made one after the other. */
 export async function makeFault(fault: Fault, options: FaultOptions): Promise<void> {
   const { cluster, capabilities, nowMs, record } = options;
-  const { processes } = cluster;
-  const ability = abilityOf(fault);
-  const reason = whyNot(capabilities[processes === undefined ? "processes" : (ability ?? "processes")]);
   const atMs = nowMs();
-  const made =
-    processes === undefined || reason !== undefined
-      ? skipped(reason ?? "the drill did not start these members", "target" in fault ? namesIn(fault.target) : [])
-      : await make(fault, { cluster, processes }, capabilities);
+  const made = await makeOrSkip(fault, cluster, capabilities);
   record({
     type: "fault",
     atMs: Math.max(atMs, nowMs()),
@@ -44,6 +39,14 @@ export async function makeFault(fault: Fault, options: FaultOptions): Promise<vo
     if (detail === undefined) return;
     record({ type: "fault", atMs: nowMs(), fault: "powerLoss", members: made.members, result: "skipped", detail });
   }
+}
+
+async function makeOrSkip(fault: Fault, cluster: Cluster, capabilities: Capabilities): Promise<FaultResult> {
+  const { processes, nodes } = cluster;
+  if (nodes !== undefined) return makeNodeFault(fault, cluster, nodes);
+  const reason = whyNot(capabilities[processes === undefined ? "processes" : (abilityOf(fault) ?? "processes")]);
+  if (processes !== undefined && reason === undefined) return make(fault, { cluster, processes }, capabilities);
+  return skipped(reason ?? "the drill did not start these members", "target" in fault ? namesIn(fault.target) : []);
 }
 
 async function make(fault: Fault, context: FaultContext, capabilities: Capabilities): Promise<FaultResult> {

@@ -3,7 +3,8 @@
  */
 import { unreachable } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/faults.ts";
-import { linksBetween } from "../../cluster/link/links.ts";
+import { type Links, linksBetween } from "../../cluster/link/links.ts";
+import type { Cluster } from "../cluster.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
 export type LinkFault = Extract<
@@ -12,7 +13,33 @@ export type LinkFault = Extract<
 >;
 
 export async function makeLinkFault(fault: LinkFault, { cluster, processes }: FaultContext): Promise<FaultResult> {
-  const { links, names } = processes;
+  const { links } = processes;
+  switch (fault.fault) {
+    case "isolate":
+    case "cutOneWay":
+    case "partition":
+      return makeCut(fault, cluster, links);
+    case "healNetwork":
+      await links.heal();
+      return { members: [], detail: "every link works" };
+    case "linkLaw":
+      return { members: [], detail: await links.setParameters(fault.law) };
+    case "clogLinks":
+      return withMember(fault.target, cluster, async (name) => {
+        await links.clog(name);
+        return { members: [name], detail: `links from and to it hold all data back${roleNote(fault.target)}` };
+      });
+    default:
+      return unreachable(fault);
+  }
+}
+
+export async function makeCut(
+  fault: Extract<Fault, { fault: "isolate" | "cutOneWay" | "partition" }>,
+  cluster: Cluster,
+  links: Pick<Links, "cut">,
+): Promise<FaultResult> {
+  const { names } = cluster;
   switch (fault.fault) {
     case "isolate":
       return withMember(fault.target, cluster, async (name) => {
@@ -35,16 +62,6 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
       const groups = fault.groups.map((group) => `{${group.join(", ")}}`).join(" | ");
       return { members: fault.groups.flat(), detail: groups };
     }
-    case "healNetwork":
-      await links.heal();
-      return { members: [], detail: "every link works" };
-    case "linkLaw":
-      return { members: [], detail: await links.setParameters(fault.law) };
-    case "clogLinks":
-      return withMember(fault.target, cluster, async (name) => {
-        await links.clog(name);
-        return { members: [name], detail: `links from and to it hold all data back${roleNote(fault.target)}` };
-      });
     default:
       return unreachable(fault);
   }

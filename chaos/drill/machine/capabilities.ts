@@ -8,6 +8,8 @@ import { join } from "node:path";
 import { unreachable } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/faults.ts";
 import { whySendersAreUnknown } from "../../cluster/link/connection-owner.ts";
+import { abilityOnNodes, notOnNodes } from "../nodes/node-plan.ts";
+import type { NodesFile } from "../nodes/nodes-file.ts";
 import type { Target } from "../target.ts";
 import type { Ability, Answer, Capabilities } from "./abilities.ts";
 import { problemOf, runTool } from "./tools.ts";
@@ -79,7 +81,7 @@ export async function probeCapabilities(options: {
   readonly scratch: string;
 }): Promise<Capabilities> {
   const { target, network, scratch } = options;
-  if (target.kind === "endpoints") return noAbilities;
+  if (target.kind === "endpoints") return target.nodes === undefined ? allAre(notControlled) : onNodes(target.nodes);
   const isOurs = target.kind === "faultline";
   const points = (how: string): Answer =>
     isOurs ? { how } : { whyNot: "only Faultline's own member has fault points in its disk code" };
@@ -176,23 +178,30 @@ async function probeSmallDisk(scratch: string): Promise<Answer> {
 const notControlled: Answer = {
   whyNot: "the cluster was running before the drill, which does not control its processes, disks and links",
 };
-const noAbilities: Capabilities = {
-  processes: notControlled,
-  cut: notControlled,
-  loss: notControlled,
-  delay: notControlled,
-  clog: notControlled,
-  clockJump: notControlled,
-  clockDrift: notControlled,
-  powerLoss: notControlled,
-  oldDisk: notControlled,
-  fullDisk: notControlled,
-  failingSync: notControlled,
-  slowSync: notControlled,
-  logDamage: notControlled,
-  valueFlip: notControlled,
-  manyChanges: notControlled,
-};
+const allAre = (answer: Answer): Capabilities => ({
+  processes: answer,
+  cut: answer,
+  loss: answer,
+  delay: answer,
+  clog: answer,
+  clockJump: answer,
+  clockDrift: answer,
+  powerLoss: answer,
+  oldDisk: answer,
+  fullDisk: answer,
+  failingSync: answer,
+  slowSync: answer,
+  logDamage: answer,
+  valueFlip: answer,
+  manyChanges: answer,
+});
+
+function onNodes(file: NodesFile): Capabilities {
+  const both = [abilityOnNodes(file, "kill"), abilityOnNodes(file, "pause")];
+  const text = both.map((answer) => ("how" in answer ? answer.how : answer.whyNot)).join("; ");
+  const processes = both.some((answer) => "how" in answer) ? { how: text } : { whyNot: text };
+  return { ...allAre({ whyNot: notOnNodes }), processes, cut: abilityOnNodes(file, "cut") };
+}
 
 /** The reason why it is not possible; undefined if it is. */
 export const whyNot = (answer: Answer): string | undefined => ("whyNot" in answer ? answer.whyNot : undefined);

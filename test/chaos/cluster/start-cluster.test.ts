@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { Etcd3 } from "etcd3";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { retryTakenPorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
 import { type Cluster, startCluster } from "../../../index.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -98,6 +99,11 @@ test("the error of a failed start has the reason and the member's log", async ()
   await expect(startCluster({ flags: ["--nonsense"], timeoutMs })).rejects.toThrow(
     /^member m1 ended: flag provided but not defined: -nonsense\n\nlog of m1 \(down, exit code 2\):\n {2}flag/,
   );
+});
+
+test("a start is repeated only when another program took a port", async () => {
+  const errors = ["bind: address already in use", "another cause", "not reached"];
+  await expect(retryTakenPorts(() => Promise.reject(new Error(errors.shift())))).rejects.toThrow("another cause");
 });
 
 test("a start ends at its time limit, and with its signal", async () => {

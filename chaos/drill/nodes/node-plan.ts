@@ -1,0 +1,42 @@
+/*
+ * What a drill may do on an operator's nodes: the faults that the file has commands for, and calls that stay inside the
+ * drill's own keys.
+ */
+import type { Plan } from "../../../scenarios/plan.ts";
+import type { Answer } from "../machine/abilities.ts";
+import { type Damage, type NodesFile, repairOf } from "./nodes-file.ts";
+
+export const notOnNodes = "on your own nodes a drill only kills, pauses and cuts links";
+
+/** Every node needs the command, because any of them can be the leader. */
+export function abilityOnNodes({ nodes, path }: NodesFile, damage: Damage): Answer {
+  const lacking = nodes.filter(({ commands }) => commands[damage] === undefined).map(({ name }) => name);
+  const commands = `commands ${damage} and ${repairOf[damage]}`;
+  return lacking.length === 0
+    ? { how: `the ${commands} over ssh` }
+    : { whyNot: `${path} has no ${commands} for ${lacking.join(", ")}` };
+}
+
+/** Checks that need users, automatic compaction or damaged data. */
+const impossibleChecks = ["rights", "retention", "corruption"];
+
+/** Removes compactions, which would delete the history of other keys too, and gives the checks the nodes' timing. */
+export function planOnNodes(plan: Plan, { electionTimeoutMs }: NodesFile): Plan | { readonly problem: string } {
+  const changesUsers = plan.clients.some(({ calls }) =>
+    calls.some(({ operation }) => /^(auth|login)$/.test(operation.op)),
+  );
+  if (changesUsers || plan.checks.some((name) => impossibleChecks.includes(name))) {
+    return {
+      problem: `scenario ${plan.scenario} would change the users, settings or data of your cluster; run it with --target faultline`,
+    };
+  }
+  const config = { tickMs: Math.ceil(electionTimeoutMs / 10), electionTicks: 10 };
+  return {
+    ...plan,
+    members: plan.members.map((member) => ({ ...member, config })),
+    clients: plan.clients.map((it) => ({
+      ...it,
+      calls: it.calls.filter(({ operation }) => operation.op !== "compact"),
+    })),
+  };
+}
