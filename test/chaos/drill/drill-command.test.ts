@@ -15,18 +15,18 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { run as runHere } from "../../../chaos/drill/drill-command.ts";
 import type { FaultRow } from "../../../reports/verdict.ts";
 import type { PlannedFault } from "../../../scenarios/faults.ts";
 import type { HistoryEvent } from "../../../scenarios/history.ts";
+import type { Plan } from "../../../scenarios/plan.ts";
 import { builtProgram } from "../../kit/build.ts";
+import { printedBy } from "../../kit/printed.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
-import { drillPlanOf } from "./drill-plan.ts";
+import { atMachineSpeed, type Drilled, drillPlanOf, failedChecks, hasNewLeader, leadersOf } from "./drill-plan.ts";
 import { unshared, whyNoNamespaces } from "./namespaces/why.ts";
-
-// A busy machine takes long to start members.
-vi.setConfig({ testTimeout: 300_000 });
 
 let directory: string;
 /** The directory for temporary files of the drills. */
@@ -63,14 +63,28 @@ function begin(command: readonly string[]): Running {
 }
 const drill = (...args: readonly string[]) => begin(drillCommand(...args)).ended;
 
-function planFile(faults: readonly PlannedFault[], safetyMs: number): string {
+function planFile(plan: Plan): string {
   const path = join(directory, "plan.json");
-  writeFileSync(path, JSON.stringify(drillPlanOf(faults, safetyMs)));
+  writeFileSync(path, JSON.stringify(plan));
   return path;
 }
 
-/** Processes with this test's directory in their command line. */
-/** @param text part of the command line, in addition to the test's directory */
+/** For tests of how a drill ends. They need only one member. */
+const endlessPlan = (): string => planFile(drillPlanOf([], 240_000, 1));
+
+function isRecorded(runDirectory: string, text: string): boolean {
+  const history = join(runDirectory, "history.jsonl");
+  return existsSync(history) && readFileSync(history, "utf8").includes(text);
+}
+
+/** Reads a run directory. */
+function runIn(path: string): Drilled {
+  const lines = readFileSync(join(path, "history.jsonl"), "utf8").trimEnd().split("\n");
+  const { target, checks }: Drilled = JSON.parse(readFileSync(join(path, "verdict.json"), "utf8"));
+  return { target, checks, history: lines.map((line): HistoryEvent => JSON.parse(line)) };
+}
+
+/** Processes with this test's directory and that text in their command line. */
 function processesOfOurs(text = ""): string[] {
   return readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
@@ -103,13 +117,13 @@ describe("a drill refuses wrong arguments with an error that names them", () => 
     [["steady", "--plan", entry], "exclude each other; remove one"],
     [["--plan", entry], `--plan ${entry}: `],
   ])("%j", async (args, said) => {
-    const { code, stdout, stderr } = await drill(...args);
+    const { code, stdout, stderr } = await printedBy(() => runHere(args));
     expect(stderr).toContain(said);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
   });
 
   test.skipIf(whyNoStockEtcd !== undefined)("a scenario that only Faultline's own members support", async () => {
-    const { code, stderr } = await drill("lease-reads", "--target", "etcd");
+    const { code, stderr } = await printedBy(() => runHere(["lease-reads", "--target", "etcd"]));
     expect(stderr).toContain("scenario lease-reads works with --target faultline only: etcd has no lease reads");
     expect(code).toBe(2);
   });
@@ -126,12 +140,8 @@ test("--probe lists each supported fault and starts no member", async () => {
 
 test("Ctrl-C ends the run in order: the report is written, and nothing is left behind", async () => {
   const out = join(directory, "out");
-  const running = begin(drillCommand("--plan", planFile([], 120_000), "--out", out));
-  const history = join(out, "steady-11-faultline", "history.jsonl");
-  await waitUntil(
-    () => existsSync(history) && readFileSync(history, "utf8").includes('"return"'),
-    "an answer to a client",
-  );
+  const running = begin(drillCommand("--plan", endlessPlan(), "--out", out));
+  await waitUntil(() => isRecorded(join(out, "steady-11-faultline"), '"return"'), "an answer to a client");
   running.child.kill("SIGINT");
   const { code, stdout } = await running.ended;
   expect(stdout).toContain("unknown  steady");
@@ -146,11 +156,21 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     const out = join(directory, "out");
     // The leader remembers the follower's log and tells it to commit entries that the copy lacks.
     const faults: readonly PlannedFault[] = [
-      { atMs: 500, fault: { fault: "copyDisk", target: "follower", label: "early" } },
-      { atMs: 4_000, fault: { fault: "restoreDisk", label: "early" } },
-      { atMs: 4_200, fault: { fault: "restart", target: "all" } },
+      { atMs: 200, fault: { fault: "copyDisk", target: "follower", label: "early" } },
+      { atMs: 1_000, fault: { fault: "restoreDisk", label: "early" } },
+      { atMs: 1_100, fault: { fault: "restart", target: "all" } },
     ];
-    const { code, stdout } = await drill("--plan", planFile(faults, 8_000), "--target", "etcd", "--out", out);
+    const onEtcd = async (plan: Plan) => {
+      rmSync(out, { recursive: true, force: true });
+      const { child, ended } = begin(drillCommand("--plan", planFile(plan), "--target", "etcd", "--out", out));
+      const hasPanicked = () => isRecorded(join(out, "steady-11-etcd"), "by itself");
+      await waitUntil(() => hasPanicked() || child.exitCode !== null, "the panic or the end of the drill");
+      // The final reads would wait 30 s for the member that panics.
+      child.kill("SIGINT");
+      const printed = await ended;
+      return { ...printed, ...runIn(join(out, "steady-11-etcd")) };
+    };
+    const { code, stdout } = await atMachineSpeed(drillPlanOf(faults, 2_000), onEtcd, (run) => run.code !== 0);
     const panic =
       /n\d ended by itself at \d+ ms \(exit code 2\); last log message: panic: tocommit\(\d+\) is out of range/;
     expect(stdout).toMatch(new RegExp(`violated members-stay-up: ${panic.source}`));
@@ -165,11 +185,12 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   },
 );
 
-test("the members end when the drill is killed", async () => {
-  const running = begin(drillCommand("--plan", planFile([], 120_000), "--out", join(directory, "out")));
-  await waitUntil(() => processesOfOurs().length === 3, "three members");
+test("the members and their files are gone after the drill is killed", async () => {
+  const running = begin(drillCommand("--plan", endlessPlan(), "--out", join(directory, "out")));
+  await waitUntil(() => processesOfOurs("--data-dir").length === 1, "the member");
   running.child.kill("SIGKILL");
-  await waitUntil(() => processesOfOurs().length === 0, "the end of the members");
+  await waitUntil(() => processesOfOurs().length === 0, "the end of the member");
+  await waitUntil(() => !readdirSync(temporary).some((name) => name.startsWith("faultline-drill")), "no files");
 });
 
 describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoNamespaces ?? ""}`, () => {
@@ -178,84 +199,65 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     return [...unshared(), "sh", "-c", `set -e; ${script}; exec ${quoted}`];
   };
 
-  async function runWithNamespaces(args: readonly string[]) {
-    const { code, stdout, stderr } = await drill(
-      ...args,
-      "--json",
-      "--network",
-      "netns",
-      "--out",
-      join(directory, "out"),
-    );
-    if (stdout === "") throw new Error(stderr);
-    const run = JSON.parse(stdout) as {
-      readonly verdict: string;
-      readonly network: string;
-      readonly run: string;
-      readonly checks: readonly { readonly name: string; readonly verdict: string; readonly detail: string }[];
-      readonly faults: readonly FaultRow[];
+  /** @param wrap returns the command that runs the drill's command */
+  const withNamespaces =
+    (target: string, wrap = (command: readonly string[]) => command) =>
+    async (plan: Plan) => {
+      const args = ["--plan", planFile(plan), "--target", target, "--network", "netns", "--json"];
+      const { code, stdout, stderr } = await begin(wrap(drillCommand(...args, "--out", join(directory, "out")))).ended;
+      if (stdout === "") throw new Error(stderr);
+      const json: { verdict: string; network: string; run: string; faults: FaultRow[] } = JSON.parse(stdout);
+      return { code, stderr, ...json, ...runIn(json.run) };
     };
-    const history = readFileSync(join(run.run, "history.jsonl"), "utf8")
-      .trimEnd()
-      .split("\n")
-      .map((line) => JSON.parse(line) as HistoryEvent);
-    return { code, run, history };
-  }
-  const leadersIn = (history: readonly HistoryEvent[]) =>
-    new Set(history.flatMap((event) => (event.type === "role" && event.role === "leader" ? [event.member] : [])));
 
   const linkFaults: readonly PlannedFault[] = [
-    { atMs: 500, fault: { fault: "isolate", target: "leader" } },
-    { atMs: 4_000, fault: { fault: "healNetwork" } },
-    { atMs: 5_000, fault: { fault: "cutOneWay", from: "n1", to: "n2" } },
+    { atMs: 200, fault: { fault: "isolate", target: "leader" } },
+    { atMs: 1_400, fault: { fault: "healNetwork" } },
+    { atMs: 1_600, fault: { fault: "clogLinks", target: "leader" } },
+    { atMs: 2_000, fault: { fault: "healNetwork" } },
+    { atMs: 2_200, fault: { fault: "cutOneWay", from: "n1", to: "n2" } },
     {
-      atMs: 5_100,
+      atMs: 2_200,
       fault: {
         fault: "linkLaw",
         law: { minDelayMs: 5, maxDelayMs: 20, lossPpm: 20_000, duplicatePpm: 0, reorderPpm: 0 },
       },
     },
-    { atMs: 7_000, fault: { fault: "healNetwork" } },
-    { atMs: 7_500, fault: { fault: "clogLinks", target: "leader" } },
-    { atMs: 9_500, fault: { fault: "healNetwork" } },
+    { atMs: 2_900, fault: { fault: "healNetwork" } },
   ];
 
   test("link faults drop packets, an isolated leader is replaced, and all checks hold", async () => {
     const links = execFileSync("ip", ["-oneline", "link"], { encoding: "utf8" });
-    const { code, run, history } = await runWithNamespaces(["--plan", planFile(linkFaults, 11_000)]);
+    const run = await atMachineSpeed(drillPlanOf(linkFaults, 3_000), withNamespaces("faultline"), hasNewLeader);
     expect(run.faults.filter(({ result }) => result !== "done")).toEqual([]);
     expect(run.faults.map(({ detail }) => detail)).toContain("delay 5..20 ms by a proxy, 20000 ppm of packets lost");
-    expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
-    expect({ code, network: run.network }).toEqual({ code: 0, network: "netns" });
-    expect(leadersIn(history).size).toBeGreaterThan(1);
+    expect(failedChecks(run)).toEqual([]);
+    expect(run).toMatchObject({ code: 0, network: "netns" });
+    expect(leadersOf(run).length).toBeGreaterThan(1);
     nothingIsLeft();
     expect(execFileSync("ip", ["-oneline", "link"], { encoding: "utf8" })).toBe(links);
   });
 
   test.skipIf(whyNoStockEtcd !== undefined)("link faults drop packets of a stock etcd", async () => {
-    const { run, history } = await runWithNamespaces(["--plan", planFile(linkFaults, 11_000), "--target", "etcd"]);
+    const run = await atMachineSpeed(drillPlanOf(linkFaults, 3_000), withNamespaces("etcd"), hasNewLeader);
     expect(run.faults.filter(({ result }) => result !== "done")).toEqual([]);
-    // A deposed stock leader can report 2^63 ns as the remaining time of a lease. That is a bug of etcd, not of the
-    // links.
-    const isAboutLinks = ({ verdict, detail }: { readonly verdict: string; readonly detail: string }): boolean =>
-      verdict !== "holds" && !/returned that lease \d+ has 9223372036 s left/.test(detail);
-    expect(run.checks.filter(isAboutLinks)).toEqual([]);
-    expect(leadersIn(history).size).toBeGreaterThan(1);
+    expect(failedChecks(run)).toEqual([]);
+    expect(leadersOf(run).length).toBeGreaterThan(1);
     nothingIsLeft();
   });
 
   test("a member's disk is filled completely, and all checks hold", async () => {
-    const plan = planFile(
+    const plan = drillPlanOf(
       [
-        { atMs: 1_000, fault: { fault: "fillDisk", target: "n1" } },
-        { atMs: 5_000, fault: { fault: "mendDisk", target: "n1" } },
-        { atMs: 5_000, fault: { fault: "disarmAlarms" } },
+        { atMs: 200, fault: { fault: "fillDisk", target: "n1" } },
+        { atMs: 2_000, fault: { fault: "mendDisk", target: "n1" } },
+        { atMs: 2_000, fault: { fault: "disarmAlarms" } },
       ],
-      7_000,
+      2_200,
     );
-    const { run } = await runWithNamespaces(["--plan", plan]);
+    const run = await atMachineSpeed(plan, withNamespaces("faultline"));
     expect(run.faults[0]?.detail).toMatch(/^its disk is full: the last \d{8,} bytes were written$/);
-    expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
+    expect(failedChecks(run)).toEqual([]);
     nothingIsLeft();
   });
 
@@ -265,16 +267,14 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     process.getuid?.() === 0 && spawnSync("setpriv", [...asOtherUser.slice(1), "test", "-r", entry]).status === 0;
   test.skipIf(!canRunAsOtherUser())("an ordinary user's drill runs as root of a user namespace", async () => {
     const faults = [
-      { atMs: 500, fault: { fault: "isolate", target: "leader" } },
-      { atMs: 3_000, fault: { fault: "fillDisk", target: "follower" } },
+      { atMs: 200, fault: { fault: "isolate", target: "leader" } },
+      { atMs: 400, fault: { fault: "fillDisk", target: "follower" } },
     ] as const;
     const out = join(directory, "out");
     mkdirSync(out);
     for (const path of [directory, temporary, out]) chmodSync(path, 0o777);
-    const command = drillCommand("--plan", planFile(faults, 5_000), "--network", "netns", "--json", "--out", out);
-    const { stdout, stderr } = await begin([...asOtherUser, ...command]).ended;
-    if (stdout === "") throw new Error(stderr);
-    const run = JSON.parse(stdout);
+    const asUser = withNamespaces("faultline", (command) => [...asOtherUser, ...command]);
+    const run = await atMachineSpeed(drillPlanOf(faults, 1_000), asUser);
     expect(run.faults.filter(({ result }: FaultRow) => result !== "done")).toEqual([]);
     expect(run.verdict).toBe("holds");
     nothingIsLeft();
@@ -282,12 +282,8 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
 
   test("Ctrl-C reaches the drill inside the namespaces once, and nothing is left behind", async () => {
     const out = join(directory, "out");
-    const running = begin(drillCommand("--plan", planFile([], 120_000), "--network", "netns", "--out", out));
-    const history = join(out, "steady-11-faultline-netns", "history.jsonl");
-    await waitUntil(
-      () => existsSync(history) && readFileSync(history, "utf8").includes('"return"'),
-      "an answer to a client",
-    );
+    const running = begin(drillCommand("--plan", endlessPlan(), "--network", "netns", "--out", out));
+    await waitUntil(() => isRecorded(join(out, "steady-11-faultline-netns"), '"return"'), "an answer to a client");
     running.child.kill("SIGINT");
     const { code, stdout, stderr } = await running.ended;
     expect(stdout).toContain("unknown  steady");
@@ -297,9 +293,9 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
   });
 
   test("the drill inside the namespaces ends in order when the outer process is killed", async () => {
-    const plan = planFile([], 120_000);
+    const plan = endlessPlan();
     const running = begin(drillCommand("--plan", plan, "--network", "netns", "--out", join(directory, "out")));
-    await waitUntil(() => processesOfOurs("--data-dir").length >= 3, "three members");
+    await waitUntil(() => processesOfOurs("--data-dir").length > 0, "the member");
     running.child.kill("SIGKILL");
     // The inner drill keeps the output open until it has written its report.
     await running.ended;
@@ -308,12 +304,10 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
 
   test("without nft, link faults are skipped with that reason", async () => {
     const hidden = "for nft in /usr/sbin/nft /sbin/nft; do [ ! -e $nft ] || mount --bind /dev/null $nft; done";
-    const plan = planFile([{ atMs: 300, fault: { fault: "isolate", target: "leader" } }], 1_000);
-    const args = ["--plan", plan, "--network", "netns", "--json", "--out", join(directory, "out")];
-    const { stdout, stderr } = await begin(inside(hidden, drillCommand(...args))).ended;
-    if (stdout === "") throw new Error(stderr);
+    const plan = drillPlanOf([{ atMs: 0, fault: { fault: "isolate", target: "leader" } }], 100, 1);
+    const { stderr, faults } = await withNamespaces("faultline", (command) => inside(hidden, command))(plan);
     expect(stderr).toMatch(/cut links {4} no {3}nft is not installed/);
-    expect(JSON.parse(stdout).faults[0]).toMatchObject({
+    expect(faults[0]).toMatchObject({
       fault: "isolate",
       result: "skipped",
       detail: "nft is not installed",
@@ -342,7 +336,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     const out = join(directory, "small");
     mkdirSync(out);
     const small = `ip link set lo up; mount -t tmpfs -o size=800k tmpfs ${out}`;
-    const running = begin(inside(small, drillCommand("--plan", planFile([], 60_000), "--out", out)));
+    const running = begin(inside(small, drillCommand("--plan", endlessPlan(), "--out", out)));
     const { code, stderr } = await running.ended;
     expect(stderr).toContain(`the run cannot be written below ${out}: ENOSPC`);
     expect(stderr).toContain("free some space, or choose another directory with --out");

@@ -1,47 +1,32 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { Cluster } from "../../../chaos/drill/cluster.ts";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { probeMachine } from "../../../chaos/drill/machine/probe-machine.ts";
 import { overTls, parseTarget, type Target } from "../../../chaos/drill/target.ts";
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
+import { startCluster } from "../../../index.ts";
 import { longestWriteGap } from "../../../reports/summary.ts";
 import type { HistoryEvent } from "../../../scenarios/history.ts";
 import type { Plan } from "../../../scenarios/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
-import { drillPlanOf } from "./drill-plan.ts";
+import { atMachineSpeed, drillPlanOf, failedChecks, hasNewLeader, leadersOf } from "./drill-plan.ts";
 
-// A busy machine takes long to start members.
-vi.setConfig({ testTimeout: 240_000 });
+const files = new Supervisor();
+const newDirectory = () => files.temporaryDirectory("faultline-drilltest-");
+afterAll(() => files.close());
 
-let logs: string;
-/**
- * The parent of the drills' data directories: a directory of its own, so that the test finds what a drill leaves
- * behind.
- */
-let temporary: string;
-const usualTemporary = process.env["TMPDIR"];
-beforeEach(() => {
-  logs = mkdtempSync(join(tmpdir(), "faultline-drilltest-"));
-  temporary = join(logs, "tmp");
-  mkdirSync(temporary);
-  process.env["TMPDIR"] = temporary;
-});
-afterEach(() => {
-  if (usualTemporary === undefined) delete process.env["TMPDIR"];
-  else process.env["TMPDIR"] = usualTemporary;
-  rmSync(logs, { recursive: true });
-});
-
+/** Also checks that the sink received the whole history, and that the drill's directory is gone. */
 async function drill(
   plan: Plan,
   target: Target,
   signal = new AbortController().signal,
   onEvent: (event: HistoryEvent) => void = () => undefined,
 ) {
+  const logs = newDirectory();
+  let dataDirs: readonly string[] = [];
   const written: HistoryEvent[] = [];
   const run: RunResult = await runDrill({
     plan,
@@ -54,13 +39,22 @@ async function drill(
     },
     logFileOf: (member) => join(logs, `${member}.log`),
     signal,
+    prologue: async ({ cluster }) => {
+      dataDirs = cluster.processes?.addresses.map(({ dataDir }) => dataDir) ?? [];
+      expect(dataDirs.some(existsSync)).toBe(target.kind !== "endpoints");
+      return plan;
+    },
   });
-  return { run, written };
+  expect(written).toEqual(run.history);
+  expect(dataDirs.map(dirname).filter(existsSync)).toEqual([]);
+  return { ...run, logs };
 }
 
 const faultsOf = (run: RunResult) =>
   run.history.flatMap((event) => (event.type === "fault" ? [{ fault: event.fault, result: event.result }] : []));
-const leftBehind = () => readdirSync(temporary).filter((name) => name.startsWith("faultline-drill-"));
+const areAllMade = (run: RunResult) => faultsOf(run).every(({ result }) => result === "done");
+const detailsOf = (run: RunResult, faults: RegExp) =>
+  run.history.flatMap((event) => (event.type === "fault" && faults.test(event.fault) ? [event.detail] : []));
 
 describe("targets", () => {
   test("a drill can use TLS on every port, except with a running cluster", () => {
@@ -86,16 +80,19 @@ describe("targets", () => {
 async function drillOfMembers(target: Target): Promise<void> {
   const plan = drillPlanOf(
     [
-      { atMs: 5_200, fault: { fault: "addMember", target: "n4", learner: true } },
-      { atMs: 5_300, fault: { fault: "promoteMember", target: "n4" } },
-      { atMs: 5_400, fault: { fault: "transferLeader", target: "n4" } },
-      { atMs: 5_500, fault: { fault: "removeMember", target: "n1" } },
+      { atMs: 200, fault: { fault: "addMember", target: "n4", learner: true } },
+      { atMs: 300, fault: { fault: "promoteMember", target: "n4" } },
+      { atMs: 400, fault: { fault: "transferLeader", target: "n4" } },
+      { atMs: 500, fault: { fault: "removeMember", target: "n1" } },
     ],
-    // etcd changes members only after they have been connected for 5 s.
-    9_000,
+    2_500,
   );
   const joiner = { name: "n4", config: {}, clockOffsetMs: 0, clockDriftPpm: 0, joins: true } as const;
-  const { run } = await drill({ ...plan, members: [...plan.members, joiner] }, target);
+  const run = await atMachineSpeed(
+    { ...plan, members: [...plan.members, joiner] },
+    (timed) => drill(timed, target),
+    (it) => areAllMade(it) && leadersOf(it).includes("n4"),
+  );
   expect(faultsOf(run)).toEqual([
     { fault: "addMember", result: "done" },
     { fault: "promoteMember", result: "done" },
@@ -103,14 +100,10 @@ async function drillOfMembers(target: Target): Promise<void> {
     { fault: "removeMember", result: "done" },
     { fault: "healAll", result: "done" },
   ]);
-  const leaders = run.history.flatMap((event) =>
-    event.type === "role" && event.role === "leader" ? [event.member] : [],
-  );
-  expect(leaders).toContain("n4");
+  expect(leadersOf(run)).toContain("n4");
   const replicas = run.history.flatMap((event) => (event.type === "replica" ? [event.member] : []));
   expect(new Set(replicas)).toEqual(new Set(["n2", "n3", "n4"]));
-  expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
-  expect(leftBehind()).toEqual([]);
+  expect(failedChecks(run)).toEqual([]);
 }
 
 test("members of Faultline are added, promoted, made leader and removed under load", async () => {
@@ -120,21 +113,20 @@ test("members of Faultline are added, promoted, made leader and removed under lo
 test("with TLS on every port, a leader is isolated and killed under load, and all checks hold", async () => {
   const plan = drillPlanOf(
     [
-      { atMs: 800, fault: { fault: "isolate", target: "leader" } },
-      { atMs: 3_000, fault: { fault: "healNetwork" } },
-      { atMs: 4_000, fault: { fault: "kill", target: "leader", powerLoss: false } },
-      { atMs: 5_500, fault: { fault: "restart", target: "all" } },
+      { atMs: 300, fault: { fault: "isolate", target: "leader" } },
+      { atMs: 1_500, fault: { fault: "healNetwork" } },
+      { atMs: 2_000, fault: { fault: "kill", target: "leader", powerLoss: false } },
+      { atMs: 2_300, fault: { fault: "restart", target: "all" } },
     ],
-    6_500,
+    2_500,
   );
-  const { run } = await drill(plan, { kind: "faultline", tls: true });
-  expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
+  const run = await atMachineSpeed(plan, (timed) => drill(timed, { kind: "faultline", tls: true }), hasNewLeader);
+  expect(failedChecks(run)).toEqual([]);
+  expect(run.verdict).toBe("holds");
   expect(faultsOf(run).map(({ result }) => result)).toEqual(["done", "done", "done", "done", "done"]);
-  const terms = run.history.flatMap((event) => (event.type === "role" && event.role === "leader" ? [event.term] : []));
-  expect(new Set(terms).size).toBeGreaterThan(1);
+  expect(leadersOf(run).length).toBeGreaterThan(1);
   expect(run.history.some((event) => event.type === "return" && event.outcome === "ok")).toBe(true);
-  expect(readFileSync(join(logs, "n1.log"), "utf8")).toContain("serving client traffic securely");
-  expect(leftBehind()).toEqual([]);
+  expect(readFileSync(join(run.logs, "n1.log"), "utf8")).toContain("serving client traffic securely");
 });
 
 /**
@@ -143,6 +135,7 @@ test("with TLS on every port, a leader is isolated and killed under load, and al
  */
 function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Target {
   const { binary } = stockEtcd.kind === "etcd" ? stockEtcd : { binary: "" };
+  const logs = newDirectory();
   const script = [
     "#!/bin/sh",
     `for arg in "$@"; do case "$arg" in --data-dir=*) data="\${arg#*=}" ;; --name=*) name="\${arg#*=}" ;; esac; done`,
@@ -156,128 +149,128 @@ function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Targ
   return { kind: "etcd", binary: path };
 }
 
-describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
-  test("a killed leader is replaced, all checks hold, and nothing is left behind", async () => {
-    const plan = drillPlanOf(
-      [
-        { atMs: 1_000, fault: { fault: "kill", target: "leader", powerLoss: true } },
-        { atMs: 3_500, fault: { fault: "restart", target: "all" } },
-      ],
-      4_500,
-    );
-    const { run, written } = await drill(plan, stockEtcd);
-    expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
-    expect(run.verdict).toBe("holds");
-    expect(faultsOf(run)).toEqual([
-      { fault: "kill", result: "done" },
-      { fault: "powerLoss", result: "skipped" },
-      { fault: "restart", result: "done" },
-      { fault: "healAll", result: "done" },
-    ]);
-    const leaders = run.history.flatMap((event) =>
-      event.type === "role" && event.role === "leader" ? [event.member] : [],
-    );
-    expect(new Set(leaders).size).toBeGreaterThan(1);
-    const gap = longestWriteGap(run.history);
-    expect(gap !== undefined && gap.toMs > 1_000 && gap.fromMs < 3_500).toBe(true);
-    expect(written).toEqual(run.history);
-    expect(leftBehind()).toEqual([]);
-    expect(existsSync(join(logs, "n1.log"))).toBe(true);
-  });
-
-  test("members are added, promoted, made leader and removed under load", async () => {
-    await drillOfMembers(stockEtcd);
-  });
-
-  test("an isolated leader is replaced while clients still reach it", async () => {
-    const plan = drillPlanOf(
-      [
-        { atMs: 800, fault: { fault: "isolate", target: "leader" } },
-        { atMs: 4_000, fault: { fault: "healNetwork" } },
-      ],
-      5_000,
-    );
-    const { run } = await drill(plan, stockEtcd);
-    expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
-    const terms = run.history.flatMap((event) =>
-      event.type === "role" && event.role === "leader" ? [event.term] : [],
-    );
-    expect(new Set(terms).size).toBeGreaterThan(1);
-  });
-
-  test("a running cluster is not changed: a run without its faults is undecided, and existing keys are refused", async () => {
-    const cluster = await Cluster.open({
-      planned: [{ name: "n1", config: {}, clockOffsetMs: 0, clockDriftPpm: 0 }],
-      target: stockEtcd,
-      random: seededRandom("drill-test"),
-      logFileOf: (member) => join(logs, `own-${member}.log`),
-      onEnd: () => undefined,
-      signal: new AbortController().signal,
-    });
-    try {
-      const endpoints = [cluster.processes?.addresses[0]?.clientUrl.replace("http://", "") ?? ""];
-      const plan = drillPlanOf([{ atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } }], 1_500);
-      const { run } = await drill(plan, { kind: "endpoints", endpoints });
+// These drills mostly wait, so they run at the same time.
+describe.skipIf(whyNoStockEtcd !== undefined)(
+  `a drill on a stock etcd ${whyNoStockEtcd ?? ""}`,
+  { concurrent: true },
+  () => {
+    test("a killed leader is replaced, all checks hold, and nothing is left behind", async () => {
+      const plan = drillPlanOf(
+        [
+          { atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: true } },
+          { atMs: 2_000, fault: { fault: "restart", target: "all" } },
+        ],
+        2_200,
+      );
+      const isGapInOutage = ({
+        history,
+        plan: {
+          faults: [kill, restart],
+        },
+      }: RunResult): boolean => {
+        const gap = longestWriteGap(history);
+        return gap !== undefined && gap.toMs > (kill?.atMs ?? 0) && gap.fromMs < (restart?.atMs ?? 0);
+      };
+      const run = await atMachineSpeed(
+        plan,
+        (timed) => drill(timed, stockEtcd),
+        (it) => hasNewLeader(it) && isGapInOutage(it),
+      );
+      expect(failedChecks(run)).toEqual([]);
       expect(faultsOf(run)).toEqual([
-        { fault: "kill", result: "skipped" },
-        { fault: "healAll", result: "skipped" },
+        { fault: "kill", result: "done" },
+        { fault: "powerLoss", result: "skipped" },
+        { fault: "restart", result: "done" },
+        { fault: "healAll", result: "done" },
       ]);
-      const undecided = run.checks.filter(({ verdict }) => verdict !== "holds");
-      expect(undecided).toMatchObject([{ name: "faults", verdict: "unknown" }]);
-      expect(undecided[0]?.detail).toContain("all 1 faults of the plan were skipped");
-      expect(cluster.processes?.stateOf("n1")).toBe("running");
-      await expect(drill(plan, { kind: "endpoints", endpoints })).rejects.toThrow(/needs an empty key space/);
-    } finally {
-      await cluster.close();
-    }
-  });
-
-  test("a member that refuses an empty disk late is replaced, and its end is no violation", async () => {
-    const plan = drillPlanOf(
-      [
-        { atMs: 500, fault: { fault: "wipeDisk", target: "follower" } },
-        { atMs: 1_000, fault: { fault: "restart", target: "all" } },
-      ],
-      4_000,
-    );
-    const { run } = await drill(plan, refusingEtcd({ afterSeconds: 6 }));
-    expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
-    const restarts = run.history.flatMap((event) =>
-      event.type === "fault" && event.fault === "restart" ? [event.detail] : [],
-    );
-    expect(restarts).toEqual([
-      expect.stringMatching(/refused to start on an empty disk and was removed and added again/),
-    ]);
-  });
-
-  test("a member that refuses an empty disk without a majority does not delay the plan and is replaced later", async () => {
-    const plan = drillPlanOf(
-      [
-        { atMs: 500, fault: { fault: "kill", target: "n1", powerLoss: false } },
-        { atMs: 501, fault: { fault: "wipeDisk", target: "n2" } },
-        { atMs: 502, fault: { fault: "restart", target: "n2" } },
-        { atMs: 4_000, fault: { fault: "restart", target: "all" } },
-      ],
-      6_000,
-    );
-    const { run } = await drill(plan, refusingEtcd({ afterSeconds: 0 }));
-    expect(run.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
-    const [first = "", ...later] = run.history.flatMap((event) =>
-      event.type === "fault" && /^(restart|heal)/.test(event.fault) ? [event.detail] : [],
-    );
-    expect(first).toContain("n2 refused to start on an empty disk; without a majority it cannot be replaced yet");
-    expect(later.join("; ")).toContain("n2 refused to start on an empty disk and was removed and added again");
-  });
-
-  test("an unsupported fault is skipped with a reason, and an interrupted run ends in order", async () => {
-    const controller = new AbortController();
-    const plan = drillPlanOf([{ atMs: 100, fault: { fault: "clockJump", target: "n1", byMs: 1_000 } }], 60_000);
-    const { run } = await drill(plan, stockEtcd, controller.signal, ({ type }) => {
-      if (type === "fault") controller.abort();
+      expect(leadersOf(run).length).toBeGreaterThan(1);
+      expect(isGapInOutage(run)).toBe(true);
+      expect(existsSync(join(run.logs, "n1.log"))).toBe(true);
     });
-    expect(faultsOf(run)).toEqual([{ fault: "clockJump", result: "skipped" }]);
-    expect(run.checks.find(({ name }) => name === "run-complete")?.verdict).toBe("unknown");
-    expect(run.verdict).toBe("unknown");
-    expect(leftBehind()).toEqual([]);
-  });
-});
+
+    test("members are added, promoted, made leader and removed under load", async () => {
+      await drillOfMembers(stockEtcd);
+    });
+
+    test("an isolated leader is replaced while clients still reach it", async () => {
+      const plan = drillPlanOf(
+        [
+          { atMs: 300, fault: { fault: "isolate", target: "leader" } },
+          { atMs: 1_800, fault: { fault: "healNetwork" } },
+        ],
+        2_000,
+      );
+      const run = await atMachineSpeed(plan, (timed) => drill(timed, stockEtcd), hasNewLeader);
+      expect(failedChecks(run)).toEqual([]);
+      expect(leadersOf(run).length).toBeGreaterThan(1);
+    });
+
+    test("a running cluster is not changed: a run without its faults is undecided, and existing keys are refused", async () => {
+      const cluster = await startCluster({ target: "etcd", timeoutMs: 240_000 });
+      try {
+        const endpoints = cluster.endpoints.map((url) => url.replace("http://", ""));
+        const plan = drillPlanOf([{ atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } }], 1_500);
+        const run = await drill(plan, { kind: "endpoints", endpoints });
+        expect(faultsOf(run)).toEqual([
+          { fault: "kill", result: "skipped" },
+          { fault: "healAll", result: "skipped" },
+        ]);
+        const undecided = run.checks.filter(({ verdict }) => verdict !== "holds");
+        expect(undecided).toMatchObject([{ name: "faults", verdict: "unknown" }]);
+        expect(undecided[0]?.detail).toContain("all 1 faults of the plan were skipped");
+        expect(cluster.member("m1").state).toBe("running");
+        await fetch(`${cluster.endpoints[0]}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}' });
+        await expect(drill(plan, { kind: "endpoints", endpoints })).rejects.toThrow(/needs an empty key space/);
+      } finally {
+        await cluster.close();
+      }
+    });
+
+    test("a member that refuses an empty disk late is replaced, and its end is no violation", async () => {
+      const plan = drillPlanOf(
+        [
+          { atMs: 500, fault: { fault: "wipeDisk", target: "follower" } },
+          { atMs: 1_000, fault: { fault: "restart", target: "all" } },
+        ],
+        1_500,
+      );
+      const run = await atMachineSpeed(
+        plan,
+        (timed) => drill(timed, refusingEtcd({ afterSeconds: 6 })),
+        (it) => /was removed/.test(detailsOf(it, /^restart/).join()),
+      );
+      expect(failedChecks(run)).toEqual([]);
+      expect(detailsOf(run, /^restart/)).toEqual([
+        expect.stringMatching(/refused to start on an empty disk and was removed and added again/),
+      ]);
+    });
+
+    test("a member that refuses an empty disk without a majority does not delay the plan and is replaced later", async () => {
+      const plan = drillPlanOf(
+        [
+          { atMs: 500, fault: { fault: "kill", target: "n1", powerLoss: false } },
+          { atMs: 501, fault: { fault: "wipeDisk", target: "n2" } },
+          { atMs: 502, fault: { fault: "restart", target: "n2" } },
+          { atMs: 2_000, fault: { fault: "restart", target: "all" } },
+        ],
+        2_500,
+      );
+      const run = await atMachineSpeed(plan, (timed) => drill(timed, refusingEtcd({ afterSeconds: 0 })));
+      expect(failedChecks(run)).toEqual([]);
+      const [first = "", ...later] = detailsOf(run, /^(restart|heal)/);
+      expect(first).toContain("n2 refused to start on an empty disk; without a majority it cannot be replaced yet");
+      expect(later.join("; ")).toContain("n2 refused to start on an empty disk and was removed and added again");
+    });
+
+    test("an unsupported fault is skipped with a reason, and an interrupted run ends in order", async () => {
+      const controller = new AbortController();
+      const plan = drillPlanOf([{ atMs: 100, fault: { fault: "clockJump", target: "n1", byMs: 1_000 } }], 60_000, 1);
+      const run = await drill(plan, stockEtcd, controller.signal, ({ type }) => {
+        if (type === "fault") controller.abort();
+      });
+      expect(faultsOf(run)).toEqual([{ fault: "clockJump", result: "skipped" }]);
+      expect(run.checks.find(({ name }) => name === "run-complete")?.verdict).toBe("unknown");
+      expect(run.verdict).toBe("unknown");
+    });
+  },
+);
