@@ -246,7 +246,9 @@ class DrillRun {
 
   /** A run in which every fault was skipped shows nothing that its scenario is about. The healing at the end is no fault. */
   #faultCheck(): CheckResult[] {
-    const planned = this.#recorder.history.filter((event) => event.type === "fault" && event.fault !== "healAll");
+    const planned = this.#recorder.history.filter(
+      (event) => event.type === "fault" && !/^heal(All|Core)$/.test(event.fault),
+    );
     const [first] = planned;
     if (first?.type !== "fault" || planned.some((event) => event.type === "fault" && event.result === "done"))
       return [];

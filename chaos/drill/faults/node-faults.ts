@@ -34,8 +34,7 @@ export async function makeNodeFault(fault: Fault, cluster: Cluster, nodes: Nodes
     case "healCore":
     case "healAll": {
       const members = await nodes.control.repair();
-      const isNeedless = fault.fault === "healCore" && members.length === 0;
-      return { members, detail: `repaired ${members.join(", ") || "no node"}`, skipped: isNeedless };
+      return { members, detail: `repaired ${members.join(", ") || "no node"}` };
     }
     default:
       // A new kind of fault must be allowed here before it reaches an operator's nodes.

@@ -45,10 +45,18 @@ describe("a cluster of three", () => {
     await cluster.ready();
   });
 
-  test.each(["pause", "kill"] as const)("a leader is replaced after %s() of both its links", async (fault) => {
+  test.each([
+    ["pause", "resume"],
+    ["kill", "restart"],
+  ] as const)("%s() of a leader's links replaces it, and it serves again after %s()", async (fault, repair) => {
     const leader = await cluster.leader();
-    for (const other of cluster.members) if (other !== leader) await cluster.link(leader, other)[fault]();
+    const links = cluster.members
+      .filter((other) => other !== leader)
+      .map((other) => cluster.link(leader, other, { oneWay: true }));
+    for (const link of links) await link[fault]();
     expect(await cluster.leader()).not.toBe(leader);
+    for (const link of links) await link[repair]();
+    await expect.poll(async () => (await fetch(`${leader.endpoint}/health`)).ok, { timeout: timeoutMs }).toBe(true);
   });
 
   test("members outside the groups of a partition stay connected", async () => {
