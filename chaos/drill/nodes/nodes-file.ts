@@ -87,7 +87,8 @@ export function readNodesFile(path: string): NodesFile {
   // Loaded on demand: the module is large, and most drills have no such file.
   const yaml: typeof Yaml = createRequire(import.meta.url)("yaml");
   const lineCounter = new yaml.LineCounter();
-  const document = yaml.parseDocument(textAt(path), { lineCounter, prettyErrors: false, merge: true });
+  const source = textAt(path);
+  const document = yaml.parseDocument(source, { lineCounter, prettyErrors: false, merge: true });
   const errorAt = (offset: number, message: string) =>
     new OptionError(`${path}:${lineCounter.linePos(offset).line}: ${message}`);
   const refuse = (issue: ValidationIssue | undefined): void => {
@@ -97,8 +98,11 @@ export function readNodesFile(path: string): NodesFile {
     const remedy = issue.problem === "is missing" ? "add it" : issue.remedy;
     throw errorAt(nearest?.range?.[0] ?? 0, `${issue.place.slice(1) || "the file"}: ${issue.problem}; ${remedy}`);
   };
+  // Copied from a web page, such a space could make a repair fail after its fault has succeeded.
+  const noBreak = source.indexOf("\u00a0");
+  if (noBreak >= 0) throw errorAt(noBreak, "this line has a no-break space; replace it by a plain space");
   const [broken] = document.errors;
-  if (broken !== undefined) throw errorAt(broken.pos[0], broken.message);
+  if (broken !== undefined) throw errorAt(broken.pos[0], `this is not valid YAML: ${broken.message}`);
   yaml.visit(document, {
     Alias(_key, alias) {
       if (alias.resolve(document) === undefined) throw errorAt(alias.range?.[0] ?? 0, `*${alias.source} has no anchor`);

@@ -213,6 +213,7 @@ test.each([
   [`${oneNode}commands: { stop: x }`, ":4: commands.stop: is an unknown field"],
   [`${oneNode}commands: { kill: x }`, "its command kill cannot be undone; add the command start"],
   [`${oneNode}commands: { cut: x, heal: y }`, "its command cut has no {peer}"],
+  [`${oneNode}commands: { start: a\u00a0b }`, ":4: this line has a no-break space"],
   [oneNode, "name the scenarios for your own nodes"],
 ])("the file %j is refused before any command", async (text, message) => {
   const { code, stderr } = await printedBy(() => drillCommand(["--target", `nodes:${write("bad.yaml", text)}`]));
