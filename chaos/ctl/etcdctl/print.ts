@@ -191,16 +191,27 @@ export const leaseText = (id: bigint): string => idText(id).padStart(16, "0");
 /** Ids that etcdctl pads with spaces. */
 export const paddedId = (id: bigint): string => idText(id).padStart(16, " ");
 
-/** Formats a table with borders, centred titles and right-aligned cells. */
-export function tableText(titles: readonly string[], rows: readonly (readonly string[])[]): string {
+const boxBorders = { line: "─", bar: "│", top: "┌┬┐", middle: "├┼┤", bottom: "└┴┘" };
+const asciiBorders = { line: "-", bar: "|", top: "+++", middle: "+++", bottom: "+++" };
+
+/**
+ * Formats a table with centred titles and right-aligned cells. A terminal gets the borders of etcd 3.7. A pipe gets those of
+ * 3.6, because scripts split the rows at "|".
+ */
+export function tableText(
+  titles: readonly string[],
+  rows: readonly (readonly string[])[],
+  isTerminal = process.stdout.isTTY,
+): string {
+  const { line, bar, top, middle, bottom } = isTerminal ? boxBorders : asciiBorders;
   const widths = titles.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
-  const rule = ([left, middle, right]: string): string =>
-    `${left}${widths.map((width) => "─".repeat(width + 2)).join(middle)}${right}\n`;
+  const rule = ([left, between, right]: string): string =>
+    `${left}${widths.map((width) => line.repeat(width + 2)).join(between)}${right}\n`;
   const centred = (text: string, width: number): string =>
     " ".repeat(Math.floor((width - text.length) / 2)) + text + " ".repeat(Math.ceil((width - text.length) / 2));
-  const head = `│${titles.map((title, column) => ` ${centred(title, widths[column] ?? 0)} `).join("│")}│\n`;
+  const head = `${bar}${titles.map((title, column) => ` ${centred(title, widths[column] ?? 0)} `).join(bar)}${bar}\n`;
   const body = rows.map(
-    (row) => `│${row.map((cell, column) => ` ${cell.padStart(widths[column] ?? 0)} `).join("│")}│\n`,
+    (row) => `${bar}${row.map((cell, column) => ` ${cell.padStart(widths[column] ?? 0)} `).join(bar)}${bar}\n`,
   );
-  return `${rule("┌┬┐")}${head}${rule("├┼┤")}${body.join("")}${rule("└┴┘")}`;
+  return `${rule(top)}${head}${rule(middle)}${body.join("")}${rule(bottom)}`;
 }

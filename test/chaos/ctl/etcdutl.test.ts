@@ -7,6 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { tableText } from "../../../chaos/ctl/etcdctl/print.ts";
 import { BboltWriter } from "../../../chaos/member/backend/bbolt/writer.ts";
 import { utf8Encode } from "../../../core/index.ts";
 import { builtProgram } from "../../kit/build.ts";
@@ -65,7 +66,7 @@ describe("etcdutl", () => {
       `"Hash" : ${json.hash}\n"Revision" : 5\n"Keys" : 2\n"Size" : 24576\n"Version" : 3.6.0\n`,
     );
     expect(run("-w", "table", "snapshot", "status", path).stdout.split("\n")[1]).toBe(
-      "│   HASH   │ REVISION │ TOTAL KEYS │ TOTAL SIZE │ VERSION │",
+      "|   HASH   | REVISION | TOTAL KEYS | TOTAL SIZE | VERSION |",
     );
   });
 
@@ -109,4 +110,9 @@ describe("etcdutl", () => {
     expect(run("snap", "stat", path, "-w=json")).toMatchObject({ status: 0 });
     expect(run("defrag", "--data-dir", directory).status).toBe(1);
   });
+});
+
+test("a table has box characters on a terminal, and ASCII borders in a pipe", () => {
+  expect(tableText(["A"], [["1"]], true)).toBe("┌───┐\n│ A │\n├───┤\n│ 1 │\n└───┘\n");
+  expect(tableText(["A"], [["1"]], false)).toBe("+---+\n| A |\n+---+\n| 1 |\n+---+\n");
 });
