@@ -4,11 +4,16 @@
  */
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-const longest =
-  /test\/(?:readme|planted\/legal|compat\/(?:load-check|every-verb)|chaos\/(?:drill\/drill|member\/floods))/;
+const longest = /test\/(?:readme|planted\/legal|compat\/(?:load-check|every-verb)|chaos\/drill\/drill)/;
 
-const rankOf = ({ moduleId, project }: TestSpecification): number =>
-  longest.test(moduleId) ? 0 : project.name === "slow" ? 1 : 2;
+/** It opens so many sockets that the proxies of drills become slow, so it starts after the other slow files. */
+const floods = "floods.test.ts";
+
+function rankOf({ moduleId, project }: TestSpecification): number {
+  if (longest.test(moduleId)) return 0;
+  if (moduleId.endsWith(floods)) return 2;
+  return project.name === "slow" ? 1 : 3;
+}
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -38,21 +38,27 @@ export function connectionOwner(
   return undefined;
 }
 
+/**
+ * The last content of /proc/net/tcp. With thousands of sockets on the machine, one read takes so long that more connections
+ * arrive meanwhile. They share the next read, or the proxy would never catch up.
+ */
+let table = { text: "", readMs: Number.NEGATIVE_INFINITY };
+/** After this time, another connection may have the same ports. */
+const tableAgeMsMax = 1_000;
+
 function inodeOf(connection: DialledConnection): string | undefined {
   const local = hexAddress(connection.localAddress, connection.localPort);
   const remote = hexAddress(connection.remoteAddress, connection.remotePort);
-  let table: string;
-  try {
-    table = readFileSync("/proc/net/tcp", "utf8");
-  } catch {
-    return undefined;
+  const ends = `${local} ${remote}`;
+  if (performance.now() - table.readMs > tableAgeMsMax || !table.text.includes(ends)) {
+    try {
+      table = { text: readFileSync("/proc/net/tcp", "latin1"), readMs: performance.now() };
+    } catch {
+      return undefined; // whySendersAreUnknown reports this
+    }
   }
-  for (const line of table.split("\n")) {
-    if (!line.includes(local)) continue;
-    const fields = line.trim().split(/\s+/);
-    if (fields[1] === local && fields[2] === remote && fields[9] !== "0") return fields[9];
-  }
-  return undefined;
+  // The inode is the seventh field after the addresses. It is 0 for a closed socket.
+  return new RegExp(`${ends}(?: +\\S+){6} +([1-9]\\d*)`).exec(table.text)?.[1];
 }
 
 /** The kernel's format: the address bytes in host byte order as upper-case hex, then the port. */

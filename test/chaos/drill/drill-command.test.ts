@@ -170,7 +170,9 @@ test.skipIf(whyNoStockEtcd !== undefined)(
       const printed = await ended;
       return { ...printed, ...runIn(join(out, "steady-11-etcd")) };
     };
-    const { code, stdout } = await atMachineSpeed(drillPlanOf(faults, 2_000), onEtcd, (run) => run.code !== 0);
+    const { code, stdout } = await atMachineSpeed(drillPlanOf(faults, 2_000), onEtcd, (run) =>
+      run.stdout.includes("by itself"),
+    );
     const panic =
       /n\d ended by itself at \d+ ms \(exit code 2\); last log message: panic: tocommit\(\d+\) is out of range/;
     expect(stdout).toMatch(new RegExp(`violated members-stay-up: ${panic.source}`));

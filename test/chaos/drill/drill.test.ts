@@ -149,128 +149,123 @@ function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Targ
   return { kind: "etcd", binary: path };
 }
 
-// These drills mostly wait, so they run at the same time.
-describe.skipIf(whyNoStockEtcd !== undefined)(
-  `a drill on a stock etcd ${whyNoStockEtcd ?? ""}`,
-  { concurrent: true },
-  () => {
-    test("a killed leader is replaced, all checks hold, and nothing is left behind", async () => {
-      const plan = drillPlanOf(
-        [
-          { atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: true } },
-          { atMs: 2_000, fault: { fault: "restart", target: "all" } },
-        ],
-        2_200,
-      );
-      const isGapInOutage = ({
-        history,
-        plan: {
-          faults: [kill, restart],
-        },
-      }: RunResult): boolean => {
-        const gap = longestWriteGap(history);
-        return gap !== undefined && gap.toMs > (kill?.atMs ?? 0) && gap.fromMs < (restart?.atMs ?? 0);
-      };
-      const run = await atMachineSpeed(
-        plan,
-        (timed) => drill(timed, stockEtcd),
-        (it) => hasNewLeader(it) && isGapInOutage(it),
-      );
-      expect(failedChecks(run)).toEqual([]);
+describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
+  test("a killed leader is replaced, all checks hold, and nothing is left behind", async () => {
+    const plan = drillPlanOf(
+      [
+        { atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: true } },
+        { atMs: 2_000, fault: { fault: "restart", target: "all" } },
+      ],
+      2_200,
+    );
+    const isGapInOutage = ({
+      history,
+      plan: {
+        faults: [kill, restart],
+      },
+    }: RunResult): boolean => {
+      const gap = longestWriteGap(history);
+      return gap !== undefined && gap.toMs > (kill?.atMs ?? 0) && gap.fromMs < (restart?.atMs ?? 0);
+    };
+    const run = await atMachineSpeed(
+      plan,
+      (timed) => drill(timed, stockEtcd),
+      (it) => hasNewLeader(it) && isGapInOutage(it),
+    );
+    expect(failedChecks(run)).toEqual([]);
+    expect(faultsOf(run)).toEqual([
+      { fault: "kill", result: "done" },
+      { fault: "powerLoss", result: "skipped" },
+      { fault: "restart", result: "done" },
+      { fault: "healAll", result: "done" },
+    ]);
+    expect(leadersOf(run).length).toBeGreaterThan(1);
+    expect(isGapInOutage(run)).toBe(true);
+    expect(existsSync(join(run.logs, "n1.log"))).toBe(true);
+  });
+
+  test("members are added, promoted, made leader and removed under load", async () => {
+    await drillOfMembers(stockEtcd);
+  });
+
+  test("an isolated leader is replaced while clients still reach it", async () => {
+    const plan = drillPlanOf(
+      [
+        { atMs: 300, fault: { fault: "isolate", target: "leader" } },
+        { atMs: 1_800, fault: { fault: "healNetwork" } },
+      ],
+      2_000,
+    );
+    const run = await atMachineSpeed(plan, (timed) => drill(timed, stockEtcd), hasNewLeader);
+    expect(failedChecks(run)).toEqual([]);
+    expect(leadersOf(run).length).toBeGreaterThan(1);
+  });
+
+  test("a running cluster is not changed: a run without its faults is undecided, and existing keys are refused", async () => {
+    const cluster = await startCluster({ target: "etcd", timeoutMs: 240_000 });
+    try {
+      const endpoints = cluster.endpoints.map((url) => url.replace("http://", ""));
+      const plan = drillPlanOf([{ atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } }], 1_500);
+      const run = await drill(plan, { kind: "endpoints", endpoints });
       expect(faultsOf(run)).toEqual([
-        { fault: "kill", result: "done" },
-        { fault: "powerLoss", result: "skipped" },
-        { fault: "restart", result: "done" },
-        { fault: "healAll", result: "done" },
+        { fault: "kill", result: "skipped" },
+        { fault: "healAll", result: "skipped" },
       ]);
-      expect(leadersOf(run).length).toBeGreaterThan(1);
-      expect(isGapInOutage(run)).toBe(true);
-      expect(existsSync(join(run.logs, "n1.log"))).toBe(true);
-    });
+      const undecided = run.checks.filter(({ verdict }) => verdict !== "holds");
+      expect(undecided).toMatchObject([{ name: "faults", verdict: "unknown" }]);
+      expect(undecided[0]?.detail).toContain("all 1 faults of the plan were skipped");
+      expect(cluster.member("m1").state).toBe("running");
+      await fetch(`${cluster.endpoints[0]}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}' });
+      await expect(drill(plan, { kind: "endpoints", endpoints })).rejects.toThrow(/needs an empty key space/);
+    } finally {
+      await cluster.close();
+    }
+  });
 
-    test("members are added, promoted, made leader and removed under load", async () => {
-      await drillOfMembers(stockEtcd);
-    });
+  test("a member that refuses an empty disk late is replaced, and its end is no violation", async () => {
+    const plan = drillPlanOf(
+      [
+        { atMs: 500, fault: { fault: "wipeDisk", target: "follower" } },
+        { atMs: 1_000, fault: { fault: "restart", target: "all" } },
+      ],
+      1_500,
+    );
+    const run = await atMachineSpeed(
+      plan,
+      (timed) => drill(timed, refusingEtcd({ afterSeconds: 6 })),
+      (it) => /was removed/.test(detailsOf(it, /^restart/).join()),
+    );
+    expect(failedChecks(run)).toEqual([]);
+    expect(detailsOf(run, /^restart/)).toEqual([
+      expect.stringMatching(/refused to start on an empty disk and was removed and added again/),
+    ]);
+  });
 
-    test("an isolated leader is replaced while clients still reach it", async () => {
-      const plan = drillPlanOf(
-        [
-          { atMs: 300, fault: { fault: "isolate", target: "leader" } },
-          { atMs: 1_800, fault: { fault: "healNetwork" } },
-        ],
-        2_000,
-      );
-      const run = await atMachineSpeed(plan, (timed) => drill(timed, stockEtcd), hasNewLeader);
-      expect(failedChecks(run)).toEqual([]);
-      expect(leadersOf(run).length).toBeGreaterThan(1);
-    });
+  test("a member that refuses an empty disk without a majority does not delay the plan and is replaced later", async () => {
+    const plan = drillPlanOf(
+      [
+        { atMs: 500, fault: { fault: "kill", target: "n1", powerLoss: false } },
+        { atMs: 501, fault: { fault: "wipeDisk", target: "n2" } },
+        { atMs: 502, fault: { fault: "restart", target: "n2" } },
+        { atMs: 2_000, fault: { fault: "restart", target: "all" } },
+      ],
+      2_500,
+    );
+    const run = await atMachineSpeed(plan, (timed) => drill(timed, refusingEtcd({ afterSeconds: 0 })));
+    expect(failedChecks(run)).toEqual([]);
+    const [first = "", ...later] = detailsOf(run, /^(restart|heal)/);
+    expect(first).toContain("n2 refused to start on an empty disk; without a majority it cannot be replaced yet");
+    expect(later.join("; ")).toContain("n2 refused to start on an empty disk and was removed and added again");
+  });
 
-    test("a running cluster is not changed: a run without its faults is undecided, and existing keys are refused", async () => {
-      const cluster = await startCluster({ target: "etcd", timeoutMs: 240_000 });
-      try {
-        const endpoints = cluster.endpoints.map((url) => url.replace("http://", ""));
-        const plan = drillPlanOf([{ atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } }], 1_500);
-        const run = await drill(plan, { kind: "endpoints", endpoints });
-        expect(faultsOf(run)).toEqual([
-          { fault: "kill", result: "skipped" },
-          { fault: "healAll", result: "skipped" },
-        ]);
-        const undecided = run.checks.filter(({ verdict }) => verdict !== "holds");
-        expect(undecided).toMatchObject([{ name: "faults", verdict: "unknown" }]);
-        expect(undecided[0]?.detail).toContain("all 1 faults of the plan were skipped");
-        expect(cluster.member("m1").state).toBe("running");
-        await fetch(`${cluster.endpoints[0]}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}' });
-        await expect(drill(plan, { kind: "endpoints", endpoints })).rejects.toThrow(/needs an empty key space/);
-      } finally {
-        await cluster.close();
-      }
+  test("an unsupported fault is skipped with a reason, and an interrupted run ends in order", async () => {
+    const controller = new AbortController();
+    const plan = drillPlanOf([{ atMs: 100, fault: { fault: "clockJump", target: "n1", byMs: 1_000 } }], 60_000, 1);
+    const run = await drill(plan, stockEtcd, controller.signal, ({ type }) => {
+      if (type === "fault") controller.abort();
     });
-
-    test("a member that refuses an empty disk late is replaced, and its end is no violation", async () => {
-      const plan = drillPlanOf(
-        [
-          { atMs: 500, fault: { fault: "wipeDisk", target: "follower" } },
-          { atMs: 1_000, fault: { fault: "restart", target: "all" } },
-        ],
-        1_500,
-      );
-      const run = await atMachineSpeed(
-        plan,
-        (timed) => drill(timed, refusingEtcd({ afterSeconds: 6 })),
-        (it) => /was removed/.test(detailsOf(it, /^restart/).join()),
-      );
-      expect(failedChecks(run)).toEqual([]);
-      expect(detailsOf(run, /^restart/)).toEqual([
-        expect.stringMatching(/refused to start on an empty disk and was removed and added again/),
-      ]);
-    });
-
-    test("a member that refuses an empty disk without a majority does not delay the plan and is replaced later", async () => {
-      const plan = drillPlanOf(
-        [
-          { atMs: 500, fault: { fault: "kill", target: "n1", powerLoss: false } },
-          { atMs: 501, fault: { fault: "wipeDisk", target: "n2" } },
-          { atMs: 502, fault: { fault: "restart", target: "n2" } },
-          { atMs: 2_000, fault: { fault: "restart", target: "all" } },
-        ],
-        2_500,
-      );
-      const run = await atMachineSpeed(plan, (timed) => drill(timed, refusingEtcd({ afterSeconds: 0 })));
-      expect(failedChecks(run)).toEqual([]);
-      const [first = "", ...later] = detailsOf(run, /^(restart|heal)/);
-      expect(first).toContain("n2 refused to start on an empty disk; without a majority it cannot be replaced yet");
-      expect(later.join("; ")).toContain("n2 refused to start on an empty disk and was removed and added again");
-    });
-
-    test("an unsupported fault is skipped with a reason, and an interrupted run ends in order", async () => {
-      const controller = new AbortController();
-      const plan = drillPlanOf([{ atMs: 100, fault: { fault: "clockJump", target: "n1", byMs: 1_000 } }], 60_000, 1);
-      const run = await drill(plan, stockEtcd, controller.signal, ({ type }) => {
-        if (type === "fault") controller.abort();
-      });
-      expect(faultsOf(run)).toEqual([{ fault: "clockJump", result: "skipped" }]);
-      expect(run.checks.find(({ name }) => name === "run-complete")?.verdict).toBe("unknown");
-      expect(run.verdict).toBe("unknown");
-    });
-  },
-);
+    expect(faultsOf(run)).toEqual([{ fault: "clockJump", result: "skipped" }]);
+    expect(run.checks.find(({ name }) => name === "run-complete")?.verdict).toBe("unknown");
+    expect(run.verdict).toBe("unknown");
+  });
+});
