@@ -242,7 +242,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     expect(status).toHaveLength(3);
     for (const line of status) {
       expect(line).toMatch(
-        /^127\.0\.0\.1:\d+, [0-9a-f]{1,16}, 3\.6\.14, [\d.]+ [kM]?B, (true|false), false, \d+, \d+, \d+, $/,
+        /^127\.0\.0\.1:\d+, [0-9a-f]{1,16}, 3\.7\.1, [\d.]+ [kM]?B, (true|false), false, \d+, \d+, \d+, $/,
       );
     }
     expect(status.filter((line) => line.split(", ")[4] === "true")).toHaveLength(1);
