@@ -119,7 +119,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "API v2": versusEtcd("api-v2.ts"),
   failover: versusEtcd("failover.ts"),
   snapshot: versusEtcd("snapshot.ts"),
-  responsiveness: versusEtcd("responsiveness.ts"),
+  responsiveness: { file: "responsiveness.ts", args: ["--rounds", "1"], reference: "goal", rowsOf: compared },
   simulator,
   "programs in virtual time": programs,
   checking,

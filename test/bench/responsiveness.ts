@@ -5,9 +5,10 @@
  * Its heartbeats are 10 ms apart.
  *
  *     npx tsc -b && node --import tsx test/bench/responsiveness.ts [--keys 300000] [--value 64] [--rounds 2]
- *         [--calls get,watch,delete,...] [--dist <other checkout>/dist/faultline.js]
+ *         [--calls get,watch,delete,...] [--stock] [--dist <other checkout>/dist/faultline.js]
  *
- * Our cluster and a stock etcd, or with --dist another build of Faultline, are measured in turns.
+ * The silence is compared with a goal. With --stock or --dist, all figures are compared with a stock etcd or another build
+ * of Faultline, in turns. That takes more than eight minutes with etcd 3.4.
  */
 import { request } from "node:http";
 import { connect, createServer, type Server as ProxyServer, type Socket } from "node:net";
@@ -36,6 +37,7 @@ const { values } = parseArgs({
     value: { type: "string", default: "64" },
     rounds: { type: "string", default: "2" },
     calls: { type: "string" },
+    stock: { type: "boolean", default: false },
     dist: { type: "string" },
   },
 });
@@ -267,11 +269,13 @@ async function measure(measured: Measured, name: string): Promise<Figures> {
   return { silenceMs, putMs, tookMs };
 }
 
-const other: Target =
-  values.dist === undefined ? stock : { name: "other", command: [process.execPath, values.dist, "etcd"] };
+const silenceGoalMs = 100;
+const targets: Target[] = [ours];
+if (values.dist !== undefined) targets.push({ name: "other", command: [process.execPath, values.dist, "etcd"] });
+else if (values.stock) targets.push(stock);
 const started: Measured[] = [];
 try {
-  for (const target of [ours, other]) started.push(await start(target));
+  for (const target of targets) started.push(await start(target));
   for (const name of values.calls?.split(",") ?? Object.keys(calls)) {
     const worst = started.map(() => ({ silenceMs: 0, putMs: 0, tookMs: 0 }));
     const rounds = calls[name]?.empties === true ? 1 : Number(values.rounds);
@@ -285,14 +289,15 @@ try {
         }
       }
     }
-    const [own, reference] = worst;
-    if (own === undefined || reference === undefined) throw new Error("expected two clusters");
+    const [own, other] = worst;
+    if (own === undefined) throw new Error("no cluster was measured");
     const row = (what: string, field: keyof Figures): void =>
       print({
         ...{ what: `${what} ${calls[name]?.what}`, unit: "ms", better: "less" },
-        ...{ ours: own[field], reference: reference[field] },
+        ...{ ours: own[field], reference: other?.[field] ?? silenceGoalMs },
       });
     row("longest silence of the leader during", "silenceMs");
+    if (other === undefined) continue;
     row("longest put during", "putMs");
     row("duration of", "tookMs");
   }

@@ -5,7 +5,7 @@
  */
 import { execFileSync } from "node:child_process";
 
-/** Runs in a new process without the TypeScript loader. The 200 seeds include loading the simulator and warming up V8. */
+/** Runs in a new process without the TypeScript loader. The first 200 seeds include loading the simulator and warming up V8. */
 const measurement = `
 const measure = async (what, goalMs, count, work) => {
   const [startedMs, cpu] = [performance.now(), process.cpuUsage()];
@@ -18,7 +18,7 @@ const measure = async (what, goalMs, count, work) => {
 const { simulate } = await measure('import "faultline/sim"', 150, 1, () => import("faultline/sim"));
 const { Etcd3 } = await import("etcd3");
 const faults = ["partitions", "crashes", "pauses"];
-await measure("200 seeds of 50 successful calls of etcd3, with faults and checks", 5000, 1, () =>
+const seeds = () =>
   simulate({ seeds: 200, faults }, async ({ connect, sleep }) => {
     const etcd = new Etcd3(connect());
     for (let call = 0; call < 50; call++) {
@@ -26,8 +26,9 @@ await measure("200 seeds of 50 successful calls of etcd3, with faults and checks
       const attempt = () => (call % 2 === 0 ? etcd.put(key).value(call) : etcd.get(key)).then(() => true, () => false);
       while (!(await attempt())) await sleep(500);
     }
-  }),
-);
+  });
+await measure("200 seeds of 50 successful calls of etcd3, with faults: first test", 5000, 1, seeds);
+await measure("200 seeds of 50 successful calls of etcd3, with faults: further test", 5000, 1, seeds);
 await measure("a cluster of three members: start, final reads and checks", 5, 200, () =>
   simulate({ seeds: 200 }, () => {}),
 );
