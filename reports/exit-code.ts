@@ -12,8 +12,8 @@ export class UsageError extends Error {
 
 /** Returns the exit code for an error, and prints the error unless commander has printed it. */
 export function exitCodeOf(error: unknown): number {
-  // Errors are recognized by their names, because each bundle has its own copy of their classes.
-  if (error instanceof Error && error.name === "CommanderError" && "exitCode" in error) {
+  // Errors are recognized by their codes and names, because each bundle has its own copy of their classes.
+  if (error instanceof Error && "code" in error && String(error.code).startsWith("commander.") && "exitCode" in error) {
     return error.exitCode === 0 ? exitCodes.passed : exitCodes.usage;
   }
   if (error instanceof Error && error.name === "UsageError") {

@@ -47,3 +47,12 @@ test("with a very low limit of open files, the member names the limit and the to
     expect(withLowLimit(name, "version")).toMatchObject({ stderr: "", status: 0 });
   }
 });
+
+test.each(["sim", "drill", "check", "runbook"])(
+  "the built command %s exits with 0 for --help and with 2 for an unknown flag",
+  (command) => {
+    const codeOf = (flag: string) =>
+      spawnSync(process.execPath, [join(root, bin["faultline"] ?? "missing"), command, flag]).status;
+    expect([codeOf("--help"), codeOf("--no-such-flag")]).toEqual([0, 2]);
+  },
+);
