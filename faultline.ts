@@ -15,7 +15,7 @@ const groups: readonly CommandGroup[] = [
   {
     title: "Run a member",
     commands: {
-      etcd: "run one member, which any etcd client can use",
+      etcd: "run a member or a temporary cluster, which any etcd client can use",
       etcdctl: "read and write keys and manage a cluster, as etcd's etcdctl does",
       etcdutl: "work on data directories and snapshots, as etcd's etcdutl does",
       runbook: "try an operator's procedure on local members, or print it as a page",
