@@ -4,6 +4,7 @@
  * It knows nothing about clusters.
  */
 import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { resolve as absolute, join } from "node:path";
@@ -88,8 +89,11 @@ export class Supervisor {
     if (this.#closed) throw new Error(`${start.name} is not started: the supervisor is closed`);
     if (this.#runs.has(start.name)) throw new Error(`${start.name} is running already`);
     const log = openSync(start.logFile, "a");
+    // This process may be killed before it learns the child's id. The guard then finds the child by this value.
+    const startId = randomUUID();
+    this.#updateGuard(`kill -9 $(grep -ls ${startId} /proc/[0-9]*/environ | cut -d/ -f3)`);
     const child = spawn(start.command, [...start.args], {
-      env: { ...start.env },
+      env: { ...start.env, FAULTLINE_START_ID: startId },
       cwd: start.cwd,
       stdio: ["ignore", log, log],
       detached: true,
@@ -100,6 +104,7 @@ export class Supervisor {
       child.once("error", resolve);
     });
     if (child.pid !== undefined) this.#keep(start, child, child.pid);
+    else this.#updateGuard();
     const error = await failure;
     if (error !== undefined) throw new Error(`${start.command} cannot be run: ${error.message}`);
   }
@@ -191,10 +196,10 @@ export class Supervisor {
     this.#updateGuard();
   }
 
-  #updateGuard(): void {
+  #updateGuard(...moreKills: readonly string[]): void {
     const kills = [...this.#runs.values()].map(({ pid }) => `kill -9 ${pid}`);
     // A process that is being killed can still create a file, which makes the first removal fail.
     const removals = this.#directories.map(quoted).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
-    this.#guard.set([...kills, ...removals].join("; "));
+    this.#guard.set([...kills, ...moreKills, ...removals].join("; "));
   }
 }
