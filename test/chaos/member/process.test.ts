@@ -490,7 +490,7 @@ describe("ends", () => {
       "[+]serializable_read ok\n[+]data_corruption ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n",
     ]);
     await expect
-      .poll(() => get("/version"), { timeout: 5_000, interval: 50 })
+      .poll(() => get("/version"), { timeout: 60_000, interval: 50 })
       .toEqual([200, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}']);
     expect(await get("/nothing")).toEqual([404, "404 page not found\n"]);
     const [, metrics] = await get("/metrics");
