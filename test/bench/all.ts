@@ -4,7 +4,7 @@
  * load of the machine. Where no other program can be measured, the reference is a goal for an idle machine with two
  * cores.
  *
- *     npm run bench [-- --only NAME[,NAME…]]        all: about fifteen minutes
+ *     npm run bench [-- --only NAME[,NAME…]]        all: about twenty minutes
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
