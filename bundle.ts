@@ -67,9 +67,9 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     platform: "node",
     format: "cjs",
     target: "node20.19",
-    // Scripts call etcdctl in loops. The other bundles stay readable, because logs and errors name their lines.
+    // Shell scripts call etcdctl in loops. The other bundles stay readable, because logs and errors name their lines.
     ...(name === "etcdctl" ? { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 } : {}),
-    // A script cannot use `import()`.
+    // Code that node:vm runs cannot use `import()`.
     supported: { "dynamic-import": false },
     logOverride: { "empty-import-meta": "error" },
     banner: { js: '(function (module, require, __dirname) { "use strict";' },

@@ -40,7 +40,7 @@ export function isCurrent(name: string): boolean {
   return files.every((file) => statSync(join(builds, file)).mtimeMs <= writtenMs);
 }
 
-/** Like `require`, which cannot use stored bytecode in Node 20. The file contains the function around its code. */
+/** Replaces `require`, which cannot use stored bytecode in Node 20. A bundle is one function that returns its exports. */
 function runBundle<Module>(name: string): Module {
   const filename = bundlePath(name);
   const cachedData = existsSync(bytecodePath(name)) ? readFileSync(bytecodePath(name)) : undefined;

@@ -5,7 +5,7 @@
  */
 import { combine32 } from "../random.ts";
 import { checkHealedCluster } from "./healed-cluster.ts";
-import { defaultPlanOptions, type PlanOptions } from "./plan.ts";
+import { defaultPlanOptions } from "./plan.ts";
 import { reconnectFirstMember, restoreFirstMember } from "./restored-first-member.ts";
 import { ruleOf } from "./rules.ts";
 import { World } from "./world.ts";
@@ -13,8 +13,6 @@ import { World } from "./world.ts";
 export interface SearchOptions {
   readonly firstSeed: number;
   readonly runsMax: number;
-  /** Default: {@link defaultPlanOptions}. */
-  readonly plan?: PlanOptions;
 }
 
 export interface Finding {
@@ -36,13 +34,13 @@ export interface SearchResult {
 }
 
 export function search(options: SearchOptions): SearchResult {
-  const { firstSeed, runsMax, plan = defaultPlanOptions } = options;
+  const { firstSeed, runsMax } = options;
   let events = 0;
   let digest = 0;
   let runs = 0;
   while (runs < runsMax) {
     const seed = firstSeed + runs;
-    const world = new World(seed, plan);
+    const world = new World(seed, defaultPlanOptions);
     const finding = runOne(world, seed);
     runs += 1;
     events += world.events;

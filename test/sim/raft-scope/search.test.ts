@@ -1,6 +1,6 @@
 /*
- * Searches are limited by runs and not by time, so the results do not depend on the machine. They run as bundles, which
- * are several times faster than modules loaded by vitest.
+ * Searches are limited by runs and not by time, so the results do not depend on the machine. They run as bundles, so that
+ * each can contain a planted bug.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
