@@ -1,0 +1,88 @@
+/*
+ * Runs a small scope, either from a seed, which produces a plan, or from such a plan.
+ */
+import { InvariantViolation } from "../../core/index.ts";
+import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../scenarios/step-plan.ts";
+import { SimRandom } from "../random.ts";
+import { BrokenRule, type SmallScope, type StepWorld, type WorldStart } from "./small-scope.ts";
+
+export interface StepRun<Setup = unknown, Step = unknown> {
+  /** Ends with the step that broke a rule, if one did. */
+  readonly plan: StepPlan<Setup, Step>;
+  readonly events: number;
+  readonly digest: number;
+  readonly broken: { readonly rule: string; readonly text: string } | undefined;
+}
+
+/** After `at` steps, or milliseconds in a cluster, the run continues with the faults of another seed. */
+export interface Variation {
+  readonly at: number;
+  readonly seed: number;
+}
+
+export interface StepObserver {
+  readonly trace?: WorldStart<unknown>["trace"];
+  /** Called before each step with its number, from 1, and with undefined before the final checks. */
+  readonly onStep?: (number: number | undefined) => void;
+}
+
+/** @param options.variations in ascending order of `at` */
+export function runSeed<Setup, Step>(
+  scope: SmallScope<Setup, Step>,
+  seed: number,
+  options: StepObserver & { readonly variations?: readonly Variation[] } = {},
+): StepRun<Setup, Step> {
+  const setup = scope.generateSetup(new SimRandom(seed).fork("setup"));
+  const parts = [{ at: 0, seed }, ...(options.variations ?? [])];
+  return run(scope, { setup, seed, ...options }, (world, perform) => {
+    for (const [position, part] of parts.entries()) {
+      const until = parts[position + 1]?.at ?? Number.POSITIVE_INFINITY;
+      for (const step of world.generateSteps(new SimRandom(part.seed).fork("steps"))) if (perform(step) >= until) break;
+    }
+  });
+}
+
+export function runSteps<Setup, Step>(
+  scope: SmallScope<Setup, Step>,
+  { setup, seed, steps }: StepPlan<Setup, Step>,
+  observer: StepObserver = {},
+): StepRun<Setup, Step> {
+  return run(scope, { setup, seed, ...observer }, (_world, perform) => steps.forEach(perform));
+}
+
+/** @param drive calls `perform` for each step, which returns the number of steps so far */
+function run<Setup, Step>(
+  scope: SmallScope<Setup, Step>,
+  { setup, seed, trace, onStep }: StepObserver & { readonly setup: Setup; readonly seed: number },
+  drive: (world: StepWorld<Step>, perform: (step: Step) => number) => void,
+): StepRun<Setup, Step> {
+  const steps: Step[] = [];
+  let world: StepWorld<Step> | undefined;
+  let broken: StepRun["broken"];
+  try {
+    world = scope.start({ setup, seed, trace });
+    drive(world, (step) => {
+      steps.push(step);
+      onStep?.(steps.length);
+      world?.perform(step);
+      return steps.length;
+    });
+    onStep?.(undefined);
+    world.finish();
+  } catch (error) {
+    broken = brokenRuleOf(error);
+  }
+  return {
+    plan: { format: stepPlanFormat, version: stepPlanVersion, scope: scope.name, seed, setup, steps },
+    events: world?.events ?? 0,
+    digest: (world?.digest ?? 0) >>> 0,
+    broken,
+  };
+}
+
+/** Any error fails the run, as it would end a real member. */
+function brokenRuleOf(error: unknown): StepRun["broken"] {
+  if (error instanceof BrokenRule) return { rule: error.rule, text: error.message };
+  if (error instanceof InvariantViolation) return { rule: "assertion", text: error.message };
+  return { rule: "exception", text: (error instanceof Error && error.stack) || String(error) };
+}

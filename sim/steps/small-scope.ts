@@ -1,0 +1,56 @@
+/*
+ * The interface of a small scope. Searching, shrinking, replaying and reporting use nothing else of a scope.
+ */
+import type { Random } from "../../core/index.ts";
+import type { Plan } from "../../scenarios/plan.ts";
+import type { Shape } from "../../scenarios/shape.ts";
+import type { SmallScopeName, StepPlan } from "../../scenarios/step-plan.ts";
+
+export interface SmallScope<Setup = unknown, Step = unknown> {
+  readonly name: SmallScopeName;
+  /** These validate a plan file. A valid plan must not break a rule on a correct core. */
+  readonly setupShape: Shape;
+  readonly stepShape: Shape;
+  generateSetup(random: Random): Setup;
+  start(options: WorldStart<Setup>): StepWorld<Step>;
+  /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
+  toCluster(plan: StepPlan<Setup, Step>, attempt: number): Plan;
+}
+
+export interface WorldStart<Setup> {
+  readonly setup: Setup;
+  readonly seed: number;
+  /** Receives a line for each event. Tracing must not change the run. */
+  readonly trace: ((line: string) => void) | undefined;
+}
+
+export interface StepWorld<Step> {
+  /** Inputs that core has handled. */
+  readonly events: number;
+  /** 32-bit hash of all events. */
+  readonly digest: number;
+  /**
+   * Chooses a mix of faults and generates the remaining steps. Each step is performed before the next one is requested.
+   * The generator may read the world, but must not change it, because a replay has no generator. A variation of a run
+   * calls this method again in the middle of the run.
+   */
+  generateSteps(random: Random): Iterable<Step>;
+  /**
+   * Ignores a step that is impossible in the current state, or that breaks an assumption of core.
+   *
+   * @throws BrokenRule
+   */
+  perform(step: Step): void;
+  /** Runs the checks that follow the last step. @throws BrokenRule */
+  finish(): void;
+}
+
+export class BrokenRule extends Error {
+  /** Constant name, for example "voted-twice". */
+  readonly rule: string;
+
+  constructor(rule: string, text: string) {
+    super(text);
+    this.rule = rule;
+  }
+}
