@@ -8,6 +8,7 @@
  * A vote or an acknowledgement never leaves before the write it depends on is durable. A member applies only entries
  * that are in its own log.
  */
+
 import { releaseText } from "./apply/cluster-version.ts";
 import { encodeCommand } from "./apply/command.ts";
 import type { Applied, StateMachine } from "./apply/state-machine.ts";
@@ -16,6 +17,7 @@ import { refusalOfRoot } from "./auth/access.ts";
 import type { Credential } from "./auth/identity.ts";
 import type { MemberConfig } from "./config.ts";
 import type { MemberCounts } from "./counts.ts";
+import { reached } from "./coverage/reached.ts";
 import type { RefusalName } from "./errors.ts";
 import type { LogIndex, MemberId, Revision, WriteId } from "./ids.ts";
 import type { Input } from "./input.ts";
@@ -471,10 +473,12 @@ export class Member {
         this.#snapshots.handleReply(message);
         return;
       case "memberRemoved":
+        reached("membership/removal-learned-from-peer");
         if (message.to === this.#identity.memberId) this.#memberRemoval.begin();
         return;
       case "proposalRefused":
         if (message.incarnation === this.#incarnation) {
+          reached("proposal/refused-by-leader");
           const settled = this.#proposals.refused(message.proposal, message.refusal);
           if (settled !== undefined) this.#requestHandler.answer(settled);
         }
@@ -496,6 +500,7 @@ export class Member {
         else this.#outbox.send({ type: "memberRemoved", from: message.to, to: message.from });
         return;
       case "append":
+        reached("snapshot/append-during-install", this.#snapshots.isInstalling);
         // The log is about to restart after an installed snapshot. The leader will send these entries again.
         if (!this.#snapshots.isInstalling) this.#raft.step(message);
         return;
@@ -600,6 +605,7 @@ export class Member {
   #servePostponed(): void {
     if (this.#reads.hasPostponed && !this.#outbox.isFull) {
       for (const { requestId, request, credential } of this.#reads.takePostponed()) {
+        reached("read/postponed");
         this.#requestHandler.serve(requestId, request, credential, this.#nowMs);
         if (this.#outbox.isFull) break;
       }
@@ -618,6 +624,7 @@ export class Member {
 
   /** Lease calls have their own timeout. */
   #timeOut(read: Read): void {
+    reached("read/timed-out");
     if (read.type === "request") this.#outbox.refuse(read.requestId, "timedOut");
   }
 

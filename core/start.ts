@@ -2,10 +2,12 @@
  * Starts a member from its disk: opens the backend, reads the log, and refuses a disk that does not fit the member. Log
  * entries after the backend's applied index are applied again once they are committed.
  */
+
 import { compareReleases, releaseOf } from "./apply/cluster-version.ts";
 import { forceNewCluster } from "./apply/force-new-cluster.ts";
 import { StateMachine } from "./apply/state-machine.ts";
 import { checkMemberConfig } from "./config.ts";
+import { reached } from "./coverage/reached.ts";
 import { hexOf, type MemberId } from "./ids.ts";
 import { Member, type MemberOptions } from "./member.ts";
 import type { Output } from "./output.ts";
@@ -51,6 +53,8 @@ export function startMember(start: MemberStart): MemberStarted {
   if (version !== undefined && compareReleases(own, version) < 0) {
     return { ok: false, reason: "invalid downgrade; server version is lower than determined cluster version" };
   }
+  reached("version/started-ahead-of-cluster", version !== undefined && compareReleases(own, version) > 0);
+  reached("version/started-during-downgrade", machine.cluster.downgrade.enabled);
   const applied = { index: machine.appliedIndex, term: machine.appliedTerm };
   const { segments, identity, config } = start;
   const { configuration } = machine.membership;
@@ -76,6 +80,8 @@ export function startMember(start: MemberStart): MemberStarted {
       ? forceNewCluster({ memberId, membership: machine.membership, log: opened })
       : opened;
   if (!log.ok) return log;
+  reached("membership/started-in-joint-configuration", configuration.outgoing.length > 0);
+  reached("membership/new-cluster-forced", start.forceNewCluster === true);
   return { ok: true, ...Member.start(start, machine, log), doubtful: log.doubtful };
 }
 

@@ -2,7 +2,7 @@
  * The format of a scenario file: plain data and pure functions, independent of both worlds. A scenario and a seed give
  * a plan (generate-plan.ts), and a world runs the plan.
  */
-import type { MemberConfig, Random } from "../core/index.ts";
+import type { CoveragePoint, MemberConfig, Random } from "../core/index.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { ExpectedViolation, PlannedClient, PlannedWatch } from "./plan.ts";
 
@@ -41,6 +41,8 @@ export interface Scenario {
   readonly name: string;
   /** The guarantee that the scenario verifies, in one sentence. */
   readonly why: string;
+  /** The coverage points that the scenario exists for. Its simulations must reach each one in some of their seeds. */
+  readonly reaches?: readonly CoveragePoint[];
   readonly worlds: readonly World[];
   /** The reason if `worlds` lacks one of the two. */
   readonly worldsWhy?: string;

@@ -4,8 +4,10 @@
  * Reads continue. The member of an alarm need not exist. There is at most one record per member and kind.
  * Source: etcd v3 API, Alarm; stored form: etcd's AlarmMember (field 1 member, 2 kind) as key, empty value.
  */
+
 import { assert } from "../assert.ts";
 import { emptyBytes } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, type MemberId, memberIdOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
@@ -33,6 +35,7 @@ export class Alarms {
       records.push(decodeAlarm(key));
       return true;
     });
+    reached("maintenance/alarm-loaded", records.length > 0);
     this.#set(records.sort(compareAlarms));
   }
 
@@ -51,12 +54,14 @@ export class Alarms {
     const known = this.#active.some((other) => compareAlarms(other, record) === 0);
     if (request.action === "activate") {
       if (!known) {
+        reached("maintenance/no-space-alarm-raised", alarm === "noSpace");
         this.#backend.put("alarm", encodeAlarm(record), emptyBytes);
         this.#set([...this.#active, record].sort(compareAlarms));
       }
       return [record];
     }
     if (!known) return [];
+    reached("maintenance/alarm-disarmed");
     this.#backend.delete("alarm", encodeAlarm(record));
     this.#set(this.#active.filter((other) => compareAlarms(other, record) !== 0));
     return [record];

@@ -9,8 +9,10 @@
  *
  * Source: etcd lifecycle, Cluster and storage version; API, Downgrade.
  */
+
 import { assert } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { hexOf, type MemberId } from "../ids.ts";
 import type { Backend } from "../ports.ts";
@@ -78,6 +80,8 @@ export class ClusterVersion {
   setVersion(version: string): void {
     const release = releaseOf(version);
     assert(release !== undefined, "a decided cluster version is a release");
+    reached("version/raised", this.#version !== undefined && compareReleases(release, this.#version) > 0);
+    reached("version/lowered", this.#version !== undefined && compareReleases(release, this.#version) < 0);
     this.#version = release;
     this.#backend.put("cluster", versionKey, utf8Encode(version));
   }
@@ -118,6 +122,7 @@ export class ClusterVersion {
     const [lowest] = versions;
     const highest = versions.at(-1);
     if (lowest === undefined || highest === undefined) return undefined;
+    reached("version/mixed-releases", compareReleases(lowest, highest) < 0);
     const current = this.#version;
     const target = this.#downgrade.enabled ? releaseOf(this.#downgrade.targetVersion) : undefined;
     if (target !== undefined && current !== undefined) {

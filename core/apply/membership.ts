@@ -8,8 +8,10 @@
  * written by hand and read from the key. `wasVoter` is not etcd's, because etcd has no demotion. Source: etcd v3 API,
  * Cluster; etcd's backend contents, bucket members.
  */
+
 import { assert, unreachable } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
@@ -90,6 +92,7 @@ export class Membership {
   /** Applies one change. A refused change has no effect. */
   apply(request: ConfigurationRequest): { ok: true; answer: Answer } | { ok: false; refusal: RefusalName } {
     const refusal = this.refusalOf(request);
+    reached("membership/committed-change-refused", refusal !== undefined);
     if (refusal !== undefined) return { ok: false, refusal };
     if (request.type === "memberReconfigure") return this.#enter(request);
     if (request.type === "leaveJoint") return this.#leave();
@@ -98,6 +101,7 @@ export class Membership {
       case "memberAdd": {
         const { peerUrls, isLearner } = request;
         const member: MemberRecord = { memberId, name: "", peerUrls, clientUrls: [], isLearner };
+        reached("membership/member-added");
         this.#store(member);
         this.#known = [...this.#known, member].sort(compareMembers);
         return { ok: true, answer: { type: "memberAdd", member, members: this.#known } };
@@ -110,6 +114,7 @@ export class Membership {
         this.#change(memberId, { peerUrls: request.peerUrls });
         return { ok: true, answer: { type: "memberUpdate", members: this.#known } };
       case "memberPromote":
+        reached("membership/learner-promoted");
         this.#change(memberId, { isLearner: false });
         return { ok: true, answer: { type: "memberPromote", members: this.#known } };
       default:
@@ -159,6 +164,7 @@ export class Membership {
 
   /** Does nothing if the joint configuration was already left. */
   #leave(): { ok: true; answer: Answer } {
+    reached("membership/joint-configuration-left", this.#joint !== undefined);
     for (const memberId of this.#joint?.leaving ?? []) this.#remove(memberId);
     this.#joint = undefined;
     this.#backend.delete("cluster", jointKey);
@@ -166,6 +172,7 @@ export class Membership {
   }
 
   #remove(memberId: MemberId): void {
+    reached("membership/member-removed");
     const key = utf8Encode(hexOf(memberId));
     this.#backend.delete("members", key);
     this.#backend.put("membersRemoved", key, utf8Encode("removed"));

@@ -6,6 +6,7 @@
  * Each entry writes its index, and its term when that has changed, in the same backend batch as its last change. So
  * after a crash the backend itself shows where to continue, and no entry is applied twice.
  */
+
 import { assert, unreachable } from "../assert.ts";
 import { refusalOfCall } from "../auth/access.ts";
 import { AuthStore } from "../auth/auth-store.ts";
@@ -14,6 +15,7 @@ import { bytesOfCount, readCount } from "../byte-io.ts";
 import { utf8Encode } from "../bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import { type KeyCounts, newKeyCounts } from "../counts.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import {
   indexOf,
@@ -235,6 +237,8 @@ export class StateMachine {
   /** Checks alarms before permissions, so a client without permission also learns of a full disk. */
   #refused(identity: Identity, request: StateRequest): Outcome<Answer> | undefined {
     const refusal = this.alarms.refusalOf(request) ?? this.#refusalByAuth(identity, request);
+    reached("maintenance/committed-write-met-alarm", refusal === "noSpace");
+    reached("auth/committed-write-denied", refusal === "permissionDenied");
     return refusal === undefined ? undefined : refused(refusal);
   }
 
@@ -321,10 +325,12 @@ export class StateMachine {
 
   /** Deletes the lease and its keys, in byte order and in one revision. Without keys there is no new revision. */
   *#revoke({ leaseId }: LeaseRevokeRequest): Sliced<Outcome<Answer>> {
+    reached("lease/revoke-of-missing-lease", !this.lessor.has(leaseId));
     if (!this.lessor.has(leaseId)) return refused("leaseNotFound");
     for (const text of yield* this.lessor.sortedKeysOf(leaseId)) {
       const existed = this.store.deleteKey(text, undefined);
       assert(existed, "a key attached to a lease is live");
+      reached("lease/revoke-deleted-key");
       this.lessor.detach(text);
       this.counts.deletes += 1;
       yield costOf(1, text.length);

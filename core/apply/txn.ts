@@ -12,9 +12,11 @@
  * so they run in slices.
  * Source: etcd v3 API, KV.Put, KV.DeleteRange, KV.Txn.
  */
+
 import { assert, unreachable } from "../assert.ts";
 import { compareBytes, textOfBytes } from "../bytes.ts";
 import type { KeyCounts } from "../counts.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { noLease, type Revision, revisionOf } from "../ids.ts";
 import type { Lessor } from "../lease/lessor.ts";
@@ -55,6 +57,7 @@ export type Outcome<Body> =
 /** Applies a put outside a transaction. The lease is checked before the key. */
 export function applyPut(space: KeySpace, request: PutRequest): Outcome<PutAnswer> {
   const refusal = refusalOfLease(space, request) ?? refusalOfMissingKey(space, request);
+  reached("lease/put-with-missing-lease", refusal === "leaseNotFound");
   return refusal === undefined ? { ok: true, answer: put(space, request) } : { ok: false, refusal };
 }
 
@@ -71,6 +74,7 @@ export function* applyDeleteRange(space: KeySpace, request: DeleteRangeRequest):
 export function* applyTxn(space: KeySpace, request: TxnRequest): Sliced<Outcome<TxnAnswer>> {
   const path = yield* choosePath(space.store, request);
   const refusal = refusalOfPath(space, request, path);
+  reached("mvcc/transaction-refused", refusal !== undefined);
   if (refusal !== undefined) return { ok: false, refusal };
   const answer = yield* runPath(space, request, path);
   if (operationCount(answer) > 1) space.counts.txns += 1;
@@ -203,6 +207,7 @@ function* runPath(space: KeySpace, request: TxnRequest, path: Path): Sliced<TxnA
     assert(operation.type !== "empty", "an empty operation is refused before it is replicated");
     switch (operation.type) {
       case "txn":
+        reached("mvcc/nested-transaction");
         // The answer of a nested transaction has an empty header: revision 0.
         responses.push({
           revision: revisionOf(0),
@@ -212,6 +217,7 @@ function* runPath(space: KeySpace, request: TxnRequest, path: Path): Sliced<TxnA
       case "range": {
         space.counts.ranges += 1;
         const at = operation.revision > 0 ? operation.revision : space.store.readRevision;
+        reached("mvcc/transaction-read-after-write", at > space.store.currentRevision);
         responses.push(responseOf(space, yield* space.store.rangeAt(operation, at)));
         break;
       }
@@ -249,6 +255,7 @@ function put(space: KeySpace, request: PutRequest): PutAnswer {
   const old = wantsOld ? store.get(request.key) : undefined;
   const value = request.ignoreValue && old !== undefined ? old.value : request.value;
   const lease = request.ignoreLease && old !== undefined ? old.lease : request.lease;
+  reached("lease/kept-by-put", request.ignoreLease && lease !== noLease);
   store.put(request.key, value, lease);
   counts.puts += 1;
   counts.putBytes += request.key.length + value.length;

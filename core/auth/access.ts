@@ -11,8 +11,10 @@
  * 3. The revoke deletes keys that this user may not write.
  * Source: etcd v3 API, Auth, permission check.
  */
+
 import { unreachable } from "../assert.ts";
 import { textOfBytes } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { type LeaseId, noLease } from "../ids.ts";
 import type { DeleteRangeRequest, KeyRange, PutRequest, Request, TxnOperation, TxnRequest } from "../request.ts";
@@ -109,6 +111,7 @@ export function refusalOfShownKeys(
 function rightsOf(auth: AuthStore, identity: Identity): UserRights | RefusalName {
   if (identity.type === "member") return allRights;
   if (identity.type === "anonymous") return "userEmpty";
+  reached("auth/identity-outdated", identity.authRevision < auth.revision);
   if (identity.authRevision < auth.revision) return "authOldRevision";
   return auth.rightsOf(identity.name) ?? "permissionDenied";
 }

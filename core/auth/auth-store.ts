@@ -7,10 +7,12 @@
  * them again. So a member that has restarted decides like the others.
  * Source: etcd v3 API, Auth, state and management calls.
  */
+
 import { assert, unreachable } from "../assert.ts";
 import { bytesOfCount, readCount } from "../byte-io.ts";
 import { compareBytes, emptyBytes, utf8Encode } from "../bytes.ts";
 import { authBounds, type MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import { crc32c } from "../crc32c.ts";
 import type { RefusalName } from "../errors.ts";
 import type { Backend, Bucket } from "../ports.ts";
@@ -53,11 +55,13 @@ export class AuthStore {
 
   /** Replaces the state by that of the backend. Drops all tokens, because their users may no longer exist. */
   reload(): void {
+    reached("auth/tokens-dropped-by-snapshot", this.tokens.count > 0);
     this.tokens.clear();
     this.#rights.clear();
     this.#users.clear();
     this.#roles.clear();
     this.#enabled = this.#backend.get("auth", enabledKey)?.[0] === 1;
+    reached("auth/loaded-enabled", this.#enabled);
     const revision = this.#backend.get("auth", revisionKey);
     this.#revision = revision === undefined ? 1 : readCount(revision, 0);
     const all = { from: openEnd, to: undefined };
@@ -159,6 +163,7 @@ export class AuthStore {
         return undefined;
       case "authenticate":
         if (!this.#enabled) return "authNotEnabled";
+        reached("auth/change-during-login", change.checkedRevision !== this.#revision);
         // The password may have changed since it was checked.
         if (change.checkedRevision !== this.#revision) return "authOldRevision";
         return this.#users.has(change.name) ? undefined : "authFailed";
@@ -225,6 +230,7 @@ export class AuthStore {
         return false;
       case "authDisable":
         if (!this.#enabled) return false;
+        reached("auth/disabled");
         this.#setEnabled(false);
         this.tokens.clear();
         return true;
@@ -259,6 +265,7 @@ export class AuthStore {
         this.#backend.delete("authRoles", utf8Encode(change.role));
         for (const name of this.userNames) {
           const user = this.#knownUser(name);
+          reached("auth/granted-role-deleted", user.roles.includes(change.role));
           if (user.roles.includes(change.role)) this.#takeRole(user, change.role);
         }
         return true;
@@ -270,6 +277,7 @@ export class AuthStore {
         return true;
       }
       case "roleRevokePermission":
+        reached("auth/permission-revoked", this.#enabled);
         this.#storeRole({ name: change.role, permissions: this.#permissionsExcept(change.role, change) });
         return true;
       default:

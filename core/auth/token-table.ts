@@ -4,6 +4,7 @@
  * after a restart a member knows none, and its clients must authenticate again. Source: etcd v3 API, Auth, identity of
  * a call.
  */
+import { reached } from "../coverage/reached.ts";
 
 interface Known {
   readonly user: string;
@@ -30,6 +31,7 @@ export class TokenTable {
     this.#forgetExpired(nowMs);
     if (this.#known.size >= this.#max) {
       for (const oldest of this.#known.keys()) {
+        reached("auth/token-evicted");
         this.#known.delete(oldest);
         break;
       }
@@ -42,6 +44,7 @@ export class TokenTable {
     const known = this.#known.get(token);
     if (known === undefined) return undefined;
     this.#known.delete(token);
+    reached("auth/token-expired", known.expiryMs <= nowMs);
     if (known.expiryMs <= nowMs) return undefined;
     known.expiryMs = nowMs + this.#ttlMs;
     this.#known.set(token, known);
@@ -50,6 +53,7 @@ export class TokenTable {
 
   dropUser(user: string): void {
     for (const [token, known] of this.#known) {
+      reached("auth/token-revoked", known.user === user);
       if (known.user === user) this.#known.delete(token);
     }
   }

@@ -15,10 +15,12 @@
  * An expired lease cannot be renewed: the answer is 0. Otherwise a client could be told that its lease is valid while
  * the revoke, already proposed, deletes its keys. Source: etcd v3 API, Lease.
  */
+
 import { assert, at } from "../assert.ts";
 import { bytesOfId } from "../byte-io.ts";
 import { type MemberConfig, memberConfigFields } from "../config.ts";
 import { type LeaseCounts, newLeaseCounts, noteGrant } from "../counts.ts";
+import { reached } from "../coverage/reached.ts";
 import { compareIds, type LeaseId, noLease } from "../ids.ts";
 import type { Backend } from "../ports.ts";
 import { type Sliced, sortSliced } from "../sliced.ts";
@@ -90,6 +92,7 @@ export class Lessor {
       this.#leases.set(leaseId, newLease(leaseId, ttlSeconds, remainingTtlSeconds));
       return true;
     });
+    reached("lease/attachments-loaded", attachments.size > 0);
     for (const [text, leaseId] of attachments) {
       if (this.#leases.has(leaseId)) this.attach(leaseId, text);
     }
@@ -117,6 +120,7 @@ export class Lessor {
     assert(leaseId !== noLease, "a lease is given its id before it is replicated");
     // Not the configured maximum, which may differ between members: all members must decide alike.
     if (ttlSeconds > memberConfigFields.leaseTtlMaxSeconds.max) return { ok: false, refusal: "leaseTtlTooLarge" };
+    reached("lease/id-in-use", this.#leases.has(leaseId));
     if (this.#leases.has(leaseId)) return { ok: false, refusal: "leaseExists" };
     const lease = newLease(leaseId, Math.max(ttlSeconds, 1), 0);
     this.#leases.set(leaseId, lease);
@@ -153,6 +157,7 @@ export class Lessor {
     const lease = this.#leases.get(leaseId);
     assert(lease !== undefined, "a key is attached to a lease that exists");
     if (this.#leaseOfKey.get(text) === leaseId) return;
+    reached("lease/key-moved", this.#leaseOfKey.has(text));
     this.detach(text);
     this.#leaseOfKey.set(text, leaseId);
     lease.keys.add(text);
@@ -169,6 +174,7 @@ export class Lessor {
   checkpoint(leaseId: LeaseId, remainingTtlSeconds: number): void {
     assert(remainingTtlSeconds >= 0, "a checkpoint records no negative time", remainingTtlSeconds);
     const lease = this.#leases.get(leaseId);
+    reached("lease/checkpoint-after-revoke", lease === undefined);
     if (lease === undefined) return;
     if (remainingTtlSeconds > 0 && lease.checkpointsSent > 0) lease.checkpointsSent -= 1;
     lease.remainingTtlSeconds = Math.min(remainingTtlSeconds, lease.ttlSeconds);
@@ -192,9 +198,11 @@ export class Lessor {
     this.demote();
     this.#primary = true;
     const leases = [...this.#leases.values()];
+    reached("lease/inherited", leases.length > 0);
     for (const lease of leases) {
       const seconds = lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
       lease.expiryMs = nowMs + seconds * 1_000 + extendMs;
+      reached("lease/resumed-from-checkpoint", lease.remainingTtlSeconds > 0);
       lease.checkpointsSent = 0;
     }
     leases.sort(compareExpiries);
@@ -203,6 +211,7 @@ export class Lessor {
     for (let place = 0; place < leases.length; place++) {
       const lease = at(leases, place);
       const earlier = leases[place - perSecond];
+      reached("lease/expiries-spread", earlier !== undefined && earlier.expiryMs + 1_000 > lease.expiryMs);
       if (earlier !== undefined) lease.expiryMs = Math.max(lease.expiryMs, earlier.expiryMs + 1_000);
       this.#schedule(lease, lease.expiryMs, nowMs);
     }
@@ -228,12 +237,19 @@ export class Lessor {
   renew(leaseId: LeaseId, nowMs: number): number {
     assert(this.#primary, "only the primary renews leases");
     const lease = this.#leases.get(leaseId);
+    reached("lease/renewal-after-expiry", lease !== undefined && lease.expiryMs <= nowMs);
     if (lease === undefined || lease.expiryMs <= nowMs) return 0;
     lease.expiryMs = nowMs + lease.ttlSeconds * 1_000;
     this.#queue.move(lease, lease.expiryMs);
     this.#scheduleCheckpoint(lease, nowMs);
     this.counts.renewed += 1;
     return lease.ttlSeconds;
+  }
+
+  /** Whether {@link expired} would return a lease. */
+  hasExpired(nowMs: number): boolean {
+    const { first } = this.#queue;
+    return first !== undefined && first.dueMs <= nowMs;
   }
 
   /** Remaining time in whole seconds (0 when expired); undefined when the lease is unknown. */
@@ -260,6 +276,8 @@ export class Lessor {
       const first = this.#queue.first;
       if (first === undefined || first.dueMs > nowMs) break;
       due.push(first.leaseId);
+      reached("lease/expired");
+      reached("lease/revoke-repeated", first.dueMs !== this.#leases.get(first.leaseId)?.expiryMs);
       this.#queue.move(first, nowMs + revokeRetryMs);
     }
     return due;

@@ -12,7 +12,9 @@
  *
  * Source: etcd v3 API, KV.Compact; meta keys scheduledCompactRev and finishedCompactRev.
  */
+
 import { utf8Encode } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import { crc32c } from "../crc32c.ts";
 import type { Backend } from "../ports.ts";
 import type { CompactionHash } from "./hash.ts";
@@ -66,11 +68,13 @@ export class Compaction {
     const scheduled = this.#recordedRevision(scheduledKey);
     this.#rewind();
     this.#target = scheduled > this.finishedRevision ? scheduled : undefined;
+    reached("mvcc/compaction-resumed", this.#target !== undefined);
     return Math.max(scheduled, this.finishedRevision);
   }
 
   /** Records the target; {@link step} does the work. The revision must be above every earlier target. */
   start(revision: number): void {
+    reached("mvcc/compaction-overtaken", this.#target !== undefined);
     this.#backend.put("meta", scheduledKey, encodeRevision(revision, 0, false));
     this.#target = revision;
     this.#rewind();
@@ -95,6 +99,7 @@ export class Compaction {
     this.counts.pieces += 1;
     this.counts.entries += dropped.length;
     if (next !== undefined) {
+      reached("mvcc/compaction-took-several-steps");
       this.#cursor = next;
       return;
     }
@@ -117,6 +122,7 @@ export class Compaction {
     const key = this.#index.get(text);
     if (key === undefined) return false;
     if (key.compact(target)) {
+      reached("mvcc/deleted-key-compacted");
       this.#index.remove(text);
       return false;
     }

@@ -4,7 +4,9 @@
  * revision has its own fields, because most keys have only one and most reads need only that one.
  * Source: etcd data model (generations, compaction of a key).
  */
+
 import { assert } from "../assert.ts";
+import { reached } from "../coverage/reached.ts";
 
 export class KeyIndex {
   /** The key, with one character per byte; see textOfBytes. */
@@ -109,7 +111,9 @@ export class KeyIndex {
     const position = this.findAt(compactRevision);
     if (position < 0) return false;
     const dropsTombstone = this.isTombstoneAt(position) && this.mainAt(position) < compactRevision;
+    reached("mvcc/compaction-at-tombstone", !dropsTombstone && this.isTombstoneAt(position));
     if (dropsTombstone && position === this.newest) return true;
+    reached("mvcc/earlier-generation-compacted", dropsTombstone);
     const dropped = dropsTombstone ? position + 1 : position;
     if (dropped > 0 && this.#older !== undefined) {
       this.#older = dropped === this.#older.length >> 1 ? undefined : this.#older.slice(dropped * 2);

@@ -9,10 +9,12 @@
  *
  * Source: etcd v3 API, revision model, KV.Range, KV.Compact.
  */
+
 import { assert } from "../assert.ts";
 import { ByteSlab } from "../byte-slab.ts";
 import { bytesOfText, emptyBytes, textOfBytes } from "../bytes.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { type LeaseId, noLease, type Revision, revisionOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
@@ -156,6 +158,8 @@ export class Store implements HistorySource {
   /** Returns why a read at that revision is refused; undefined when it is allowed. ≤ 0: the current revision. */
   refusalAt(revision: number): RefusalName | undefined {
     if (revision > this.#current) return "futureRevision";
+    reached("mvcc/read-of-compacted-revision", revision > 0 && revision < this.#compacted);
+    reached("mvcc/read-at-compact-revision", revision > 0 && revision === this.#compacted);
     return revision > 0 && revision < this.#compacted ? "compacted" : undefined;
   }
 
@@ -256,6 +260,7 @@ export class Store implements HistorySource {
   }
 
   valueAt(key: Uint8Array, revision: Revision): KeyValue | undefined {
+    reached("watch/previous-value-compacted", revision < this.#compacted);
     if (revision < this.#compacted) return undefined;
     const found = this.#index.get(textOfBytes(key));
     const position = found?.findAt(revision) ?? -1;
@@ -363,6 +368,7 @@ export class Store implements HistorySource {
    * compact revision until the last one.
    */
   *hashAt(revision: number): Sliced<StoredHash> {
+    reached("maintenance/hash-during-compaction", this.#compaction.isPending);
     const compactRevision = this.#compacted;
     // Revisions below 1 have no entries, so this is the hash of nothing, not of the current state.
     if (revision < 0) return { hash: hashOfNothing, compactRevision, hashRevision: revision };
@@ -445,6 +451,7 @@ export class Store implements HistorySource {
   /** The current request continues in a later step, so the world may commit the changes made so far. */
   suspend(): void {
     if (this.#isMarked || this.#changes.length === 0) return;
+    reached("mvcc/write-took-several-steps");
     this.#isMarked = true;
     markUnfinished(this.#backend, this.#current + 1);
   }
@@ -493,6 +500,7 @@ export class Store implements HistorySource {
 
   /** Runs one bounded step of the current compaction, unless the pause after the previous step has not ended. */
   tick(): void {
+    reached("mvcc/compaction-waited-for-read", this.#compaction.isPending && this.#isHeld);
     if (!this.#compaction.isPending || this.#isHeld) return;
     this.#ticksToPiece -= 1;
     if (this.#ticksToPiece > 0) return;

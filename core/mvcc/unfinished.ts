@@ -5,7 +5,9 @@
  * - After a crash, the member removes these changes and applies the entry again from its log.
  * - Snapshots and hashes of the backend read it through a view without them.
  */
+
 import { compareBytes, equalBytes, utf8Encode } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import type { Backend, BackendReader, BackendView } from "../ports.ts";
 import { encodeRevision } from "./revision.ts";
 
@@ -23,6 +25,7 @@ export function markFinished(backend: Backend): void {
 export function removeUnfinished(backend: Backend): void {
   const from = backend.get("meta", unfinishedKey);
   if (from === undefined) return;
+  reached("mvcc/unfinished-write-removed");
   const changes: Uint8Array[] = [];
   backend.scanLent("key", { from, to: undefined }, (key) => {
     changes.push(key.slice());
@@ -37,6 +40,7 @@ export function openAppliedView(backend: Pick<Backend, "openView">): BackendView
   const view = backend.openView();
   const end = view.get("meta", unfinishedKey);
   if (end === undefined) return view;
+  reached("mvcc/view-during-long-write");
   const scanOf =
     (method: "scan" | "scanLent"): BackendReader["scan"] =>
     (bucket, range, visit) =>

@@ -6,7 +6,9 @@
  * vote given in reply proves it. A sole voter wins without a reply; it sends nothing until an entry of its new term is
  * durable, which is written after the vote (see `sendOnTerm` and `flushLeader`).
  */
+
 import { assert, unreachable } from "../assert.ts";
+import { reached } from "../coverage/reached.ts";
 import { type Term, termOf } from "../ids.ts";
 import { registeredIncarnation } from "./hard-state.ts";
 import { becomeLeader } from "./leader.ts";
@@ -23,6 +25,7 @@ import type { RaftState } from "./state.ts";
 export function campaign(state: RaftState, options: { readonly transfer: boolean }): void {
   const { cluster } = state;
   if (state.role === "leader" || !cluster.isVoter) return;
+  reached("raft/campaign-held-by-promise", state.promisedTicks > 0 && !options.transfer);
   if (state.promisedTicks > 0 && !options.transfer) return;
   state.resetElectionTimer();
   if (state.recovery.status !== "normal") return;
@@ -46,6 +49,7 @@ export function maybeCampaignAsAsked(state: RaftState): void {
   if (state.deferredCampaignTerm === undefined || state.log.hasUnappliedConfiguration()) return;
   const isCurrent = state.deferredCampaignTerm === state.term && state.role === "follower";
   state.deferredCampaignTerm = undefined;
+  reached("raft/deferred-campaign-began", isCurrent);
   if (isCurrent) campaign(state, { transfer: true });
 }
 
@@ -59,6 +63,7 @@ export function stepCandidate(state: RaftState, message: RaftMessage): void {
       handleVoteReply(state, message);
       return;
     case "timeoutNow":
+      reached("raft/candidate-asked-to-take-over");
       campaignAsAsked(state);
       return;
     default:
@@ -84,6 +89,8 @@ function becomePreCandidate(state: RaftState): void {
 }
 
 function becomeCandidate(state: RaftState, transfer: boolean): void {
+  reached("raft/election-repeated", state.role === "candidate");
+  reached("membership/campaign-in-joint-configuration", state.cluster.configuration.outgoing.length > 0);
   state.becomeFollower(termOf(state.term + 1), undefined);
   state.role = "candidate";
   state.votedFor = state.id;
@@ -107,6 +114,7 @@ function handlePreVoteReply(state: RaftState, message: PreVoteReply): void {
       becomeCandidate(state, false);
       return;
     case "lost":
+      reached("raft/pre-vote-lost");
       state.becomeFollower(state.term, undefined);
       return;
     case "pending":
@@ -130,6 +138,7 @@ function handleVoteReply(state: RaftState, message: VoteReply): void {
       becomeLeader(state);
       return;
     case "lost":
+      reached("raft/election-lost");
       state.becomeFollower(state.term, undefined);
       return;
     case "pending":
@@ -141,6 +150,7 @@ function handleVoteReply(state: RaftState, message: VoteReply): void {
 
 /** Counts the first answer of each voter. */
 function countVote(state: RaftState, message: PreVoteReply | VoteReply): ReturnType<typeof voteOutcome> {
+  reached("raft/vote-reply-repeated", state.votes.has(message.from));
   if (!state.votes.has(message.from)) state.votes.set(message.from, message.granted);
   return voteOutcome(state.cluster.configuration, state.votes);
 }

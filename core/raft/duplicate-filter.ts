@@ -3,6 +3,7 @@
  * its messages. For its own term, a leader keeps a sliding window of these numbers for each sender. The term rules drop
  * copies that arrive in another term. Source of the window: RFC 4303 §3.4.3.
  */
+import { reached } from "../coverage/reached.ts";
 import type { MemberId } from "../ids.ts";
 
 /** A message that arrives later than this many newer ones of its sender is dropped as a duplicate. */
@@ -28,6 +29,7 @@ export class DuplicateFilter {
   take(message: { readonly from: MemberId; readonly incarnation: number; readonly sequence: number }): boolean {
     const sender = this.senderOf(message.from, message.incarnation);
     const { incarnation, sequence } = message;
+    reached("proposal/of-previous-incarnation", incarnation < sender.incarnation);
     if (incarnation < sender.incarnation) return false;
     if (incarnation > sender.incarnation) {
       sender.incarnation = incarnation;
@@ -35,6 +37,7 @@ export class DuplicateFilter {
       sender.seen.fill(0);
     }
     if (sequence <= sender.highest - windowSize) return false;
+    reached("proposal/duplicate-dropped", sequence <= sender.highest && sender.seen[sequence % windowSize] === 1);
     if (sequence > sender.highest) {
       if (sequence - sender.highest >= windowSize) sender.seen.fill(0);
       else for (let next = sender.highest + 1; next < sequence; next++) sender.seen[next % windowSize] = 0;
@@ -42,6 +45,7 @@ export class DuplicateFilter {
     } else if (sender.seen[sequence % windowSize] === 1) {
       return false;
     }
+    reached("proposal/arrived-out-of-order", sequence < sender.highest);
     sender.seen[sequence % windowSize] = 1;
     return true;
   }

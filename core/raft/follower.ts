@@ -2,6 +2,7 @@
  * The follower: appends the entries of its leader, and answers candidates. Votes are granted here, because a member that
  * grants a vote is a follower of that term by then. Source: Raft thesis §3.4–3.6, §4.2.3 (disruptive servers), §9.6.
  */
+import { reached } from "../coverage/reached.ts";
 import { indexOf, noTerm } from "../ids.ts";
 import { campaign, campaignAsAsked } from "./candidate.ts";
 import type { Append, Heartbeat, PreVote, RaftMessage, ReadIndexReply, Vote } from "./message.ts";
@@ -42,6 +43,7 @@ export function tickFollower(state: RaftState): void {
 function handleAppend(state: RaftState, message: Append): void {
   const { log, recovery } = state;
   if (!recovery.acceptsAppend(message)) return;
+  reached("raft/append-before-compacted-log", message.prevIndex + 1 < log.firstIndex);
   // Every leader has all committed entries, so an append that begins before the commit index matches there. Its start may
   // be compacted here, and only entries after the commit index can be new.
   const disagrees = message.prevIndex >= log.commitIndex && log.termAt(message.prevIndex) !== message.prevTerm;
@@ -59,10 +61,12 @@ function rejectAppend(state: RaftState, message: Append): void {
   const { log } = state;
   // Committed entries match, so the hint need not be below the commit index.
   const conflict = log.conflictHint(message.prevIndex, message.prevTerm);
+  reached("raft/append-rejected-for-term", message.prevIndex <= log.lastIndex && conflict < message.prevIndex);
   const sharedIndex = state.recovery.procedure?.sharedIndex;
   // While committed entries are compared, ask for them from the last one that is known to match. Begin after the commit
   // index if the append does: the leader may have compacted everything before.
   const isCompared = sharedIndex !== undefined && message.prevIndex <= log.commitIndex;
+  reached("recovery/committed-entries-requested", isCompared);
   const hintIndex = isCompared ? sharedIndex : indexOf(Math.max(conflict, log.commitIndex));
   state.sendOnTerm({
     type: "appendRejected",
@@ -80,6 +84,10 @@ function handleHeartbeat(state: RaftState, message: Heartbeat): void {
   const { knownMatch } = message;
   const { recovery } = state;
   const isNormal = recovery.status === "normal";
+  reached(
+    "recovery/heartbeat-for-previous-incarnation",
+    message.toIncarnation !== state.incarnation && message.commitIndex > state.log.lastIndex,
+  );
   // The commit index depends on what an incarnation acknowledged. Another one may have lost these entries with its disk.
   if (message.toIncarnation === state.incarnation) state.log.commitTo(message.commitIndex);
   if (knownMatch !== undefined) {
@@ -100,6 +108,7 @@ function handleHeartbeat(state: RaftState, message: Heartbeat): void {
 }
 
 function handleReadIndexReply(state: RaftState, message: ReadIndexReply): void {
+  reached("read/reply-for-previous-incarnation", message.incarnation !== state.incarnation);
   if (message.incarnation !== state.incarnation || !state.forwarding.reads.take(message.readContext)) return;
   state.readStates.push({ readContext: message.readContext, readIndex: message.readIndex });
 }
@@ -120,6 +129,7 @@ export function handlePreVote(state: RaftState, message: PreVote): void {
   if ((message.term > state.term || state.promisedTicks > 0) && isInLease(state)) return;
   const isFree = message.term > state.term || (message.term === state.term && canVoteInOwnTerm(state, message));
   const granted = isFree && state.recovery.isUpToDate(message);
+  reached("raft/pre-vote-refused-for-log", isFree && !granted);
   state.sendOnTerm({
     type: "preVoteReply",
     from: state.id,
@@ -134,12 +144,18 @@ export function handlePreVote(state: RaftState, message: PreVote): void {
 /** Answers a vote request of this member's term. */
 export function handleVote(state: RaftState, message: Vote): void {
   const { recovery } = state;
+  reached("recovery/vote-withheld", !recovery.canVote);
   if (!recovery.canVote || (state.promisedTicks > 0 && !message.transfer && state.votedFor !== message.from)) return;
   const granted = canVoteInOwnTerm(state, message) && recovery.isUpToDate(message);
   if (!granted) {
+    reached("raft/vote-refused-for-log", canVoteInOwnTerm(state, message));
+    reached("raft/vote-refused-for-other-vote", state.votedFor !== undefined && state.votedFor !== message.from);
     refuseVote(state, message);
     return;
   }
+  reached("raft/vote-granted-again", state.votedFor === message.from);
+  reached("recovery/vote-granted", recovery.status === "recovering");
+  reached("membership/vote-granted-by-non-voter", !state.cluster.isVoter);
   state.votedFor = message.from;
   // This member's own pre-vote is pointless now.
   if (state.role === "preCandidate") state.becomeFollower(state.term, undefined);

@@ -4,8 +4,10 @@
  * proposals, acknowledgements and commits since the last one share them.
  * Source: Raft thesis §3.5, §3.6.2, §3.10, §6.2 (check-quorum), §6.4.
  */
+
 import { assert, unreachable } from "../assert.ts";
 import { emptyBytes } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, noTerm } from "../ids.ts";
 import { Leadership } from "./leadership.ts";
 import { entryBytes } from "./log.ts";
@@ -41,6 +43,8 @@ export function becomeLeader(state: RaftState): void {
   leadership.self.matchIndex = state.log.stableIndex;
   leadership.uncommittedBytes = bytesBetween(state, state.log.commitIndex, state.log.lastIndex);
   state.leadership = leadership;
+  reached("raft/leader-inherited-uncommitted-entries", state.log.lastIndex > state.log.commitIndex);
+  reached("membership/leader-elected-in-joint-configuration", state.cluster.configuration.outgoing.length > 0);
   // Entries of earlier terms commit only together with one of this term.
   appendOwn(state, leadership, "empty", emptyBytes);
   proposeDeferred(state, leadership);
@@ -69,6 +73,7 @@ export function stepLeader(state: RaftState, leadership: Leadership, message: Ra
       return;
     case "propose":
       if (!leadership.forwarded.take(message)) return;
+      reached("proposal/forwarded-while-held", leadership.holdsProposals);
       // The next leader can append it. Its sender waits for no reply and would learn of a refusal late.
       if (leadership.holdsProposals && state.forwarding.defer(message.commands)) return;
       proposeForOthers(state, leadership, message.commands);
@@ -102,6 +107,7 @@ export function proposeAsLeader(
   if (leadership.uncommittedBytes > 0) {
     let bytes = leadership.uncommittedBytes;
     for (const command of commands) bytes += command.length;
+    reached("proposal/uncommitted-limit-reached", bytes > state.config.uncommittedBytesMax);
     if (bytes > state.config.uncommittedBytesMax) return "dropped";
   }
   for (const command of commands) appendOwn(state, leadership, "command", command);
@@ -123,6 +129,7 @@ export function handleLateProposal(state: RaftState, message: ForwardedProposal)
   const { forwarding, leadership, leaderId } = state;
   const { previousLeadership } = forwarding;
   if (previousLeadership?.term !== message.term || !previousLeadership.taken.take(message)) return;
+  reached("proposal/arrived-after-leadership");
   if (leadership !== undefined && !leadership.holdsProposals) proposeForOthers(state, leadership, message.commands);
   else if (leadership === undefined && leaderId !== undefined) forwarding.forward(leaderId, message.commands);
   else if (!forwarding.defer(message.commands)) forwarding.dropped.push(...message.commands);
@@ -145,6 +152,7 @@ export function proposeConfigurationAsLeader(
   if (leadership.configurationsWaiting.length >= configurationsWaitingMax) return "dropped";
   leadership.configurationsWaiting.push(command);
   maybeAppendConfiguration(state, leadership);
+  reached("membership/change-waited", leadership.configurationsWaiting.length > 0);
   return leadership.configurationsWaiting.length === 0 ? "appended" : "waiting";
 }
 
@@ -175,6 +183,7 @@ const configurationsWaitingMax = 64;
  * Otherwise the others would wait for an election timeout.
  */
 export function transferOnRemoval(state: RaftState, leadership: Leadership): void {
+  reached("membership/leader-removed");
   leadership.appendsDue = true;
   flushLeader(state, leadership);
   const voters = leadership.peers.filter(({ id }) => state.cluster.voterIds.includes(id));
@@ -200,6 +209,7 @@ export function tickRemovalTransfer(state: RaftState, transfer: RemovalTransfer)
 function sendTimeoutNow(state: RaftState, { successors }: RemovalTransfer, turn: number): void {
   const to = successors[turn % successors.length];
   if (to === undefined) return;
+  reached("membership/removed-leader-asked-again", turn > 0);
   state.messages.push({ type: "timeoutNow", from: state.id, to, term: state.term, committed: state.committed });
 }
 
@@ -210,12 +220,14 @@ export function addRead(state: RaftState, leadership: Leadership, read: WaitingR
     readContext: read.readContext,
     incarnation: read.incarnation,
   };
+  reached("read/before-first-commit", state.log.commitIndex < leadership.startIndex);
   if (state.log.commitIndex < leadership.startIndex) {
     leadership.reads.addEarly(waiting);
     return;
   }
   const { readLease } = leadership;
   if (readLease?.holds(state.nowMs) === true) {
+    reached("read/served-by-lease");
     answerRead(state, { ...waiting, readIndex: state.log.commitIndex });
     return;
   }
@@ -231,6 +243,7 @@ export function leaderPersisted(state: RaftState, leadership: Leadership): void 
 
 /** The voters changed. The acknowledgements received so far may be enough for the new quorum. */
 export function leaderReconfigured(state: RaftState, leadership: Leadership): void {
+  reached("read/waited-across-membership-change", leadership.reads.count > 0);
   leaderPersisted(state, leadership);
   releaseReads(state, leadership);
   maybeProven(state, leadership);
@@ -242,6 +255,8 @@ export function startTransfer(state: RaftState, leadership: Leadership, to: Memb
   const progress = leadership.progressOf(to);
   if (progress === undefined || !state.cluster.voterIds.includes(to)) return false;
   if (leadership.transferee === to) return true;
+  reached("raft/transfer-redirected", leadership.transferee !== undefined);
+  reached("raft/transfer-to-lagging-member", progress.matchIndex < state.log.lastIndex);
   leadership.readLease?.end();
   leadership.transferee = to;
   leadership.transferTicks = 0;
@@ -257,6 +272,7 @@ export function startTransfer(state: RaftState, leadership: Leadership, to: Memb
  */
 export function leaderResumed(state: RaftState, leadership: Leadership): void {
   if (state.cluster.isSoleVoter) return;
+  reached("raft/leader-resumed");
   leadership.proofRound = leadership.reads.openRound();
   leadership.heartbeatsDue = true;
 }
@@ -264,6 +280,7 @@ export function leaderResumed(state: RaftState, leadership: Leadership): void {
 /** Ends the wait after a pause, once a quorum has answered. */
 function maybeProven(state: RaftState, leadership: Leadership): void {
   if (leadership.proofRound === 0 || leadership.confirmedByQuorum() < leadership.proofRound) return;
+  reached("raft/leader-confirmed-after-pause");
   leadership.proofRound = 0;
   proposeDeferred(state, leadership);
 }
@@ -277,6 +294,7 @@ export function tickLeader(state: RaftState, leadership: Leadership): void {
     leadership.quorumTicks = 0;
     const isHeard = leadership.checkQuorum();
     if (state.config.checkQuorum && !isHeard) {
+      reached("raft/leader-lost-quorum");
       state.becomeFollower(state.term, undefined);
       return;
     }
@@ -315,10 +333,12 @@ function appendOwn(state: RaftState, leadership: Leadership, kind: EntryKind, da
 /** Commits what a quorum has, if that includes an entry of this term. Source: Raft thesis §3.6.2. */
 function maybeCommit(state: RaftState, leadership: Leadership): void {
   const log = state.log;
-  const reached = leadership.matchedByQuorum();
-  if (reached <= log.commitIndex || reached < leadership.startIndex) return;
-  const committed = indexOf(reached);
+  const quorumIndex = leadership.matchedByQuorum();
+  reached("raft/earlier-term-on-quorum", quorumIndex > log.commitIndex && quorumIndex < leadership.startIndex);
+  if (quorumIndex <= log.commitIndex || quorumIndex < leadership.startIndex) return;
+  const committed = indexOf(quorumIndex);
   const isFirst = log.commitIndex < leadership.startIndex;
+  reached("raft/commit-before-own-write", committed > log.stableIndex);
   leadership.uncommittedBytes -= bytesBetween(state, log.commitIndex, committed);
   log.commitTo(committed);
   leadership.appendsDue = true;
@@ -362,6 +382,7 @@ function handleAccepted(state: RaftState, leadership: Leadership, progress: Prog
   if (!isHigher) return;
   if (progress.state === "snapshot") {
     // The log was compacted beyond the snapshot during its transfer, so the follower needs another one.
+    reached("snapshot/outdated-on-arrival");
     leadership.snapshotsWanted.push(progress.id);
   }
   if (message.matchIndex > state.log.commitIndex) maybeCommit(state, leadership);
@@ -377,6 +398,8 @@ function handleRejected(state: RaftState, leadership: Leadership, progress: Prog
   // and the leader goes back to its own last entry whose term is at most that.
   const agreement = state.log.conflictHint(message.hintIndex, message.hintTerm);
   const nextIndex = Math.max(progress.matchIndex + 1, Math.min(message.rejectedIndex, agreement + 1));
+  reached("raft/probe-skipped-conflicting-entries", agreement < message.hintIndex);
+  reached("raft/replication-fell-back-to-probe", progress.state === "replicate");
   if (progress.state === "replicate") progress.inflight.narrow();
   progress.becomeProbe(indexOf(nextIndex));
   leadership.appendsDue = true;
@@ -445,6 +468,8 @@ function tickTransfer(state: RaftState, leadership: Leadership, to: MemberId): v
   leadership.transferTicks++;
   const progress = leadership.progressOf(to);
   if (progress === undefined || leadership.transferTicks >= state.config.electionTicks) {
+    reached("raft/transfer-given-up");
+    reached("membership/transferee-removed", progress === undefined);
     leadership.transferee = undefined;
     proposeDeferred(state, leadership);
     return;
@@ -525,6 +550,7 @@ function replicate(state: RaftState, leadership: Leadership, progress: Progress)
     if (!sendAppend(state, leadership, progress, true)) return;
     isSent = true;
   }
+  reached("raft/append-window-full", progress.nextIndex <= lastIndex);
   const learnable = Math.min(state.log.commitIndex, progress.nextIndex - 1);
   const isCommitHigher = learnable > progress.sentCommitIndex && !progress.inflight.isFull;
   if (!isSent && (progress.appendDue || isCommitHigher)) sendAppend(state, leadership, progress, false);
@@ -537,6 +563,7 @@ function sendAppend(state: RaftState, leadership: Leadership, progress: Progress
   const prevIndex = indexOf(progress.nextIndex - 1);
   const prevTerm = log.termAt(prevIndex);
   if (prevTerm === undefined) {
+    reached("snapshot/withheld-from-silent-member", !progress.recentActive);
     // A snapshot for a member that is offline would only keep resources in use.
     if (progress.recentActive) {
       progress.becomeSnapshot();

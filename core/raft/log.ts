@@ -6,7 +6,9 @@
  *
  * The member writes the entries and reports when they are durable. Source: Raft thesis §3.5, §5.
  */
+
 import { assert } from "../assert.ts";
+import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type Term } from "../ids.ts";
 import { EntryWindow } from "./entry-window.ts";
 import type { AppendAccepted, DurableAcknowledgement, Entry, EntryList } from "./message.ts";
@@ -142,6 +144,10 @@ export class RaftLog {
     for (let position = 0; position < entries.length; position++) {
       const entry = entries[position] as Entry;
       if (entry.index <= this.baseIndex) continue;
+      reached(
+        "raft/conflicting-tail-replaced",
+        entry.index <= this.lastIndex && this.termAt(entry.index) !== entry.term,
+      );
       if (entry.index <= this.lastIndex) {
         if (this.termAt(entry.index) === entry.term) continue;
         assert(entry.index > this.commitIndex, "a committed entry would be overwritten", entry.index, this.commitIndex);
@@ -241,8 +247,11 @@ export class RaftLog {
    */
   install(index: LogIndex, term: Term): void {
     assert(index > this.handedIndex, "a snapshot older than the applied state was installed", index, this.handedIndex);
+    reached("snapshot/matched-log", this.termAt(index) === term);
     if (this.termAt(index) !== term) {
       assert(index > this.commitIndex, "a snapshot contradicts a committed entry", index, this.commitIndex);
+      reached("snapshot/replaced-conflicting-tail", index <= this.lastIndex);
+      reached("snapshot/installed-during-write", this.writes.length > 0);
       this.cutFrom(this.firstIndex);
       this.entries = new EntryWindow(noEntries);
       this.baseIndex = index;
@@ -270,6 +279,8 @@ export class RaftLog {
   }
 
   private cutFrom(index: LogIndex): void {
+    reached("raft/entries-cut-during-write", this.writtenIndex >= index && this.writtenIndex > this.stableIndex);
+    reached("membership/change-overwritten", index > this.commitIndex && this.entryAt(index)?.kind === "configuration");
     const kept = indexOf(index - 1);
     this.entries.cutTo(kept - this.baseIndex);
     this.lastIndex = kept;

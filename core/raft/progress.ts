@@ -10,7 +10,9 @@
  * In `replicate`, the leader sends appends ahead of the replies, as far as the in-flight window allows.
  * Source: Raft thesis §3.5 (nextIndex, matchIndex), §10.2.1 (pipelining), §5 (snapshots).
  */
+
 import { assert } from "../assert.ts";
+import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, noIndex } from "../ids.ts";
 import { Inflight } from "./inflight.ts";
 
@@ -76,10 +78,13 @@ export class Progress {
    */
   isCurrentIncarnation(incarnation: number): boolean {
     if (incarnation === this.incarnation) return true;
+    reached("recovery/reply-of-previous-incarnation", incarnation < this.incarnation);
     if (incarnation < this.incarnation) return false;
     const isFirst = this.incarnation === 0;
     this.incarnation = incarnation;
     if (isFirst) return true;
+    reached("raft/follower-restarted");
+    reached("snapshot/receiver-restarted", this.state === "snapshot");
     this.isCounted = false;
     this.matchIndex = noIndex;
     this.confirmedRound = 0;

@@ -18,7 +18,9 @@
  * successor. The leader may give up the transfer and continue, and the request to campaign may still arrive later.
  * Source: Raft thesis §6.4.1; Gray and Cheriton, Leases.
  */
+
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 
 /** Limits the unanswered rounds that can still extend the lease. The oldest are dropped. */
 const roundsMax = 64;
@@ -65,6 +67,7 @@ export class ReadLease {
     let kept = 0;
     while (kept < this.#sent.length && (this.#sent[kept] as SentRound).round < round) kept++;
     const from = this.#sent[kept];
+    reached("read/lease-ended-by-new-quorum", this.#from !== undefined && round < this.#from.round);
     // After a membership change another quorum decides, and it may have promised less.
     if (this.#from !== undefined && round < this.#from.round) this.#from = undefined;
     if (from?.round !== round) return;
@@ -81,10 +84,12 @@ export class ReadLease {
 
   /** Voters may ignore their promises to this leader for the rest of its term. */
   end(): void {
+    reached("read/lease-ended-by-transfer", this.#from !== undefined);
     this.#isOver = true;
   }
 
   #drop(): void {
+    reached("read/lease-ended-by-pause", this.#from !== undefined);
     this.#sent.length = 0;
     this.#from = undefined;
   }

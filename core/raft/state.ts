@@ -2,8 +2,10 @@
  * The state that all roles share, its outgoing messages, and two operations that any role may need: becoming a follower,
  * and sending a message no earlier than the write it depends on. follower.ts, candidate.ts and leader.ts have the roles.
  */
+
 import { assert } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids.ts";
 import type { Random } from "../ports.ts";
 import { ClusterConfiguration } from "./cluster-configuration.ts";
@@ -213,6 +215,7 @@ export class RaftState {
   /** Drops the answer of a previous incarnation of that voter: it may have lost its vote. */
   dropVoteBefore(id: MemberId, incarnation: number): void {
     if ((this.voteIncarnations.get(id) ?? incarnation) >= incarnation) return;
+    reached("recovery/vote-discarded");
     this.votes.delete(id);
     this.voteIncarnations.delete(id);
   }
@@ -278,6 +281,8 @@ export class RaftState {
 
   private endLeadership(): void {
     if (this.leadership === undefined) return;
+    reached("read/aborted-at-leader", this.leadership.reads.count > 0);
+    reached("raft/leader-deposed-with-uncommitted-entries", this.log.lastIndex > this.log.commitIndex);
     this.lastRound = this.leadership.reads.lastRound;
     for (const readContext of this.leadership.reads.abort()) this.readsAborted.push(readContext);
     this.leadership = undefined;
@@ -286,6 +291,7 @@ export class RaftState {
   private abortForwardedReads(): void {
     const { reads } = this.forwarding;
     if (reads.count === 0) return;
+    reached("read/aborted-at-follower");
     for (const readContext of reads.abort()) this.readsAborted.push(readContext);
   }
 }

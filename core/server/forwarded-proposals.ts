@@ -6,6 +6,7 @@
 import { type CommandRequest, decodeCommand, isCommand } from "../apply/command.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import type { MemberId } from "../ids.ts";
 import type { PeerMessage } from "../peer/message.ts";
@@ -53,6 +54,7 @@ export class ForwardedProposals {
     if (raft.role !== "leader" || message.term !== raft.term) return false;
     const refusal = this.#refusalOfPromotion(decodeCommand(message.command).request);
     if (refusal === undefined) return false;
+    reached("membership/forwarded-promotion-refused");
     this.refuse(message.command, refusal);
     return true;
   }

@@ -3,7 +3,9 @@
  * stored leaves as one write. Votes, append replies and the leader's own match index wait here until the world reports
  * that write as durable. Writes complete in the order in which they started.
  */
+
 import { assert } from "../assert.ts";
+import { reached } from "../coverage/reached.ts";
 import type { LogIndex, Term, WriteId } from "../ids.ts";
 import { writeIdOf } from "../ids.ts";
 import type { LogOperation } from "../output.ts";
@@ -61,6 +63,7 @@ export class LogWriter {
     // Nothing to sync. These messages depend on the newest write in progress, if there is one.
     const newest = this.#pending[this.#pending.length - 1];
     for (const message of messagesAfterPersist) {
+      reached("disk/message-waited-for-earlier-write", newest !== undefined);
       if (newest === undefined) this.#outbox.send(message);
       else newest.messages.push(message);
     }

@@ -4,6 +4,7 @@
  * request whose own entry was applied, even if another entry was committed at the same index. Then this entry can never
  * be committed, and the request is proposed again.
  */
+
 import {
   type Command,
   type CommandRequest,
@@ -15,6 +16,7 @@ import type { Applied } from "../apply/state-machine.ts";
 import { anonymous, type Identity, memberItself } from "../auth/identity.ts";
 import { ByteSlab } from "../byte-slab.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import type { MemberId, RequestId } from "../ids.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -120,6 +122,7 @@ export class Proposals {
 
   /** Passes the request to Raft. A refusal means that the request is not in the log and never will be. */
   propose(request: CommandRequest, options: ProposeOptions): RefusalName | undefined {
+    reached("proposal/too-many-waiting", this.#waiting.size >= this.#config.proposalsMax);
     if (this.#waiting.size >= this.#config.proposalsMax) return "tooManyRequests";
     const sequence = this.#sequence + 1;
     const id = { origin: this.#origin, incarnation: this.#incarnation, sequence };
@@ -162,6 +165,7 @@ export class Proposals {
     this.#appliedTerm = term;
     for (const waiting of this.#waiting.values()) {
       if (waiting.isUnsent || waiting.index < index || waiting.term >= term) continue;
+      reached("proposal/repeated-after-overwrite");
       waiting.isUnsent = true;
       this.#unsentCount += 1;
     }
@@ -169,6 +173,10 @@ export class Proposals {
 
   /** The entry with that id was applied. Returns undefined when no client of this incarnation waits for it. */
   settle(id: ProposalId, result: NonNullable<Applied["result"]>): Settled | undefined {
+    reached(
+      "proposal/applied-after-restart",
+      id.incarnation !== this.#incarnation && this.#waiting.size > 0 && id.origin === this.#origin,
+    );
     if (id.origin !== this.#origin || id.incarnation !== this.#incarnation) return undefined;
     const waiting = this.#waiting.get(id.sequence);
     if (waiting?.requestId === undefined) return undefined;
@@ -190,6 +198,7 @@ export class Proposals {
   clientGone(requestId: RequestId): void {
     for (const [sequence, waiting] of this.#waiting) {
       if (waiting.requestId !== requestId) continue;
+      reached("proposal/client-gave-up");
       this.#waiting.delete(sequence);
       if (waiting.isUnsent) this.#unsentCount -= 1;
       return;
@@ -210,6 +219,7 @@ export class Proposals {
       ended ??= [];
       this.failed += 1;
       const refusal = this.#timeoutRefusal(waiting);
+      reached("proposal/lost-with-leader", refusal === "timedOutLeaderFailed");
       ended.push({ requestId: waiting.requestId, result: { ok: false, refusal }, compactTo: undefined });
     }
     return ended ?? nothing;
@@ -222,6 +232,7 @@ export class Proposals {
       // A leader at its limit does not drop this proposal: it arrived while there was no leader, so it keeps waiting.
       const submission = this.#submit(waiting.command, waiting.kind);
       if (submission === "later" || submission === "dropped") return;
+      reached("proposal/sent-after-waiting");
       this.#unsentCount -= 1;
       this.#noteSent(waiting, submission);
     }

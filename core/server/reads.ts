@@ -4,9 +4,11 @@
  * read waits until this member has applied that index. Reads that arrive during a round share the next one.
  * Source: Raft thesis §6.4.
  */
+
 import { at } from "../assert.ts";
 import type { Credential } from "../auth/identity.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import type { LogIndex, RequestId } from "../ids.ts";
 import type { LeaseForward } from "../peer/message.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -80,6 +82,7 @@ export class Reads {
     const round = this.#round;
     if (round === undefined || round.context !== state.readContext) return noReads;
     this.#round = undefined;
+    reached("read/waited-for-apply", state.readIndex > appliedIndex);
     this.#proven.push({ readIndex: state.readIndex, reads: round.reads });
     if (this.#gathering.length > 0) this.#startRound(nowMs);
     return this.applied(appliedIndex);
@@ -147,6 +150,7 @@ export class Reads {
     const expiredPostponed = this.#takeExpiredPostponed(nowMs - this.#config.requestTimeoutMs);
     if (this.#count === 0) return expiredPostponed;
     if (this.#round !== undefined && nowMs - this.#round.requestedMs >= this.#config.readRetryMs) {
+      reached("read/request-repeated");
       this.counts.slow += 1;
       this.#requestProof(this.#round, nowMs);
     }

@@ -11,10 +11,12 @@
  * start from both (storage/open-log.ts).
  * Source: Raft thesis §5. A snapshot is always the whole backend.
  */
+
 import type { StateMachine } from "../apply/state-machine.ts";
 import { assert } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
+import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, type Term, type WriteId } from "../ids.ts";
 import { openAppliedView } from "../mvcc/unfinished.ts";
 import type { Backend } from "../ports.ts";
@@ -141,6 +143,7 @@ export class Snapshots {
 
   receive(chunk: SnapshotChunk): void {
     if (!this.#raft.acceptSnapshotMessage(chunk)) return;
+    reached("snapshot/chunk-during-log-compaction", this.#sync?.purpose === "compactLog");
     // Only one change of the backend at a time. The leader sends the chunk again.
     if (this.#sync !== undefined || this.#applier.isBusy || this.#hub.isNotifying) return;
     const { reply, complete } = this.#in.receive(chunk);
@@ -188,6 +191,7 @@ export class Snapshots {
     const base = indexOf(index - this.#config.snapshotCatchUpEntries);
     const term = this.#raft.termAt(base);
     if (base < this.#raft.firstIndex || term === undefined) return;
+    reached("disk/log-compacted");
     this.#logWriter.compact({ index: base, term });
     this.#raft.compactTo(base);
     this.#outbox.event({ type: "logCompacted", firstIndex: this.#raft.firstIndex });
@@ -200,6 +204,7 @@ export class Snapshots {
     assert(installed, "a snapshot that was being installed is still ahead of the log", install.index);
     if (!keepsTail) this.#logWriter.restartBehind(install);
     this.#compactedAt = install.index;
+    reached("snapshot/installed");
     this.#outbox.event({ type: "snapshotInstalled", index: install.index });
     this.#outbox.event({ type: "membersChanged" });
   }

@@ -10,7 +10,9 @@
  *   once.
  * - Each record links to the previous one, also across segments, so a missing record is detected.
  */
+
 import { assert } from "../assert.ts";
+import { reached } from "../coverage/reached.ts";
 import { hexOf } from "../ids.ts";
 import type { LogOperation } from "../output.ts";
 import type { EntryList, HardState } from "../raft/message.ts";
@@ -153,6 +155,7 @@ function readFrom(
   if (last.bytes.length > replay.end.offset) {
     operations.push({ type: "truncate", segment: last.name, sizeBytes: replay.end.offset });
   }
+  reached("disk/obsolete-segments-found", live.length < segments.length);
   return {
     ok: true,
     identity,
@@ -371,6 +374,7 @@ function repair(segments: readonly NamedSegment[], bad: BadPlace, replay: Replay
     const later = segments[position] as NamedSegment;
     const from = { sequence: later.sequence, offset: position === bad.position ? bad.offset + 1 : 0 };
     if (saysDurable(later.bytes, from, { owner: replay.owner, place })) {
+      reached("disk/durable-record-damaged");
       return `${at(segment, bad.offset)}: ${bad.text}, but ${later.name} holds records written after this place was durable: the disk damaged it`;
     }
   }
@@ -387,6 +391,8 @@ function repair(segments: readonly NamedSegment[], bad: BadPlace, replay: Replay
   for (let position = segments.length - 1; position >= kept.length; position--) {
     operations.push({ type: "remove", segment: (segments[position] as NamedSegment).name });
   }
+  reached("disk/torn-write-cut", keepsSegment);
+  reached("disk/torn-segment-removed", operations.length > 0);
   const cutBytes = segment.bytes.length - bad.offset;
   const note = `${at(segment, bad.offset)}: the last write was cut short by a crash; ${cutBytes} bytes ${keepsSegment ? "cut off" : "removed with the segment"}, ${operations.length} segments removed`;
   return { kept, operations, notes: [note] };

@@ -6,9 +6,11 @@
  * it is called for the first time, the log assumes that the operations of one call are durable before the next call,
  * and keeps each segment for one more compaction.
  */
+
 import { assert } from "../assert.ts";
 import { ByteSlab } from "../byte-slab.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import { type LogIndex, noIndex, noTerm, type Term } from "../ids.ts";
 import type { LogOperation } from "../output.ts";
 import { blankHardState } from "../raft/hard-state.ts";
@@ -79,6 +81,7 @@ export function createLog(
   config: LogConfig,
   leftovers: readonly LogSegment[] = [],
 ): { store: LogStore; operations: LogOperation[] } {
+  reached("disk/first-start-interrupted", leftovers.length > 0);
   // Removes the newest first, so that after a crash the rest still looks like an interrupted first start.
   const names = leftovers.map(({ name }) => name).sort((a, b) => (a < b ? 1 : -1));
   const operations: LogOperation[] = names.map((segment) => ({ type: "remove", segment }));
@@ -246,6 +249,7 @@ export class LogStore {
       const overheadBytes = writeOverheadBytesMax(hardState);
       const to = this.#countThatFits(entries, from, overheadBytes);
       if (to === from && !this.#makeRoom(operations, overheadBytes, from < entries.length)) continue;
+      reached("disk/write-spanned-segments", from > 0);
       const seal = this.#seal("write");
       this.#push(operations, encodeWrite(hardState, entries, { from, to }, seal, this.#slab));
       // Only now: a segment that begins here repeats the old hard state. With the new one, a commit index could become
@@ -373,6 +377,7 @@ export class LogStore {
       last.index,
     );
     const segment = this.#segments[this.#segments.length - 1] as SegmentState;
+    reached("disk/entries-of-earlier-segment-replaced", first.index <= segment.base.index);
     if (first.index < segment.lowestIndex) segment.lowestIndex = first.index;
     this.#lastIndex = last.index;
     this.#lastTerm = last.term;
@@ -404,6 +409,7 @@ export class LogStore {
     while (this.#removals.length > 0) {
       const removal = this.#removals[0] as Removal;
       if (comparePositions(removal.after, this.#solid) > 0) return;
+      reached("disk/segments-removed");
       for (const segment of removal.segments) operations.push({ type: "remove", segment });
       this.#removals.shift();
     }

@@ -4,7 +4,9 @@
  * entries, a damaged log is salvaged. Anything else that a crash cannot explain is refused, with the remedy, and
  * nothing is changed.
  */
+
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import { hexOf, indexOf, type LogIndex, type Term } from "../ids.ts";
 import type { LogOperation } from "../output.ts";
 import { blankHardState } from "../raft/hard-state.ts";
@@ -106,6 +108,7 @@ function oldLog(opening: LogOpening): OpenedLog | Refused {
   // Entries are durable in the log before they are applied, so only a snapshot can bring the backend beyond the log.
   if (applied.index !== opening.installedAt) return brokenOff(opening, recovered, found);
   // The member crashed after a snapshot replaced the backend, and before the log began again after it.
+  reached("snapshot/crash-during-install");
   const term = log.hardState.term > applied.term ? log.hardState.term : applied.term;
   const votedFor = term === log.hardState.term ? log.hardState.votedFor : undefined;
   const hardState = { ...log.hardState, term, votedFor, commitIndex: applied.index };
@@ -152,6 +155,7 @@ function brokenOff(
       reason: `the backend ends with entry ${applied.index} of term ${applied.term}, and in the write-ahead log entry ${applied.index} is of term ${found}: they do not belong together; restore both from one backup, or remove the data directory and add this member anew`,
     };
   }
+  reached("disk/log-ended-before-backend");
   const lastIndex = log.base.index + log.entries.length;
   const text = `the write-ahead log ends at index ${lastIndex}, in segment ${log.store.lastSegment}, but the backend holds entries up to index ${applied.index}: the end of the log is missing`;
   return damagedLog(opening, missingEnd(segments, log, text), `${text}. ${restoreAdvice}`);
@@ -165,5 +169,7 @@ function damagedLog(opening: LogOpening, damage: Damage, reason: string): Opened
     return { ok: false, reason: `${reason} No other voter is known here that could fill this member up by itself.` };
   }
   const salvaged = salvageLog(damage, opening);
+  reached("disk/log-salvaged");
+  reached("disk/salvage-kept-entries", salvaged.entries.length > 0);
   return { ok: true, ...salvaged, notes: [salvaged.note], isDamaged: true, doubtful: [] };
 }

@@ -3,8 +3,10 @@
  * and after it. A base moves the beginning of the log. log-reader.ts decides which records are valid, and what to do
  * about the others.
  */
+
 import { unreachable } from "../assert.ts";
 import { emptyBytes } from "../bytes.ts";
+import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, noIndex, noTerm, type Term } from "../ids.ts";
 import { blankHardState } from "../raft/hard-state.ts";
 import type { EntryList, HardState } from "../raft/message.ts";
@@ -176,6 +178,7 @@ export class Replay {
 
   /** An entry with that index follows, so those at and after it no longer count. */
   #cutFrom(index: LogIndex): void {
+    reached("disk/replaced-entries-replayed");
     const before = indexOf(index - 1);
     this.last = { index: before, term: this.#termAt(before) ?? this.#oldest.term };
     this.#entries.cutTo(before - this.#oldest.index);
@@ -191,6 +194,7 @@ export class Replay {
     const { commitIndex } = hardState;
     const base = this.#base;
     const clamped = Math.max(base.index, Math.min(commitIndex, this.last.index));
+    reached("disk/commit-index-beyond-log", commitIndex > this.last.index);
     const skipped = base.index - this.#oldest.index;
     return {
       base,

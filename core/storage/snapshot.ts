@@ -10,11 +10,13 @@
  *                  ◀────────────────  next: 4
  *      chunk 4..7  ────────────────▶  …   after the last one: complete, the member installs it
  */
+
 import { assert } from "../assert.ts";
 import { bytesOfCount, readCount } from "../byte-io.ts";
 import { emptyBytes, utf8Encode } from "../bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
+import { reached } from "../coverage/reached.ts";
 import { compareIds, indexOf, type LogIndex, type MemberId, type Term } from "../ids.ts";
 import { type Backend, type BackendInstall, type BackendReader, type BackendView, buckets } from "../ports.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
@@ -105,6 +107,7 @@ export class SnapshotOutbox {
     };
     this.#transfers.push(transfer);
     this.#transfers.sort((a, b) => compareIds(a.to, b.to));
+    reached("snapshot/two-transfers-at-once", this.#transfers.length > 1);
     return this.#fillWindow(transfer);
   }
 
@@ -116,6 +119,7 @@ export class SnapshotOutbox {
     if (message.nextChunk <= transfer.acknowledged) {
       // A late reply can say the same. It is believed only after a silence that made this member repeat chunks.
       if (message.nextChunk === 0 && transfer.acknowledged > 0 && transfer.idleTicks >= this.#resendTicks) {
+        reached("snapshot/receiver-lost-chunks");
         transfer.receiverLostAll = true;
       }
       return [];
@@ -138,6 +142,8 @@ export class SnapshotOutbox {
       const spent = transfer.idleTicks >= timeouts * this.#config.electionTicks;
       if (spent || transfer.receiverLostAll || transfer.term !== term) aborted.push(transfer.to);
       else if (transfer.idleTicks % this.#resendTicks === 0) {
+        reached("snapshot/chunks-repeated", transfer.window.length > 0);
+        reached("snapshot/install-unconfirmed", transfer.window.length === 0);
         if (transfer.window.length > 0) messages.push(...transfer.window);
         // The receiver has all chunks, but its reply after the installation may be lost. The last chunk asks for it
         // again.
@@ -157,6 +163,7 @@ export class SnapshotOutbox {
 
   /** Ends all transfers, because leadership is lost. */
   stop(): void {
+    reached("snapshot/sender-deposed", this.#transfers.length > 0);
     while (this.#transfers.length > 0) this.#drop((this.#transfers[0] as Transfer).to, "failed");
   }
 
@@ -319,9 +326,11 @@ export class SnapshotInbox {
       const newer =
         chunk.term > first.term ||
         (chunk.term === first.term && chunk.from === first.from && chunk.transferId > first.transferId);
+      reached("snapshot/chunk-of-older-transfer", !newer);
       if (!newer) return undefined;
     }
     if (chunk.chunk !== 0) return undefined;
+    reached("snapshot/incomplete-transfer-replaced", current?.complete === false);
     this.abandon();
     const install = this.#backend.beginInstall();
     this.#reception = { first: chunk, install, nextChunk: 0, total: emptyTotal, ahead: [], complete: false };
@@ -331,6 +340,7 @@ export class SnapshotInbox {
   #take(reception: Reception, chunk: SnapshotChunk): void {
     const { ahead } = reception;
     if (chunk.chunk > reception.nextChunk && chunk.chunk < reception.nextChunk + windowChunks) {
+      reached("snapshot/chunk-out-of-order");
       if (ahead.every((each) => each.chunk !== chunk.chunk)) ahead.push(chunk);
       return;
     }

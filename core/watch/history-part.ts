@@ -3,9 +3,11 @@
  * events it wants; the event objects are shared. A watch of few keys that is far behind gets a part with only its keys,
  * so that changes of other keys need not be read. hub.ts decides when each watch is served.
  */
+
 import { assert } from "../assert.ts";
 import { textOfBytes } from "../bytes.ts";
 import type { MemberConfig } from "../config.ts";
+import { reached } from "../coverage/reached.ts";
 import type { Revision } from "../ids.ts";
 import type { Change, History, HistorySource } from "../mvcc/change.ts";
 import type { WatchEvent } from "../request.ts";
@@ -97,6 +99,7 @@ export class HistoryParts<Stream> {
       return { part: known.part, isFresh: false };
     const part = this.#readKeys(watcher);
     if (part !== undefined) {
+      reached("watch/history-read-by-key");
       this.#ofKeys = { range, from, part };
       return { part, isFresh: true };
     }

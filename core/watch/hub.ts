@@ -11,9 +11,11 @@
  * Each watch has one source of events at a time: `notify` while it is synced, the rounds while it is behind. So no
  * revision is sent twice, out of order, or in two parts. Source: etcd v3 API, Watch.
  */
+
 import { assert, at, unreachable } from "../assert.ts";
 import type { MemberConfig } from "../config.ts";
 import type { WatchCounts } from "../counts.ts";
+import { reached } from "../coverage/reached.ts";
 import { type RefusalName, refusals } from "../errors.ts";
 import { type Revision, revisionOf, type StreamId, type WatchId, watchIdOf } from "../ids.ts";
 import type { Change, HistorySource } from "../mvcc/change.ts";
@@ -156,6 +158,7 @@ export class WatchHub {
         return;
       case "watchProgress":
         stream.progressAsked = true;
+        reached("watch/progress-requested-while-behind", stream.behind > 0);
         this.#maybeReportProgress(stream);
         return;
       default:
@@ -184,6 +187,7 @@ export class WatchHub {
     this.#revision = revision;
     if (this.#synced.isEmpty) return;
     if (changes.length > this.#config.keysPerStepMax) {
+      reached("watch/large-revision-notified");
       this.#isNotifying = true;
       this.work.add(this.#notifyInSlices(changes));
       return;
@@ -250,6 +254,7 @@ export class WatchHub {
       for (const watcher of stream.watchers.values()) {
         if (watcher.state !== "synced") continue;
         const next = watcher.next > missedFrom ? watcher.next : missedFrom;
+        reached("watch/behind-after-snapshot", next <= this.#revision);
         if (next <= this.#revision) this.#fallBehind(watcher, next);
       }
     }
@@ -284,6 +289,8 @@ export class WatchHub {
     this.#watchCount += 1;
     stream.live += 1;
     this.#replies.answer(stream, { headerRevision: this.#revision, watchId, created: true });
+    reached("watch/started-in-future", next > this.#revision + 1);
+    reached("watch/created-during-notification", this.#isNotifying);
     if (next > this.#revision) this.#synced.add(watcher);
     else this.#joinBehind(watcher);
   }
@@ -307,6 +314,8 @@ export class WatchHub {
   #cancel(stream: WatchStream, watchId: WatchId): void {
     const watcher = stream.watchers.get(watchId);
     if (watcher === undefined) return;
+    reached("watch/cancelled-while-behind", watcher.state === "behind");
+    reached("watch/cancelled-after-compaction", watcher.state === "gone");
     stream.watchers.delete(watchId);
     this.#watchCount -= 1;
     this.#detach(watcher);
@@ -341,6 +350,7 @@ export class WatchHub {
 
   /** @param next the first revision that the watch has not received */
   #fallBehind(watcher: Watcher<WatchStream>, next: Revision): void {
+    reached("watch/stream-full", !this.#replies.hasRoom(watcher.stream));
     this.#synced.remove(watcher);
     watcher.next = next;
     this.#joinBehind(watcher);
@@ -375,13 +385,13 @@ export class WatchHub {
    */
   #catchUp(round: readonly Watcher<WatchStream>[], from: number): number {
     let searching: Watcher<WatchStream>[] = [];
-    const reached = this.#serveEach(round, from, searching);
+    const position = this.#serveEach(round, from, searching);
     while (searching.length > 0 && !this.#isSendLimitReached && !this.#isSearchLimitReached) {
       const turn = searching;
       searching = [];
       this.#serveEach(turn, 0, searching);
     }
-    return reached;
+    return position;
   }
 
   /**
@@ -391,6 +401,7 @@ export class WatchHub {
   #serveEach(round: readonly Watcher<WatchStream>[], from: number, searching: Watcher<WatchStream>[]): number {
     const parts = new HistoryParts<WatchStream>(this.#source, this.#config);
     for (let position = from; position < round.length; position++) {
+      reached("watch/catch-up-limit-reached", this.#isSendLimitReached);
       if (this.#isSendLimitReached) return position;
       const watcher = at(round, position);
       // The watch may have been served in another way since the round began.
@@ -401,6 +412,7 @@ export class WatchHub {
         this.#cancelCompacted(watcher);
         continue;
       }
+      reached("watch/resumed-at-compact-revision", watcher.next === this.#source.compactRevision);
       if (watcher.next <= this.#source.currentRevision) this.#serve(watcher, parts);
       if (watcher.next > this.#source.currentRevision) this.#becomeSynced(watcher);
       else if (watcher.isSearching) searching.push(watcher);
@@ -413,6 +425,7 @@ export class WatchHub {
     if (found === undefined) {
       watcher.isSearching = false;
       if (this.#largeRevision !== undefined) return;
+      reached("watch/large-revision-in-history");
       this.#largeRevision = watcher.next;
       this.work.add(this.#serveInSlices(watcher.next));
       return;
@@ -421,6 +434,7 @@ export class WatchHub {
     const events = part.eventsFor(watcher);
     watcher.next = part.next;
     watcher.isSearching = events.length === 0;
+    reached("watch/history-in-several-parts", part.next <= this.#source.currentRevision);
     if (isFresh) this.#countUnwanted(part, events.length);
     if (events.length > 0) this.#sentBytes += this.#sendEvents(watcher, events);
   }
@@ -435,6 +449,7 @@ export class WatchHub {
     const collector = new Collector(this.#source, index);
     for (const change of this.#source.changesAt(revision)) yield collector.add(change);
     const isComplete = revision >= this.#source.compactRevision;
+    reached("watch/large-revision-compacted", !isComplete);
     if (isComplete) for (const watcher of waiting) watcher.next = revisionOf(revision + 1);
     collector.flush((watcher, events) => {
       if (isComplete && this.#replies.hasRoom(watcher.stream)) this.#sentBytes += this.#sendEvents(watcher, events);
@@ -460,6 +475,7 @@ export class WatchHub {
   }
 
   #becomeSynced(watcher: Watcher<WatchStream>): void {
+    reached("watch/caught-up");
     this.#leaveBehind(watcher);
     watcher.state = "synced";
     this.#synced.add(watcher);
@@ -467,6 +483,7 @@ export class WatchHub {
   }
 
   #cancelCompacted(watcher: Watcher<WatchStream>): void {
+    reached("watch/compacted");
     const { stream, watchId } = watcher;
     this.#detach(watcher);
     const compactRevision = this.#source.compactRevision;
@@ -519,6 +536,7 @@ export class WatchHub {
       watcher.busy = false;
       if (!idle || !watcher.wantsProgress || watcher.state !== "synced") continue;
       if (watcher.startRevision > this.#revision || !this.#replies.hasRoom(stream)) continue;
+      reached("watch/progress-notified");
       this.#replies.answer(stream, { headerRevision: this.#revision, watchId: watcher.watchId });
     }
   }

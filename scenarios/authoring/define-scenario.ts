@@ -2,12 +2,14 @@
  * Completes a user's scenario with defaults. It validates the fields, because `--from` does not check types. Faults,
  * settings and operations are validated later, as parts of each generated plan.
  */
+import { coveragePoints } from "../../core/index.ts";
 import { checkNames } from "../check/all.ts";
 import { standardChecks } from "../checks.ts";
 import type { PlannedFault } from "../faults.ts";
 import type { Scenario } from "../scenario.ts";
 import {
   aFunction,
+  describeValue,
   either,
   isRecord,
   listOf,
@@ -19,6 +21,7 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
+import { didYouMean } from "../similar-names.ts";
 import type { FaultGenerator } from "./fault-kinds.ts";
 import { workload } from "./workload.ts";
 
@@ -83,9 +86,16 @@ const functionOr = (shape: Shape): Shape =>
 const oneOrMore = (shape: Shape): Shape =>
   either({ yes: listOf(shape), no: shape }, (value) => Array.isArray(value) && value.length > 0);
 const timeMs = wholeNumber({ min: 0, max: 86_400_000 });
+const coveragePoint: Shape = (value, place) => {
+  if (typeof value === "string" && Object.hasOwn(coveragePoints, value)) return undefined;
+  const otherwise = "write a name from core/coverage, such as snapshot/installed";
+  const remedy = didYouMean(String(value), Object.keys(coveragePoints), otherwise);
+  return { place, problem: `${describeValue(value)} is not a coverage point`, remedy };
+};
 
 const optionsShape = objectOf({ name }, {
   why: name,
+  reaches: listOf(coveragePoint),
   worlds: listOf(oneOfTexts(["sim", "real"])),
   worldsWhy: name,
   ownMembersWhy: name,

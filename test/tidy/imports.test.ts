@@ -97,6 +97,7 @@ const modules: readonly (readonly string[])[] = [
     "untrusted-reader",
     "config",
     "counts",
+    "coverage",
     "ports",
     "incarnation",
     "sliced",

@@ -8,7 +8,9 @@
  * README.md, "A diverged sole voter", explains why these are proofs, and why such a leader sends only `hello` to members
  * that have not answered yet.
  */
+
 import { equalBytes } from "../../bytes.ts";
+import { reached } from "../../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId } from "../../ids.ts";
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";
 import type { Append, AppliedConfiguration, Entry, HelloReply, RaftMessage } from "../message.ts";
@@ -32,6 +34,10 @@ export function queryAsSoleVoter(state: MemberState, to: MemberId): void {
  */
 export function stepAsSoleVoter(state: MemberState, message: RaftMessage): boolean {
   if (!state.cluster.isSoleVoter || state.leadership === undefined) return false;
+  reached(
+    "recovery/sole-voter-challenged",
+    message.type === "heartbeat" || message.type === "preVote" || message.type === "vote",
+  );
   switch (message.type) {
     case "append":
     case "heartbeat":
@@ -113,6 +119,7 @@ export function commitNextChange({ cluster, log }: MemberState): void {
   if (!cluster.isSoleVoter) return;
   for (let index = indexOf(log.appliedIndex + 1); index <= log.lastIndex; index = indexOf(index + 1)) {
     if (log.entryAt(index)?.kind !== "configuration") continue;
+    reached("recovery/sole-voter-found-unapplied-change");
     log.commitTo(index);
     return;
   }
@@ -125,6 +132,7 @@ export function commitNextChange({ cluster, log }: MemberState): void {
 export function compareOwnEntries(state: MemberState, procedure: RecoveryProcedure): void {
   const { cluster, log } = state;
   if (!cluster.isSoleVoter) return;
+  reached("recovery/sole-voter-lost-state");
   procedure.sharedIndex = indexOf(log.firstIndex - 1);
   let ownIndex = log.appliedIndex;
   while (ownIndex < log.lastIndex) {

@@ -4,6 +4,7 @@
  * again with a higher number. README.md, "Incarnations out of order", has the counterexamples.
  */
 
+import { reached } from "../../coverage/reached.ts";
 import type { MemberId } from "../../ids.ts";
 import { incarnationMax } from "../../incarnation.ts";
 import { registeredIncarnation } from "../hard-state.ts";
@@ -38,6 +39,7 @@ export function checkOwnIncarnation(state: MemberState, message: RaftMessage): v
 
 function recordOwnIncarnation({ incarnation: own, recovery }: MemberState, incarnation: number): void {
   if (incarnation > own && incarnation > recovery.laterIncarnation && incarnation <= incarnationMax) {
+    reached("recovery/incarnation-too-low");
     recovery.laterIncarnation = incarnation;
   }
 }

@@ -7,6 +7,7 @@
  * README.md has the proof, the limits, and the counterexamples whose numbers appear below.
  * Source: Viewstamped Replication Revisited §4.3.
  */
+import { reached } from "../../coverage/reached.ts";
 import { indexOf, type MemberId, noIndex, noTerm } from "../../ids.ts";
 import { membersOf, votersOf } from "../cluster-configuration.ts";
 import { withRegistration } from "../hard-state.ts";
@@ -30,6 +31,7 @@ export function beginRecovery(state: MemberState, isRecovering: boolean, stateLo
   state.recovery.status = isRecovering ? "recovering" : "checking";
   commitNextChange(state);
   if (isRecovering) {
+    reached("recovery/continued-after-restart", stateLoss === undefined);
     state.recovery.procedure.stateLoss = stateLoss ?? "found by a previous incarnation";
     registerItself(state);
     compareOwnEntries(state, state.recovery.procedure);
@@ -101,6 +103,9 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
   addRegistrations(state, message.registrations, message.applied);
   procedure.stateLoss = findStateLoss(state, message);
   if (procedure.stateLoss !== undefined) {
+    reached("recovery/empty-disk-detected", procedure.stateLoss === "everything");
+    reached("recovery/lost-term-detected", procedure.stateLoss === "term");
+    reached("recovery/lost-entries-detected", procedure.stateLoss === "entries");
     state.recovery.status = "recovering";
     registerItself(state);
     compareOwnEntries(state, procedure);
@@ -121,10 +126,13 @@ export function handleRegisterReply(state: MemberState, message: RegisterReply):
   if (provesDivergence(state, message)) return;
   learnConfiguration(state, procedure, message.applied);
   addRegistrations(state, message.registrations, message.applied);
+  reached("recovery/two-members-at-once", procedure.alsoRecovering.size > 0);
   procedure.alsoRecovering.delete(message.from);
   if (message.term > procedure.highestTerm) procedure.highestTerm = message.term;
   // Learners do not count. A learner's log can be ahead of every voter's, and then no candidate would get this vote.
   const isVoter = votersToAsk(state, procedure).includes(message.from);
+  reached("recovery/reply-of-earlier-round", message.round < procedure.round);
+  reached("recovery/reply-of-non-voter", !isVoter);
   if (isVoter && message.round === procedure.round) procedure.answered.add(message.from);
   if (isVoter && isAtLeastAsUpToDate(message, procedure)) {
     procedure.lastIndex = message.lastIndex;
@@ -146,6 +154,7 @@ function maybeRegistered(state: MemberState, procedure: RecoveryProcedure): void
   }
   if (procedure.isRegistered && procedure.highestTerm <= state.term) return;
   procedure.isRegistered = true;
+  reached("recovery/higher-term-adopted", procedure.highestTerm > state.term);
   if (procedure.highestTerm > state.term) state.becomeFollower(procedure.highestTerm, undefined);
   // Counterexample 1: this member may already have voted in this term.
   state.votedFor ??= state.id;
@@ -173,6 +182,7 @@ export function recordAgreement(state: MemberState, procedure: RecoveryProcedure
   if (!procedure.isRegistered || message.toIncarnation !== state.incarnation) return;
   const agreedIndex = indexOf(message.prevIndex + message.entries.length);
   if (procedure.leaderTerm !== message.term) {
+    reached("recovery/leader-changed", procedure.agreedIndex > noIndex);
     procedure.leaderTerm = message.term;
     procedure.target = message.commitIndex;
     procedure.agreedIndex = agreedIndex;
@@ -239,6 +249,10 @@ function maybeFinishChecking(state: MemberState, procedure: RecoveryProcedure): 
   const isAwaited = [...procedure.asked].some((id) => !procedure.answered.has(id));
   const haveAll = others.length > 0 && !isAwaited && others.every((id) => procedure.answered.has(id));
   const waitTicks = others.length > 0 ? state.config.electionTicks : soleVoterWaitTicks(state);
+  reached(
+    "recovery/check-ended-without-all-voters",
+    !haveAll && !procedure.hasLeaderAnswered && procedure.ticks >= waitTicks,
+  );
   if (haveAll || procedure.hasLeaderAnswered || procedure.ticks >= waitTicks) becomeNormal(state);
 }
 
@@ -255,6 +269,7 @@ function soleVoterWaitTicks({ config }: MemberState): number {
 }
 
 function becomeNormal(state: MemberState): void {
+  reached("recovery/completed", state.recovery.status === "recovering");
   state.recovery.status = "normal";
   state.recovery.procedure = undefined;
 }

@@ -4,6 +4,7 @@
  * and is not the only voter, the class changes nothing.
  * procedure.ts has the procedure, README.md the proof.
  */
+import { reached } from "../../coverage/reached.ts";
 import type { MemberId } from "../../ids.ts";
 import { noRegistrations } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
@@ -186,6 +187,7 @@ export class Recovery implements RecoveryState {
     // Only members that left: a member that starts may have a configuration that is older than its registrations.
     const hasLeft = (id: MemberId): boolean => previousIds.includes(id) && !cluster.includes(id);
     const registrations = this.registrations.filter((one) => !hasLeft(one.memberId));
+    reached("recovery/registered-member-removed", registrations.length < this.registrations.length);
     if (registrations.length < this.registrations.length) this.registrations = registrations;
   }
 

@@ -9,9 +9,11 @@
  *   member.
  * Source: etcd lifecycle, Corruption checks.
  */
+
 import type { StateMachine } from "../../apply/state-machine.ts";
 import { assert } from "../../assert.ts";
 import type { MemberConfig } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import { compareIds, hexOf, type LogIndex, type MemberId } from "../../ids.ts";
 import type { HashMessage } from "../../peer/message.ts";
 import type { Raft } from "../../raft/raft.ts";
@@ -120,6 +122,7 @@ export class CorruptionCheck {
     const { appliedIndex } = this.#options.machine;
     for (const [from, query] of [...this.#waiting].sort(([a], [b]) => compareIds(a, b))) {
       if (query.index > appliedIndex) continue;
+      reached("maintenance/hash-query-waited");
       this.#waiting.delete(from);
       this.#answer(query);
     }
@@ -171,6 +174,7 @@ export class CorruptionCheck {
   }
 
   #end(round: Round): string | undefined {
+    reached("maintenance/hashes-compared", round.samples.size > 1);
     this.#round = undefined;
     if (round.purpose === "byLeader") this.#raiseAlarms(round);
     else {

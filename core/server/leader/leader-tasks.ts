@@ -3,10 +3,12 @@
  * cluster version and, if configured, promote learners. All changes go through the log like client writes. A proposal
  * that is refused or lost is repeated at a later check.
  */
+
 import { compareReleases, releaseOf, releaseText } from "../../apply/cluster-version.ts";
 import type { CommandRequest } from "../../apply/command.ts";
 import type { StateMachine } from "../../apply/state-machine.ts";
 import type { MemberConfig } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { Outbox } from "../outbox.ts";
@@ -69,6 +71,7 @@ export class LeaderTasks {
       return refusalOfPromote(memberId, { raft, links, records, isStrict: config.strictReconfig }) === undefined;
     });
     if (ready === undefined) return;
+    reached("membership/learner-promoted-by-leader");
     this.#promotedMs = nowMs;
     this.#propose({ type: "memberPromote", memberId: ready.memberId }, nowMs);
   }
@@ -96,6 +99,7 @@ export class LeaderTasks {
       this.#propose({ type: "clusterVersion", version: releaseText(decided) }, nowMs);
     }
     if (cluster.isDowngradeOver(members)) {
+      reached("version/downgrade-completed");
       this.#propose({ type: "downgradeInfo", enabled: false, targetVersion: "" }, nowMs);
     }
   }
@@ -104,6 +108,7 @@ export class LeaderTasks {
     const { raft, machine, config } = this.#options;
     if (nowMs - this.#leasesCheckedMs < config.leaseCheckMs) return;
     this.#leasesCheckedMs = nowMs;
+    reached("lease/expired-during-transfer", raft.transferee !== undefined && machine.lessor.hasExpired(nowMs));
     // During a leadership transfer this member proposes nothing. The next leader runs its own check.
     if (raft.role !== "leader" || raft.transferee !== undefined) return;
     for (const leaseId of machine.lessor.expired(nowMs, config.leaseRevokesPerCheckMax)) {
@@ -122,6 +127,7 @@ export class LeaderTasks {
     const wanted = this.#autoCompaction.tick({ nowMs, leads, currentRevision, compactRevision });
     if (wanted === undefined) return;
     const { revision, retention } = wanted;
+    reached("maintenance/automatic-compaction");
     outbox.event({ type: "autoCompaction", revision, retention });
     this.#propose({ type: "compact", revision, physical: false }, nowMs);
   }

@@ -10,6 +10,7 @@ import { unreachable } from "../../assert.ts";
 import { anonymous, type Credential, type Identity, memberItself } from "../../auth/identity.ts";
 import { indexOfToken } from "../../auth/token-table.ts";
 import type { MemberConfig } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
 
 export type Identified =
@@ -55,8 +56,10 @@ export class Authenticator {
       case "token": {
         const index = this.#config.simpleTokens ? indexOfToken(credential.token) : undefined;
         if (index === undefined) return invalidToken;
+        reached("auth/token-ahead-of-member", index > appliedIndex);
         if (index > appliedIndex) return { type: "later", index };
         const user = auth.tokens.use(credential.token, nowMs);
+        reached("auth/token-refused", user === undefined);
         return user === undefined ? invalidToken : userCaller(user, auth.revision);
       }
       default:

@@ -7,12 +7,14 @@
  * A renewal of a checkpointed lease also waits until the checkpoint is reset through the log. Calls of one stream are
  * answered in the order in which they arrived.
  */
+
 import { decodeCommand } from "../../apply/command.ts";
 import { unreachable } from "../../assert.ts";
 import { refusalOfShownKeys } from "../../auth/access.ts";
 import type { AuthStore } from "../../auth/auth-store.ts";
 import { anonymous, type Identity } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
 import { indexOf, type LeaseId, type MemberId, type RequestId, type Revision, type StreamId } from "../../ids.ts";
 import type { Lessor } from "../../lease/lessor.ts";
@@ -119,6 +121,7 @@ export class LeaseCalls {
     if (call === undefined) return;
     const { lessor } = this.#options.state;
     if (!lessor.isPrimary) {
+      reached("lease/leader-changed-during-call");
       call.askedMember = undefined;
       this.#ask(call, nowMs);
       return;
@@ -148,6 +151,7 @@ export class LeaseCalls {
       const leaseId = this.#renewedBy(read);
       if (leaseId === undefined || !state.lessor.has(leaseId)) return false;
       revoked ??= unappliedRevokes(raft);
+      reached("lease/renewal-during-long-write");
       return !revoked.has(leaseId);
     };
     for (const read of reads.takeProven(isReady)) {
@@ -209,6 +213,7 @@ export class LeaseCalls {
         const call = this.#calls.get(message.callId);
         if (call === undefined || call.askedMember !== message.from) return;
         if (message.ttlSeconds === undefined) {
+          reached("lease/call-reached-former-leader");
           // That member does not lead. The next tick asks the current leader.
           call.askedMember = undefined;
         } else if (message.type === "leaseRenewReply") this.#finishRenewal(call, message.ttlSeconds, nowMs);
@@ -264,6 +269,7 @@ export class LeaseCalls {
   #pendingReset(leaseId: LeaseId, nowMs: number): Reset | undefined {
     const { state, proposals } = this.#options;
     if (!state.lessor.mustResetBeforeRenewal(leaseId)) return undefined;
+    reached("lease/renewal-waited-for-checkpoint");
     const known = this.#resets.get(leaseId);
     if (known !== undefined) return known;
     const reset: Reset = { requestedMs: nowMs, callIds: [], queries: [] };
@@ -349,6 +355,7 @@ export class LeaseCalls {
   }
 
   #fail(call: LeaseCall): void {
+    reached("lease/call-timed-out");
     this.#calls.delete(call.callId);
     const refusal: RefusalName = this.#options.raft.leaderId === undefined ? "noLeader" : "timedOut";
     if (call.caller.type === "stream") this.#endStream(call.caller.streamId, refusal);

@@ -10,10 +10,12 @@
  * Only running reads keep a partial result, so their number bounds the memory. Hashes have one place, because equal
  * hashes share one computation: a hash that waits joins the next one that it equals.
  */
+
 import type { LongRead, LongRequest } from "../../apply/long-read.ts";
 import type { StateMachine } from "../../apply/state-machine.ts";
 import type { Credential } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import type { RequestId } from "../../ids.ts";
 import type { Outbox } from "../outbox.ts";
 
@@ -79,10 +81,12 @@ export class LongReads {
     }
     const running: Running = { requests: [request], read: begun.read, hash };
     if (this.#advance(running)) return;
+    reached("read/took-several-steps");
     if (hash !== undefined || this.#running.filter((other) => other.hash === undefined).length < runningMax) {
       this.#running.push(running);
       this.#begunInStep += 1;
     } else {
+      reached("read/long-read-queued");
       begun.read.end();
       this.#wait(request);
     }
@@ -129,6 +133,7 @@ export class LongReads {
       if (at < 0) continue;
       requests.splice(at, 1);
       if (requests.length > 0) return;
+      reached("read/long-read-abandoned");
       read.end();
       this.#running.splice(position, 1);
       this.#begunInStep = Math.min(this.#begunInStep, this.#running.length);
@@ -151,6 +156,7 @@ export class LongReads {
   /** @returns true when the read no longer runs */
   #advance({ requests, read }: Running): boolean {
     if (!read.isCurrent) {
+      reached("read/long-read-met-snapshot");
       for (const request of requests) this.#wait(request);
       return true;
     }
@@ -158,6 +164,7 @@ export class LongReads {
     this.#outbox.noteRead(cost);
     if (outcome === undefined) return false;
     for (const { requestId } of requests) {
+      reached("read/long-read-met-write", read.revision < this.#machine.store.currentRevision);
       if (outcome.ok) this.#outbox.answer(requestId, read.revision, outcome.answer);
       else this.#outbox.refuse(requestId, outcome.refusal);
     }

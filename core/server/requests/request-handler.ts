@@ -19,6 +19,7 @@ import { refusalOfCall } from "../../auth/access.ts";
 import { type Credential, type Identity, memberItself } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import { leaseTtlMinSeconds } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
 import { type LeaseId, leaseIdOf, noLease, type RequestId } from "../../ids.ts";
 import { isSingleKey } from "../../mvcc/tree-index.ts";
@@ -263,6 +264,7 @@ export class RequestHandler {
     const { machine, raft, outbox, authenticator, authHandler } = this.#options;
     const caller = authenticator.identify(credential, nowMs);
     if (caller.type !== "known") {
+      reached("auth/token-lost-during-read");
       // The member has applied every entry that can have created a valid token.
       outbox.refuse(requestId, caller.type === "refused" ? caller.refusal : "invalidAuthToken");
       return;
@@ -317,6 +319,7 @@ export class RequestHandler {
     const { raft, machine, config } = this.#options;
     if (raft.configuration.learners.includes(raft.id)) {
       const served = request.type === "status" || (request.type === "range" && request.serializable);
+      reached("membership/learner-refused-request", !served);
       if (!served) return "notSupportedForLearner";
     }
     if (requireLeader && raft.leaderId === undefined) return "noLeader";
@@ -334,6 +337,7 @@ export class RequestHandler {
 
   #reconfigure(requestId: RequestId, request: ConfigurationRequest, call: AcceptedCall): void {
     const refusal = this.#refusalOfChange(request, call.nowMs);
+    reached("membership/unsafe-change-refused", refusal === "unhealthy" || refusal === "notEnoughStarted");
     if (refusal !== undefined) this.#options.outbox.refuse(requestId, refusal);
     else this.#write(requestId, request, call);
   }
@@ -383,6 +387,7 @@ export class RequestHandler {
   }
 
   #answerCompactions(): void {
+    reached("maintenance/physical-compaction-waited");
     const waiting = this.#compactions;
     this.#compactions = [];
     for (const settled of waiting) this.answer(settled);

@@ -5,10 +5,12 @@
  * has none for a while.
  * Source: etcd v3 API, Watch, creation responses; Lease, keep-alive.
  */
+
 import type { StateMachine } from "../../apply/state-machine.ts";
 import { refusalOfKeepAlive, refusalOfWatch } from "../../auth/access.ts";
 import type { Identity } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
+import { reached } from "../../coverage/reached.ts";
 import { type RefusalName, type RpcCode, refusals } from "../../errors.ts";
 import type { StreamId } from "../../ids.ts";
 import type { Input } from "../../input.ts";
@@ -123,6 +125,7 @@ export class StreamRequestHandler {
   }
 
   #refuse(streamId: StreamId, request: StreamRequest, refusal: RefusalName): void {
+    reached("auth/stream-request-refused");
     if (request.type === "leaseKeepAlive") this.#end(streamId, refusal);
     else if (request.type === "watchCreate") this.#options.hub.refuse(streamId, reasonOf(refusal));
     else this.#forward(streamId, request satisfies WatchRequest, 0);
@@ -130,6 +133,7 @@ export class StreamRequestHandler {
 
   #end(streamId: StreamId, refusal: RefusalName): void {
     if (this.#streams.kindOf(streamId) === undefined) return;
+    reached("watch/stream-ended-without-leader", refusal === "noLeader");
     this.close(streamId);
     this.#options.outbox.endStream(streamId, refusal);
   }
