@@ -1,0 +1,31 @@
+/*
+ * A watch never misses events unnoticed: progress is reported after the events of its history, and a compaction of that
+ * history cancels it.
+ */
+import { expect } from "vitest";
+import { streamIdOf } from "../../../core/ids.ts";
+import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestMachine } from "../../kit/member-kit.ts";
+import { putOf, watchFrom } from "../../kit/requests.ts";
+
+export function reproduce(): void {
+  const member = new TestMachine();
+  for (const value of "123") member.answer(putOf("k", value));
+  member.answer({ type: "compact", revision: 3, physical: false });
+  const repliesFrom = (revision: number): readonly unknown[] => {
+    const replies: unknown[] = [];
+    const hub = new WatchHub({
+      source: member.machine.store,
+      config: member.config,
+      emit: (_, reply) => replies.push(reply),
+    });
+    const stream = streamIdOf(1);
+    hub.open(stream);
+    hub.request(stream, watchFrom("k", undefined, revision));
+    hub.request(stream, { type: "watchProgress" });
+    hub.tick(1_000);
+    return replies;
+  };
+  expect(repliesFrom(4)).toMatchObject([{ created: true }, { events: [{ type: "put" }] }, { watchId: -1n }]);
+  expect(repliesFrom(2)).toMatchObject([{ created: true }, { canceled: true, compactRevision: 3 }]);
+}
