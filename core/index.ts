@@ -16,6 +16,7 @@ export {
 } from "./config.ts";
 export { type MemberCounts, ttlPowerMax } from "./counts.ts";
 export { type CoveragePoint, coveragePoints } from "./coverage/points.ts";
+export { reached } from "./coverage/reached.ts";
 export { crc32c } from "./crc32c.ts";
 export { type Refusal, type RefusalName, refusals, rpcCodeNumbers } from "./errors.ts";
 export * from "./ids.ts";

@@ -86,6 +86,7 @@ test.each([
   [/"crash" is not one of partitions, crashes/, scenarioText('faults: faults(["crash"])')],
   [/workload\.clients: 0 is not an integer/, scenarioText("workload: workload({ clients: 0 })")],
   [/5000 ms is not before the end.*raise durationMs/, scenarioText("faults: [at(5_000).killAll()]")],
+  [/reaches\[0\].* is not a coverage point; did you mean lease\/expired/, scenarioText(`reaches: ["lease/expird"]`)],
 ])("sim and drill refuse a wrong file with %s", async (message, text) => {
   const { folder, file, sim } = projectWith(text);
   const refused = { code: 2, stderr: expect.stringMatching(message) };
