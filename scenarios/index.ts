@@ -37,7 +37,7 @@ import learnersGrowUp from "./membership/learners-grow-up.ts";
 import mixedMembers from "./membership/mixed-members.ts";
 import replaceMember from "./membership/replace-member.ts";
 import replacedInOneStep from "./membership/replaced-in-one-step.ts";
-import mixedEverything from "./mixed-everything.ts";
+import mixedEverything from "./mixed/mixed-everything.ts";
 import cloggedLinks from "./network/clogged-links.ts";
 import flappingLinks from "./network/flapping-links.ts";
 import isolatedLeaderFlooded from "./network/isolated-leader-flooded.ts";

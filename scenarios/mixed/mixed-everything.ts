@@ -6,14 +6,14 @@
  * because some bugs need time.
  */
 
-import { defaultMemberConfig, type MemberConfig, type Random } from "../core/index.ts";
-import { standardChecks } from "./checks.ts";
-import { withVisiblePauses } from "./clock/visible-pauses.ts";
-import { withOneStateLoss } from "./disk/one-state-loss.ts";
-import type { PlannedFault } from "./faults.ts";
-import { membershipChanges } from "./membership/random-changes.ts";
-import { oneOf, withProbability } from "./random-values.ts";
-import { type GenerationContext, scenario, type World } from "./scenario.ts";
+import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
+import { standardChecks } from "../checks.ts";
+import { withVisiblePauses } from "../clock/visible-pauses.ts";
+import { withOneStateLoss } from "../disk/one-state-loss.ts";
+import type { PlannedFault } from "../faults.ts";
+import { membershipChanges } from "../membership/random-changes.ts";
+import { oneOf, withProbability } from "../random-values.ts";
+import { type GenerationContext, scenario, type World } from "../scenario.ts";
 import {
   clockDrifts,
   clockJumps,
@@ -23,9 +23,9 @@ import {
   repeatFault,
   swarmOf,
   transfers,
-} from "./swarm.ts";
-import { generateRareTuning } from "./tuning.ts";
-import { combinedWorkload } from "./workload/combined.ts";
+} from "../swarm.ts";
+import { generateRareTuning } from "../tuning.ts";
+import { combinedWorkload } from "../workload/combined.ts";
 
 /** In longer runs the log becomes too long to send it in time with one entry a round trip. */
 const slowFillMs = 14_000;
