@@ -16,7 +16,51 @@ export interface LinkParameters {
   readonly reorderPpm: number;
 }
 
+/** The outputs of a member at which an `interrupt` can happen. Each text continues "A member …". */
+export const criticalMoments = {
+  recoveryAsked: "asks another member what it may have lost",
+  voteRequested: "requests a vote",
+  voteAnswered: "answers a vote request",
+  leaderElected: "becomes leader",
+  transferStarted: "tells its successor to campaign",
+  appendSent: "sends entries to a follower",
+  appendAccepted: "acknowledges entries",
+  appendRejected: "rejects entries",
+  logWritten: "writes to its log",
+  segmentsChanged: "creates, truncates or removes a log segment",
+  logCompacted: "compacts its log",
+  backendSyncStarted: "starts a sync of its backend",
+  writeForwarded: "forwards a write to the leader",
+  readForwarded: "asks the leader for a read index",
+  renewalForwarded: "forwards a lease renewal to the leader",
+  replySent: "sends a successful reply",
+  snapshotChunkSent: "sends a snapshot chunk",
+  snapshotChunkReceived: "acknowledges a snapshot chunk",
+  snapshotInstalled: "has installed a snapshot",
+  membersChanged: "applies a membership change",
+  alarmsChanged: "applies a change of alarms",
+} as const;
+export type CriticalMoment = keyof typeof criticalMoments;
+
+export const interruptKinds = ["kill", "powerLoss", "pause", "isolate", "clogLinks", "slowDisk"] as const;
+
+/** A fault that waits for a critical moment at any member and repairs itself. `healAll` and `healCore` cancel it. */
+export interface Interrupt {
+  readonly fault: "interrupt";
+  readonly after: CriticalMoment;
+  /** 1: the next such moment, 2: the one after it, and so on. */
+  readonly count: number;
+  readonly by: (typeof interruptKinds)[number];
+  /** "self" is the member at which the moment occurs. */
+  readonly target: FaultTarget | "self";
+  /** Time from the moment to the fault. With 0, a crash of "self" loses the remaining outputs of the same step. */
+  readonly delayMs: number;
+  /** Time from the fault to its repair; for `slowDisk` also the delay of each sync. A repair of links heals all links. */
+  readonly forMs: number;
+}
+
 export type Fault =
+  | Interrupt
   /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. */
   | { readonly fault: "kill"; readonly target: FaultTarget; readonly powerLoss: boolean }
   | { readonly fault: "killAll"; readonly powerLoss: boolean }
@@ -104,12 +148,26 @@ export interface PlannedFault {
   readonly fault: Fault;
 }
 
+const stopping: readonly string[] = [
+  "kill",
+  "powerLoss",
+  "killAll",
+  "failSync",
+  "fillDisk",
+  "removeMember",
+  "changeMembers",
+];
+
+/** Whether the fault may end a process. Faults that make a member lose state do not count. */
+export const mayStopMember = (fault: Fault): boolean =>
+  stopping.includes(fault.fault === "interrupt" ? fault.by : fault.fault);
+
 /**
  * Which members a drill can apply the fault to. "any": also etcd's. "any in netns": also etcd's, if each member has a
  * network and a disk of its own (`--network netns`). "own": only Faultline's, because it needs their fault points or
- * knowledge of what they synced.
+ * knowledge of what they synced. "none": only the simulator can make it.
  */
-export const drilledOn: { readonly [Name in FaultName]: "any" | "any in netns" | "own" } = {
+export const drilledOn: { readonly [Name in FaultName]: "any" | "any in netns" | "own" | "none" } = {
   kill: "any",
   killAll: "any",
   restart: "any",
@@ -139,6 +197,7 @@ export const drilledOn: { readonly [Name in FaultName]: "any" | "any in netns" |
   changeMembers: "own",
   transferLeader: "any",
   defragment: "any",
+  interrupt: "none",
   healCore: "any",
   healAll: "any",
 };
@@ -174,6 +233,7 @@ export const faultMeanings: { readonly [Name in FaultName]: string } = {
   promoteMember: "An operator promotes a learner to voter.",
   changeMembers: "An operator adds, removes, promotes and demotes several members in one step.",
   transferLeader: "An operator asks the leader to transfer leadership to another member.",
+  interrupt: "A fault waits for a critical moment, such as a vote, an append or a snapshot.",
   healCore: "A quorum of members is repaired; the others stay as they are.",
   healAll: "All members, links and disks are repaired.",
 };

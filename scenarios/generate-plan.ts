@@ -15,19 +15,22 @@ import { generateTuning } from "./tuning.ts";
  * @param options.random the root stream of the seed; it is only forked, no value is taken from it directly
  */
 export function generatePlan(
-  scenario: Scenario,
+  definition: Scenario,
   options: { readonly seed: number; readonly random: Random; readonly world: World },
 ): Plan {
   const { seed, world } = options;
-  const root = options.random.fork(`plan/${scenario.name}`);
+  const root = options.random.fork(`plan/${definition.name}`);
+  const short = world === "sim" ? definition.shortRun?.(root.fork("short")) : undefined;
+  const scenario: Scenario = { ...definition, ...short };
   const voters = countOf(scenario.cluster.voters, root.fork("voters"), world);
   const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), world));
   const members = names.slice(0, voters);
   const spares = names.slice(voters);
   const config = generateConfig(scenario, root.fork("config"), world);
   const link = scenario.link ?? generateLink(root.fork("link"), world);
-  const safetyMs = lengthOf(scenario, root.fork("duration"), world);
-  const context = { world, members, spares, config, link, safetyMs, callsUntilMs: safetyMs + progressBoundMs };
+  const safetyMs = short?.safetyMs ?? lengthOf(scenario, root.fork("duration"), world);
+  const callsUntilMs = safetyMs + progressBoundMs;
+  const context = { world, members, spares, config, link, safetyMs, callsUntilMs, isShort: short !== undefined };
   const workload = scenario.workload({ ...context, random: root.fork("workload") });
   const faults = faultsOf(scenario, { ...context, random: root.fork("faults") });
   const core = generateCore(scenario, root.fork("core"), { members, faults });
@@ -90,7 +93,7 @@ function generateMember(
 ): PlannedMember {
   return {
     name,
-    config: overridesOf({ ...config, ...scenario.cluster.memberConfig?.(random.fork("config"), world) }),
+    config: overridesOf({ ...config, ...scenario.cluster.memberConfig?.(random.fork("config"), world, name) }),
     clockOffsetMs: between(random, { min: 0, max: scenario.cluster.clockOffsetMsMax ?? 0 }),
     clockDriftPpm: 0,
   };

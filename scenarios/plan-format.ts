@@ -161,6 +161,8 @@ function targetIssue(plan: Plan, fault: Fault, place: string): ValidationIssue |
     case "restart":
     case "resume":
       return fault.target === "all" ? undefined : memberIssue(plan, fault.target, `${place}.target`, roles);
+    case "interrupt":
+      return memberIssue(plan, fault.target, `${place}.target`, [...roles, "self"]);
     case "addMember":
       return joinerIssue(plan, fault.target, `${place}.target`);
     case "changeMembers":

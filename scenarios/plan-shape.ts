@@ -2,7 +2,7 @@
  * Validates the fields of a plan file. It follows the types in plan.ts.
  */
 import { memberConfigFields } from "../core/index.ts";
-import { faultMeanings } from "./faults.ts";
+import { criticalMoments, faultMeanings, interruptKinds } from "./faults.ts";
 import { statusTopics } from "./history.ts";
 import { planFormat, planVersion } from "./plan.ts";
 import {
@@ -188,6 +188,14 @@ const faultFields: { readonly [Name in keyof typeof faultMeanings]: Fields } = {
     demote: listOf(name),
   },
   transferLeader: { target: name },
+  interrupt: {
+    after: oneOfTexts(Object.keys(criticalMoments)),
+    count: number,
+    by: oneOfTexts(interruptKinds),
+    target: name,
+    delayMs: milliseconds,
+    forMs: milliseconds,
+  },
   healCore: { members: listOf(name) },
   healAll: {},
 };

@@ -5,6 +5,7 @@
 import type { CoveragePoint, MemberConfig, Random } from "../core/index.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { ExpectedViolation, PlannedClient, PlannedWatch } from "./plan.ts";
+import { withProbability } from "./random-values.ts";
 
 /** Where a scenario can run: "sim" is the simulator, "real" a drill with real processes. */
 export type World = "sim" | "real";
@@ -25,6 +26,8 @@ export interface GenerationContext {
   readonly safetyMs: number;
   /** Clients may call in [0, callsUntilMs). Calls after safetyMs measure progress. */
   readonly callsUntilMs: number;
+  /** True in a {@link ShortRun}. */
+  readonly isShort?: boolean;
 }
 
 /**
@@ -56,7 +59,7 @@ export interface Scenario {
     /** Settings that the scenario requires. They override generated settings. */
     readonly config?: Partial<MemberConfig> | ((random: Random, world: World) => Partial<MemberConfig>);
     /** Settings that differ between members, generated for each one. They override all others. */
-    readonly memberConfig?: (random: Random, world: World) => Partial<MemberConfig>;
+    readonly memberConfig?: (random: Random, world: World, name: string) => Partial<MemberConfig>;
     /** False: all other settings keep their defaults instead of being generated for each seed. */
     readonly swarm?: boolean;
     /** Each member's clock starts ahead of the true time by a random value up to this. Absent: 0. */
@@ -74,6 +77,8 @@ export interface Scenario {
   readonly healAllAtOnce?: boolean | ((faults: readonly PlannedFault[]) => boolean);
   /** Length of the safety phase. The simulator selects one of a list. */
   readonly durationMs: { readonly sim: number | readonly [number, ...number[]]; readonly real: number };
+  /** Makes the simulated run of a seed short. Absent, or undefined for a seed: the run takes `durationMs`. */
+  readonly shortRun?: ((random: Random) => ShortRun | undefined) | undefined;
   /** Names of checks. */
   readonly checks: readonly string[];
   /**
@@ -82,6 +87,20 @@ export interface Scenario {
    */
   readonly meant?: ExpectedViolation;
 }
+
+/**
+ * The length of a short run, and the parts of the scenario that it replaces. Quiet times between faults are shorter
+ * (swarm.ts), and clients make fewer calls, in bursts (workload/mix.ts).
+ */
+export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "checks">> {
+  readonly safetyMs: number;
+}
+
+/** Short runs of this length in 19 of 20 seeds. */
+export const inMostSeeds =
+  (safetyMs: number) =>
+  (random: Random): ShortRun | undefined =>
+    withProbability(random, 95) ? { safetyMs } : undefined;
 
 /** Gives a scenario literal its type. */
 export const scenario = (definition: Scenario): Scenario => definition;

@@ -2,7 +2,7 @@
  * A run without faults. If it fails, the bug is in normal operation.
  */
 import { standardChecks } from "./checks.ts";
-import { scenario } from "./scenario.ts";
+import { inMostSeeds, scenario } from "./scenario.ts";
 import { standardWorkload } from "./workload/mix.ts";
 
 export default scenario({
@@ -13,5 +13,6 @@ export default scenario({
   workload: standardWorkload(),
   faults: [],
   durationMs: { sim: 55_000, real: 10_000 },
+  shortRun: inMostSeeds(5_000),
   checks: standardChecks,
 });

@@ -37,15 +37,22 @@ export interface EpisodeOptions {
   readonly firstMs?: number;
 }
 
+/** Quiet times of a short run are shorter by this factor. */
+const shortQuietFactor = 3;
+
 /** Returns episodes that do not overlap and end within the safety phase. */
 export function episodes(random: Random, context: GenerationContext, options: EpisodeOptions): Episode[] {
   const found: Episode[] = [];
-  let nowMs = options.firstMs ?? Math.min(3_000, Math.floor(context.safetyMs / 10));
+  const isShort = context.isShort === true;
+  const quietMs = isShort ? Math.ceil(options.quietMs / shortQuietFactor) : options.quietMs;
+  const electedMs = 2 * context.config.tickMs * context.config.electionTicks;
+  let nowMs = options.firstMs ?? (isShort ? electedMs : Math.min(3_000, Math.floor(context.safetyMs / 10)));
   for (;;) {
-    const fromMs = nowMs + around(random, options.quietMs);
+    const fromMs = nowMs + around(random, quietMs);
     const untilMs = fromMs + around(random, options.lengthMs);
-    if (untilMs >= context.safetyMs) return found;
-    found.push({ fromMs, untilMs });
+    // A short run cuts its last episode short: it may be the only one.
+    if ((isShort ? fromMs + 1 : untilMs) >= context.safetyMs) return found;
+    found.push({ fromMs, untilMs: Math.min(untilMs, context.safetyMs - 1) });
     nowMs = untilMs;
   }
 }

@@ -1,7 +1,7 @@
 /*
  * Builds planned faults that read as sentences: `at(2_000).isolate("leader")`.
  */
-import type { Fault, FaultTarget, LinkParameters, PlannedFault } from "./faults.ts";
+import type { Fault, FaultTarget, Interrupt, LinkParameters, PlannedFault } from "./faults.ts";
 
 type MemberChanges = Omit<Extract<Fault, { fault: "changeMembers" }>, "fault">;
 
@@ -40,6 +40,8 @@ export interface Moment {
   /** Several changes in one step; absent lists are empty. */
   changeMembers(change: Partial<MemberChanges>): PlannedFault;
   transferLeader(target: FaultTarget): PlannedFault;
+  /** By default at the next such moment, without delay, at the member where it occurs, and for one second. */
+  interrupt(how: Pick<Interrupt, "after" | "by"> & Partial<Omit<Interrupt, "fault">>): PlannedFault;
   healAll(): PlannedFault;
 }
 
@@ -81,6 +83,8 @@ export function at(ms: number): Moment {
     changeMembers: (change) =>
       planned({ fault: "changeMembers", add: [], addLearners: [], remove: [], promote: [], demote: [], ...change }),
     transferLeader: (target) => planned({ fault: "transferLeader", target }),
+    interrupt: ({ after, by, ...rest }) =>
+      planned({ fault: "interrupt", after, by, target: "self", count: 1, delayMs: 0, forMs: 1_000, ...rest }),
     healAll: () => planned({ fault: "healAll" }),
   };
 }

@@ -5,7 +5,7 @@
 
 /** `kind` of an event. */
 export const kinds = {
-  /** The phase schedule or the operator wakes up. */
+  /** The phase schedule or the operator wakes up. With a function as payload: a delayed fault or repair. */
   phases: 0,
   /** An armed crash that no step has triggered: slot, process number. */
   crashDeadline: 1,

@@ -3,7 +3,7 @@
  * the history: as done, or as skipped with the reason.
  */
 import { unreachable } from "../core/index.ts";
-import type { Fault, FaultTarget } from "../scenarios/faults.ts";
+import { criticalMoments, type Fault, type FaultName, type FaultTarget } from "../scenarios/faults.ts";
 import {
   isMembershipFault,
   type MembershipFault,
@@ -12,6 +12,7 @@ import {
   objectionTo,
 } from "../scenarios/session/operator.ts";
 import type { Recorder } from "../scenarios/session/recorder.ts";
+import { Interrupts, type InterruptWorld } from "./interrupts.ts";
 import type { Invariants } from "./invariants.ts";
 import type { DiskCopy } from "./machine/host-disk.ts";
 import type { MemberHost } from "./machine/member-host.ts";
@@ -19,7 +20,7 @@ import type { SimNetwork } from "./network.ts";
 import type { Operator } from "./operator.ts";
 import { combine32 } from "./random.ts";
 
-interface FaultWorld {
+interface FaultWorld extends Pick<InterruptWorld, "later" | "makeFault"> {
   readonly operator: Operator;
   readonly timeUs: number;
   readonly hosts: readonly MemberHost[];
@@ -38,6 +39,7 @@ interface Made {
 const outputsMax = 6;
 
 export class Faults {
+  readonly interrupts: Interrupts;
   readonly #world: FaultWorld;
   readonly #recorder: Recorder;
   readonly #seed: number;
@@ -56,17 +58,26 @@ export class Faults {
     this.#recorder = options.recorder;
     this.#seed = options.seed;
     this.#drifts = options.driftsPpm;
+    this.interrupts = new Interrupts({
+      later: (afterMs, action) => this.#world.later(afterMs, action),
+      makeFault: (fault) => this.#world.makeFault(fault),
+      nameOf: (target) => this.#resolve(target)?.name,
+      record: (fault, host, detail) => this.#record(fault, { hosts: [host], detail }),
+    });
   }
 
   /** @param salt determines the random details of the fault. Default: the next number after the previous salt */
   make(fault: Fault, salt = this.#salt + 1): void {
     this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
-    const { hosts, detail, skipped } = this.#make(fault);
+    this.#record(fault.fault, this.#make(fault));
+  }
+
+  #record(fault: FaultName, { hosts, detail, skipped }: Made): void {
     this.#recorder.record({
       type: "fault",
       atMs: Math.floor(this.#world.timeUs / 1_000),
-      fault: fault.fault,
+      fault,
       members: hosts.map((host) => host.name),
       result: skipped === undefined ? "done" : "skipped",
       detail: skipped ?? detail ?? "",
@@ -209,6 +220,9 @@ export class Faults {
           network.clog(host.slot);
           return undefined;
         });
+      case "interrupt":
+        this.interrupts.arm(fault);
+        return { hosts: [], detail: `waits until a member ${criticalMoments[fault.after]}` };
       case "healCore":
         return this.#heal(
           hosts.filter((host) => fault.members.includes(host.name)),
@@ -238,6 +252,7 @@ export class Faults {
 
   #heal(healed: readonly MemberHost[], what: "core" | "all"): Made {
     const { hosts, network, timeUs } = this.#world;
+    this.interrupts.cancel();
     if (what === "all") network.heal();
     else network.healAmong(healed.map((host) => host.slot));
     for (const host of hosts) host.disk.freeSpace();

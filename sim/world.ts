@@ -7,9 +7,11 @@ import {
   type AlarmRecord,
   clusterIdOf,
   defaultMemberConfig,
+  type Input,
   type MemberConfig,
   type MemberRecord,
   memberIdOf,
+  type Output,
   type PeerMessage,
   type RefusalName,
   type Reply,
@@ -21,7 +23,7 @@ import {
 import type { Fault } from "../scenarios/faults.ts";
 import type { HistoryEvent } from "../scenarios/history.ts";
 import type { Plan, PlannedClient } from "../scenarios/plan.ts";
-import { isMembershipFault } from "../scenarios/session/operator.ts";
+import { needsOperator } from "../scenarios/session/operator.ts";
 import { operatorEveryMs } from "../scenarios/session/operator-call.ts";
 import { type PhaseOutput, PhaseSchedule } from "../scenarios/session/phase-schedule.ts";
 import { Recorder } from "../scenarios/session/recorder.ts";
@@ -140,6 +142,11 @@ export class World implements HostWorld<MemberHost> {
     }
   }
 
+  /** Calls the action in an event of its own, after that simulated time. */
+  later(afterMs: number, action: () => void): void {
+    this.schedule.add(this.timeUs + afterMs * 1_000, kindOrders[kinds.phases] ?? 0, kinds.phases, 0, 0, 0, action);
+  }
+
   /** Starts the operator of a plan that has none. It changes the membership, and tells members of their connections. */
   startOperator(): void {
     this.#wakeOperator();
@@ -223,8 +230,9 @@ export class World implements HostWorld<MemberHost> {
     this.recorder.record({ type: "autoCompaction", atMs: this.#nowMs, member: host.name, revision, retention });
   }
 
-  stepped(host: MemberHost): void {
+  stepped(host: MemberHost, _inputs: readonly Input[], outputs: readonly Output[]): void {
     if (host.member !== undefined && this.checksInvariants) this.invariants.afterStep(host.slot, host.member);
+    this.#faults.interrupts.beforeOutputs(host, outputs);
   }
 
   processStarted(host: MemberHost): void {
@@ -272,6 +280,7 @@ export class World implements HostWorld<MemberHost> {
         return;
       case kinds.phases:
         if (event.number === operatorNumber) this.#wakeOperator();
+        else if (typeof event.payload === "function") event.payload();
         else this.#carryOut(this.#phases.wake(this.#nowMs));
         return;
     }
@@ -458,8 +467,3 @@ export class World implements HostWorld<MemberHost> {
 /** Distinguishes wakes of the operator from those of the phase schedule. */
 const operatorNumber = 1;
 const messageOrder = kindOrders[kinds.peerMessage] ?? 0;
-
-/** Whether the plan contains membership changes, or faults after which alarms must be disarmed. */
-const needsOperator = ({ faults, members }: Plan): boolean =>
-  members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) ||
-  faults.some(({ fault }) => isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms");

@@ -7,7 +7,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { isolation, kills, partitions, pauses, powerLosses, swarmOf } from "../swarm.ts";
 import { usersAndRights } from "../workload/users.ts";
 
@@ -23,5 +23,6 @@ export default scenario({
   workload: usersAndRights(),
   faults: (context) => swarmOf([isolation, partitions, kills, powerLosses, pauses], context),
   durationMs: { sim: [12_000, 20_000, 30_000], real: 25_000 },
+  shortRun: inMostSeeds(8_000),
   checks: [...standardChecks, "rights"],
 });

@@ -114,6 +114,7 @@ const optionsShape = objectOf({ name }, {
   faults: functionOr(listOf(functionOr(objectOf({ atMs: timeMs, fault: validatedInPlan })))),
   healAllAtOnce: functionOr(trueOrFalse),
   durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
+  shortRun: aFunction,
   checks: listOf(oneOfTexts(checkNames)),
   meant: validatedInPlan,
 } satisfies { readonly [Field in Exclude<keyof Scenario, "name">]: Shape });

@@ -8,7 +8,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes, kills, repeatFault } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { leases } from "../workload/lease.ts";
@@ -42,5 +42,6 @@ export default scenario({
     ),
   ],
   durationMs: { sim: 55_000, real: 30_000 },
+  shortRun: inMostSeeds(16_000),
   checks: standardChecks,
 });

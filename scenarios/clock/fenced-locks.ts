@@ -4,7 +4,7 @@
  * holder's key, and fails when that key is gone.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { isolation, kills, pauses, swarmOf } from "../swarm.ts";
 import { locks } from "../workload/lock.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -22,5 +22,6 @@ export default scenario({
   }),
   faults: (context) => swarmOf([isolation, pauses, kills], context),
   durationMs: { sim: 55_000, real: 25_000 },
+  shortRun: inMostSeeds(8_000),
   checks: [...standardChecks, "locks"],
 });

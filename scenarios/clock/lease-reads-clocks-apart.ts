@@ -3,7 +3,7 @@
  * believes in its lease after the others have elected a new leader, and answers reads with stale data.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { clocksApart, readersAndWriters } from "./clocks-apart.ts";
 
 export default scenario({
@@ -16,6 +16,7 @@ export default scenario({
   workload: readersAndWriters,
   faults: clocksApart,
   durationMs: { sim: 40_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
   meant: { violated: "linearizable", withinSeeds: 12 },
 });

@@ -9,7 +9,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes, isolation, kills, oneWayCuts, pauses, repeatFault } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { readersAndWriters } from "./clocks-apart.ts";
@@ -51,5 +51,6 @@ export default scenario({
       ),
     ]),
   durationMs: { sim: 50_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

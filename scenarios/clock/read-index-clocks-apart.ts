@@ -3,7 +3,7 @@
  * any clock.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { clocksApart, readersAndWriters } from "./clocks-apart.ts";
 
 export default scenario({
@@ -15,5 +15,6 @@ export default scenario({
   workload: readersAndWriters,
   faults: clocksApart,
   durationMs: { sim: 40_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

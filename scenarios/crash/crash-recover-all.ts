@@ -9,7 +9,7 @@
 import { standardChecks } from "../checks.ts";
 import type { PlannedFault } from "../faults.ts";
 import { between, withProbability } from "../random-values.ts";
-import { type GenerationContext, scenario } from "../scenario.ts";
+import { type GenerationContext, inMostSeeds, scenario } from "../scenario.ts";
 import { type Episode, episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -27,6 +27,7 @@ export default scenario({
     );
   },
   durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });
 

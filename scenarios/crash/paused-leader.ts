@@ -2,7 +2,7 @@
  * Pauses the leader for longer than an election takes. When it continues, it still believes that it leads.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -18,5 +18,6 @@ export default scenario({
       ({ fromMs, untilMs }) => [at(fromMs).pause("leader"), at(untilMs).resume("all")],
     ),
   durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

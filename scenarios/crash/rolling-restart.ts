@@ -4,7 +4,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -29,5 +29,6 @@ export default scenario({
     });
   },
   durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(12_000),
   checks: standardChecks,
 });

@@ -10,7 +10,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, someOf } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes, kills, powerLosses, repeatFault } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -40,5 +40,6 @@ export default scenario({
   // A damaged member needs more than a majority to recover. If a minority stayed broken, it could wait forever.
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

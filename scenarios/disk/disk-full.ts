@@ -7,7 +7,7 @@
  * member ends. It restarts with everything it acknowledged.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { fullDisks, isolation, kills, powerLosses, repeatFault } from "../swarm.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -24,5 +24,6 @@ export default scenario({
     ...repeatFault(isolation, context, { quietMs: 12_000, lengthMs: 2_000 }),
   ],
   durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -6,7 +6,7 @@
  * Recovery is always possible, because only unsynced data is lost and none of it was acknowledged.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { failedSyncs, kills, powerLosses, repeatFault } from "../swarm.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -22,5 +22,6 @@ export default scenario({
     ...repeatFault(kills, context, { quietMs: 12_000, lengthMs: 1_000 }),
   ],
   durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

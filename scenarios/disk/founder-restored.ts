@@ -10,7 +10,7 @@
 import { standardChecks } from "../checks.ts";
 import { catchingUp } from "../membership/catching-up.ts";
 import { between } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -35,5 +35,6 @@ export default scenario({
   },
   healAllAtOnce: true,
   durationMs: { sim: 45_000, real: 40_000 },
+  shortRun: inMostSeeds(24_000),
   checks: standardChecks,
 });

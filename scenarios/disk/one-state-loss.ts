@@ -11,7 +11,7 @@
  *   None of them is stopped from then on. Links may still fail.
  */
 import type { Random } from "../../core/index.ts";
-import type { FaultName, PlannedFault } from "../faults.ts";
+import { mayStopMember, type PlannedFault } from "../faults.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../scenario.ts";
 import { type EpisodeOptions, episodes } from "../swarm.ts";
@@ -20,9 +20,6 @@ import { at } from "../timeline.ts";
 /** Time to elect a leader, and for the leader to tell all members what each of them holds. */
 const quietMs = 6_000;
 const leastMs = 10_000;
-
-/** Faults that end a process, or may end it. */
-const stopping: readonly FaultName[] = ["kill", "killAll", "failSync", "fillDisk", "removeMember", "changeMembers"];
 
 /** Returns the faults with a state loss of one member added, or unchanged if the run is too short for it. */
 export function withOneStateLoss(faults: readonly PlannedFault[], context: GenerationContext): readonly PlannedFault[] {
@@ -55,9 +52,7 @@ function withUndetectedLoss(
   const { random, victim, safetyMs } = how;
   const healMs = between(random, { min: 1_000, max: safetyMs - quietMs - 2_000 });
   const lossMs = healMs + quietMs;
-  const kept = faults.filter(({ atMs, fault }) =>
-    atMs < healMs ? true : atMs > lossMs && !stopping.includes(fault.fault),
-  );
+  const kept = faults.filter(({ atMs, fault }) => (atMs < healMs ? true : atMs > lossMs && !mayStopMember(fault)));
   const copyMs = healMs + between(random, { min: 2_000, max: 3_000 });
   const losses = withProbability(random, 50)
     ? [at(lossMs).wipeDisk(victim)]

@@ -9,7 +9,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { defragments, isolation, kills, repeatFault } from "../swarm.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -42,5 +42,6 @@ export default scenario({
     ...repeatFault(isolation, context, { quietMs: 9_000, lengthMs: 2_000 }),
   ],
   durationMs: { sim: [15_000, 30_000], real: 24_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -2,7 +2,7 @@
  * Slows the syncs of one member after another. Acknowledgements must wait for them.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { kills, powerLosses, repeatFault, slowDisks } from "../swarm.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -18,5 +18,6 @@ export default scenario({
     ...repeatFault(kills, context, { quietMs: 10_000, lengthMs: 1_000 }),
   ],
   durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -10,7 +10,7 @@
 import { standardChecks } from "../checks.ts";
 import { catchingUp } from "../membership/catching-up.ts";
 import { between } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -39,5 +39,6 @@ export default scenario({
     return faults;
   },
   durationMs: { sim: 45_000, real: 45_000 },
+  shortRun: inMostSeeds(14_000),
   checks: standardChecks,
 });

@@ -10,7 +10,7 @@
 import { standardChecks } from "../checks.ts";
 import { catchingUp } from "../membership/catching-up.ts";
 import { between } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -33,5 +33,6 @@ export default scenario({
     ];
   },
   durationMs: { sim: 45_000, real: 20_000 },
+  shortRun: inMostSeeds(12_000),
   checks: standardChecks,
 });

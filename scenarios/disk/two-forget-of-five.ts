@@ -18,7 +18,7 @@ import { defaultMemberConfig, type Random } from "../../core/index.ts";
 import { standardChecks } from "../checks.ts";
 import type { PlannedFault } from "../faults.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
-import { type GenerationContext, scenario } from "../scenario.ts";
+import { type GenerationContext, inMostSeeds, scenario } from "../scenario.ts";
 import {
   badLinks,
   clogs,
@@ -287,5 +287,6 @@ export default scenario({
   // A member that lost state needs more than a majority to recover. If a minority stayed broken, it could wait forever.
   healAllAtOnce: true,
   durationMs: { sim: 32_000, real: 36_000 },
+  shortRun: inMostSeeds(32_000),
   checks: standardChecks,
 });

@@ -5,7 +5,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -34,5 +34,6 @@ export default scenario({
     ];
   },
   durationMs: { sim: 45_000, real: 20_000 },
+  shortRun: inMostSeeds(14_000),
   checks: standardChecks,
 });

@@ -5,7 +5,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { kills, partitions, repeatFault } from "../swarm.ts";
 import { standardSources, standardWorkload } from "../workload/mix.ts";
 
@@ -29,5 +29,6 @@ export default scenario({
     ...repeatFault(partitions, context, { quietMs: 9_000, lengthMs: 3_000 }),
   ],
   durationMs: { sim: 55_000, real: 30_000 },
+  shortRun: inMostSeeds(12_000),
   checks: [...standardChecks, "retention"],
 });

@@ -6,7 +6,7 @@
 import type { MemberConfig, Random } from "../../core/index.ts";
 import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
-import { scenario, type World } from "../scenario.ts";
+import { inMostSeeds, scenario, type World } from "../scenario.ts";
 import { episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { leases } from "../workload/lease.ts";
@@ -68,5 +68,6 @@ export default scenario({
       },
     ),
   durationMs: { sim: 55_000, real: 40_000 },
+  shortRun: inMostSeeds(18_000),
   checks: standardChecks,
 });

@@ -4,7 +4,7 @@
  */
 import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { kills, partitions, repeatFault } from "../swarm.ts";
 import { standardSources, standardWorkload } from "../workload/mix.ts";
 import { compactions, rangeDeletes, ranges } from "../workload/range.ts";
@@ -28,5 +28,6 @@ export default scenario({
     ...repeatFault(partitions, context, { quietMs: 12_000, lengthMs: 3_000 }),
   ],
   durationMs: { sim: 40_000, real: 24_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -6,7 +6,7 @@
  * Logs are never compacted here, because a snapshot would copy the flipped bit to another member.
  */
 import { between, oneOf, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { kills, partitions, repeatFault } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardSources, standardWorkload } from "../workload/mix.ts";
@@ -33,6 +33,7 @@ export default scenario({
     ];
   },
   durationMs: { sim: 40_000, real: 30_000 },
+  shortRun: inMostSeeds(10_000),
   // Reads from the changed member return the flipped value, so the checks of client results do not apply.
   checks: ["corruption"],
 });

@@ -6,7 +6,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -51,5 +51,6 @@ export default scenario({
   },
   healAllAtOnce: true,
   durationMs: { sim: 64_000, real: 60_000 },
+  shortRun: inMostSeeds(24_000),
   checks: standardChecks,
 });

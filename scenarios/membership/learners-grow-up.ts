@@ -5,7 +5,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -30,5 +30,6 @@ export default scenario({
   },
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
+  shortRun: inMostSeeds(18_000),
   checks: standardChecks,
 });

@@ -6,7 +6,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { oneOf, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { leases } from "../workload/lease.ts";
@@ -49,5 +49,6 @@ export default scenario({
         ]),
     ),
   durationMs: { sim: 30_000, real: 30_000 },
+  shortRun: inMostSeeds(10_000),
   checks: standardChecks,
 });

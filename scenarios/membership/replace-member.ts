@@ -4,7 +4,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, someOf, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -33,5 +33,6 @@ export default scenario({
   },
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
+  shortRun: inMostSeeds(20_000),
   checks: standardChecks,
 });

@@ -5,7 +5,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -49,5 +49,6 @@ export default scenario({
   },
   healAllAtOnce: true,
   durationMs: { sim: 60_000, real: 40_000 },
+  shortRun: inMostSeeds(30_000),
   checks: standardChecks,
 });

@@ -1,9 +1,10 @@
 /*
- * Combines all fault classes. Each seed selects about half of the common classes, some rare ones (membership changes,
- * leadership transfers, clock faults, state loss), rarely used settings and a mix of client operations.
+ * Combines all features and fault classes. Nearly all simulated runs are short (short-run.ts), because many different
+ * combinations find more bugs than a few long runs.
  *
- * Most runs are short, because many different combinations find more bugs than a few long runs. Some runs are long,
- * because some bugs need time.
+ * This file describes drills and the other simulated runs, for bugs that need time. Each seed selects about half of the
+ * common fault classes, some rare ones (membership changes, leadership transfers, clock faults, state loss), rarely used
+ * settings and a mix of client operations.
  */
 
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
@@ -26,6 +27,8 @@ import {
 } from "../swarm.ts";
 import { generateRareTuning } from "../tuning.ts";
 import { combinedWorkload } from "../workload/combined.ts";
+import { generateShortRun } from "./short-run.ts";
+import { mayCheckpoint } from "./topics.ts";
 
 /** In longer runs the log becomes too long to send it in time with one entry a round trip. */
 const slowFillMs = 14_000;
@@ -55,9 +58,9 @@ function everyFault(context: GenerationContext): readonly PlannedFault[] {
 }
 
 /** In some seeds the members have different settings, so the cluster behaves differently under each leader. */
-const ofEach = (random: Random, world: World): Partial<MemberConfig> =>
+const ofEach = (random: Random, world: World, name: string): Partial<MemberConfig> =>
   world === "sim" && withProbability(random, 10)
-    ? { leaseCheckpoints: true, snapshotEntries: oneOf(random, [20, 10_000]) }
+    ? { leaseCheckpoints: mayCheckpoint(name), snapshotEntries: oneOf(random, [20, 10_000]) }
     : {};
 
 /** After these faults a member may need all others to recover or to join. */
@@ -87,6 +90,7 @@ export default scenario({
   workload: combinedWorkload,
   faults: (context) => (context.config.leaseReads ? withVisiblePauses(everyFault(context)) : everyFault(context)),
   healAllAtOnce: (faults) => faults.some(({ fault }) => needsAll.includes(fault.fault)),
-  durationMs: { sim: [4_000, 5_000, 6_000, 8_000, 10_000, 14_000, 20_000, 55_000], real: 30_000 },
+  durationMs: { sim: [8_000, 10_000, 14_000, 20_000, 55_000], real: 30_000 },
+  shortRun: (random) => (withProbability(random, 99) ? generateShortRun(random) : undefined),
   checks: [...standardChecks, "locks", "rights", "retention", "corruption"],
 });

@@ -3,7 +3,7 @@
  * terms arrive in order, after the others have continued without the member.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { clogs, isolation, repeatFault } from "../swarm.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -18,5 +18,6 @@ export default scenario({
     ...repeatFault(isolation, context, { quietMs: 15_000, lengthMs: 1_500 }),
   ],
   durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -2,7 +2,7 @@
  * Links fail and recover faster than an election takes, at changing places, and also lose and reorder messages.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { badLinks, isolation, oneWayCuts, partitions, repeatFault } from "../swarm.ts";
 import { standardWorkload } from "../workload/mix.ts";
 
@@ -19,5 +19,6 @@ export default scenario({
     ...repeatFault(badLinks, context, { quietMs: 6_000, lengthMs: 5_000 }),
   ],
   durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -3,7 +3,7 @@
  * refuses the rest. A refusal guarantees that the write never happens.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -21,5 +21,6 @@ export default scenario({
       ({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()],
     ),
   durationMs: { sim: 40_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

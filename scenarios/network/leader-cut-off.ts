@@ -3,7 +3,7 @@
  * a read with data that the majority has since changed.
  */
 import { standardChecks } from "../checks.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -19,5 +19,6 @@ export default scenario({
       ({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()],
     ),
   durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

@@ -5,7 +5,7 @@
 
 import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
-import { scenario } from "../scenario.ts";
+import { inMostSeeds, scenario } from "../scenario.ts";
 import { episodes } from "../swarm.ts";
 import { at } from "../timeline.ts";
 import { standardWorkload } from "../workload/mix.ts";
@@ -29,5 +29,6 @@ export default scenario({
       },
     ),
   durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
   checks: standardChecks,
 });

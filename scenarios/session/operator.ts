@@ -12,6 +12,7 @@
  */
 import { type MemberId, type MemberRecord, memberIdOf, type Request, unreachable } from "../../core/index.ts";
 import type { Fault, FaultTarget } from "../faults.ts";
+import type { Plan } from "../plan.ts";
 import { type CallOutput, OperatorCall, type OperatorResult } from "./operator-call.ts";
 
 export type MembershipFault = Extract<
@@ -25,6 +26,11 @@ export const isMembershipFault = (fault: Fault): fault is MembershipFault =>
   fault.fault === "promoteMember" ||
   fault.fault === "changeMembers" ||
   fault.fault === "transferLeader";
+
+/** Whether the plan contains membership changes, or faults after which alarms must be disarmed. */
+export const needsOperator = ({ faults, members }: Pick<Plan, "faults" | "members">): boolean =>
+  members.some(({ config }) => Object.hasOwn(config, "quotaBytes")) ||
+  faults.some(({ fault }) => isMembershipFault(fault) || fault.fault === "fillDisk" || fault.fault === "disarmAlarms");
 
 /** A change whose roles ("leader", "follower") have been replaced by member names. */
 export interface MemberChange {

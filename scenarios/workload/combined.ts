@@ -7,12 +7,12 @@ import type { PlannedClient, PlannedWatch } from "../plan.ts";
 import { between, withProbability } from "../random-values.ts";
 import type { GenerationContext, Workload } from "../scenario.ts";
 import { locks } from "./lock.ts";
-import { standardSources, standardWorkload } from "./mix.ts";
+import { type MixOptions, standardSources, standardWorkload } from "./mix.ts";
 import { statusQueries } from "./status-queries.ts";
 import { comparisons, readOnlyTxns } from "./txn.ts";
 import { usersAndRights } from "./users.ts";
 
-const sources = [
+export const combinedSources = [
   ...standardSources,
   locks({ weight: 8, ttlSeconds: 2 }),
   comparisons(6),
@@ -23,12 +23,19 @@ const sources = [
 export const combinedWorkload: Workload = (context) => {
   if (context.world === "real") return standardWorkload()(context);
   if (withProbability(context.random.fork("users"), 15)) return usersAndRights()(context);
-  const { clients, watches } = standardWorkload({ sources })(context);
-  return {
-    clients: clients.map((client) => maybeRequireLeader(client, context)),
-    watches: watches.map((watch) => maybeCancel(watch, context)),
-  };
+  return combinedMix({ sources: combinedSources })(context);
 };
+
+/** The standard workload, in which some clients require a leader and some watches are cancelled. */
+export const combinedMix =
+  (options: Partial<MixOptions>): Workload =>
+  (context) => {
+    const { clients, watches } = standardWorkload(options)(context);
+    return {
+      clients: clients.map((client) => maybeRequireLeader(client, context)),
+      watches: watches.map((watch) => maybeCancel(watch, context)),
+    };
+  };
 
 /** One third of the clients ask members without a leader to refuse their calls at once. */
 const maybeRequireLeader = (client: PlannedClient, context: GenerationContext): PlannedClient =>

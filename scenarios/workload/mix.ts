@@ -3,9 +3,10 @@
  * and weights others more. A bug that needs many deletes, for example, is rare in an even mix.
  */
 
-import type { PlannedCall, PlannedClient } from "../plan.ts";
+import type { PlannedCall, PlannedClient, PlannedOperation } from "../plan.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Workload } from "../scenario.ts";
+import { evenCallTimes, shortCallTimes } from "./call-times.ts";
 import { leases } from "./lease.ts";
 import { compactions, rangeDeletes, ranges } from "./range.ts";
 import { deletes, gets, oldGets, puts, serializableGets } from "./register.ts";
@@ -15,7 +16,7 @@ import { watchers } from "./watch.ts";
 
 export interface MixOptions {
   readonly clients: number;
-  /** Of all clients together, in the safety phase. */
+  /** Of all clients together, in the safety phase. A short run has the calls of four seconds in all. */
   readonly operationsPerSecond: number;
   /** Number of keys that the clients share; with `swarm` an upper bound. */
   readonly keys: number;
@@ -25,9 +26,6 @@ export interface MixOptions {
   /** False: all sources and keys, with the given weights. */
   readonly swarm: boolean;
 }
-
-/** After the safety phase clients call less often by this factor, which is enough to measure progress. */
-const quietFactor = 5;
 
 /** Returns a workload of these sources. Client numbers and call ids start at 1. */
 export const mix =
@@ -61,7 +59,8 @@ function generateClient(
 ): PlannedClient {
   const { client } = options.source;
   const random = context.random.fork(`client/${client}`);
-  const slowest = context.world === "sim" ? 4_000 : 8_000;
+  const slowestInSim = context.isShort === true ? 2_000 : 4_000;
+  const slowest = context.world === "sim" ? slowestInSim : 8_000;
   return {
     client,
     home: (client - 1) % context.members.length,
@@ -80,18 +79,25 @@ function generateCalls(
   const generators = options.sources.map((source) => source.begin(options.source));
   const weights = options.sources.map((source) => source.weight);
   const total = weights.reduce((sum, weight) => sum + weight, 0);
+  const isShort = context.isShort === true;
   const gapMs = (options.clients * 1_000) / options.operationsPerSecond;
+  const probe = puts(1).begin(options.source);
   const calls: PlannedCall[] = [];
-  let atMs = 0;
-  for (;;) {
-    const meanMs = atMs < context.safetyMs ? gapMs : gapMs * quietFactor;
-    atMs += random.below(Math.max(1, Math.round(2 * meanMs))) + 1;
-    if (atMs >= context.callsUntilMs) return calls;
-    const generate = generators[positionOf(weights, random.below(total))];
+  for (const atMs of (isShort ? shortCallTimes : evenCallTimes)(context, gapMs, random)) {
+    // A short run has few calls after its faults, so each of them must be able to prove progress.
+    const isProbe = isShort && atMs >= context.safetyMs;
+    const generate = isProbe ? probe : generators[positionOf(weights, random.below(total))];
+    if (generate === undefined) continue;
     const id = options.firstCall + calls.length;
-    if (generate !== undefined) calls.push({ id, atMs, operation: generate({ callId: id, random }) });
+    const operation = generate({ callId: id, random });
+    calls.push({ id, atMs, operation: isShort ? withinShortHistory(operation) : operation });
   }
+  return calls;
 }
+
+/** A short run has few revisions, so its reads and compactions go less far back. */
+export const withinShortHistory = (operation: PlannedOperation): PlannedOperation =>
+  "revisionBack" in operation ? { ...operation, revisionBack: Math.floor(operation.revisionBack / 10) } : operation;
 
 /** Returns the position of the weight that contains this point of the sum of all weights. */
 function positionOf(weights: readonly number[], point: number): number {

@@ -4,14 +4,18 @@
 import { between, oneOf, withProbability } from "../random-values.ts";
 import { type OperationSource, uniqueValue } from "./source.ts";
 
-/** Puts with unique values. One in four asks for the previous key-value. */
-export const puts = (weight: number): OperationSource => ({
+/** Puts with unique values of at least `valueBytes`. One in four asks for the previous key-value. */
+export const puts = (weight: number, { valueBytes = 0 } = {}): OperationSource => ({
   name: "puts",
   weight,
   begin:
     ({ keys }) =>
     (call) => {
-      const put = { op: "put", key: oneOf(call.random, keys), value: uniqueValue(call) } as const;
+      const put = {
+        op: "put",
+        key: oneOf(call.random, keys),
+        value: uniqueValue(call).padEnd(valueBytes, "."),
+      } as const;
       return withProbability(call.random, 25) ? { ...put, prevKv: true } : put;
     },
 });

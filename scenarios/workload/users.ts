@@ -12,7 +12,7 @@ import type { PlannedCall, PlannedClient, PlannedOperation } from "../plan.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Workload } from "../scenario.ts";
 import { leases } from "./lease.ts";
-import { mix } from "./mix.ts";
+import { mix, withinShortHistory } from "./mix.ts";
 import { rangeDeletes, ranges } from "./range.ts";
 import { deletes, gets, puts, serializableGets } from "./register.ts";
 import { keyNames, type OperationSource, uniqueValue } from "./source.ts";
@@ -112,7 +112,9 @@ function rootClient(
     const put = { op: "put", key: oneOf(random, keys), value: uniqueValue({ callId: id, random }) } as const;
     const compact = { op: "compact", revisionBack: between(random, { min: 0, max: 200 }) } as const;
     const own = withProbability(random, 20) ? compact : put;
-    calls.push({ id, atMs, operation: withProbability(random, 35) ? own : changeOf(random) });
+    const operation = withProbability(random, 35) ? own : changeOf(random);
+    const inShortRun = atMs < context.safetyMs ? withinShortHistory(operation) : put;
+    calls.push({ id, atMs, operation: context.isShort === true ? inShortRun : operation });
   }
   return { client, home: 0, timeoutMs: rootTimeoutMs, failover: true, user: "root", calls };
 }
@@ -154,26 +156,28 @@ const sources: readonly OperationSource[] = [
   logins(10),
 ];
 
-/** Four users with 80 operations a second, root, and watchers at each member. */
-export const usersAndRights = (): Workload => (context) => {
-  const { clients, watches } = mix({
-    clients: usersMax,
-    operationsPerSecond: 80,
-    keys: keysMax,
-    watchers: 2,
-    sources,
-    swarm: true,
-  })(context);
-  const numbers = [...clients, ...watches].map(({ client }) => client);
-  const ids = clients.flatMap(({ calls }) => calls.map(({ id }) => id));
-  const root = rootClient(context, { client: Math.max(...numbers) + 1, firstCall: Math.max(0, ...ids) + 1 });
-  return {
-    // Half of the users never change their member. Each member stores tokens by itself and might keep one too long.
-    clients: [
-      ...clients.map((client) => ({ ...client, user: userOf(client.client), failover: client.client % 2 === 0 })),
-      root,
-    ],
-    // Watches belong to root, because the checks need all events.
-    watches: watches.map((watch) => ({ ...watch, user: "root" })),
+/** Four users, root, and watchers at each member. */
+export const usersAndRights =
+  ({ operationsPerSecond = 80 } = {}): Workload =>
+  (context) => {
+    const { clients, watches } = mix({
+      clients: usersMax,
+      operationsPerSecond,
+      keys: keysMax,
+      watchers: 2,
+      sources,
+      swarm: true,
+    })(context);
+    const numbers = [...clients, ...watches].map(({ client }) => client);
+    const ids = clients.flatMap(({ calls }) => calls.map(({ id }) => id));
+    const root = rootClient(context, { client: Math.max(...numbers) + 1, firstCall: Math.max(0, ...ids) + 1 });
+    return {
+      // Half of the users never change their member. Each member stores tokens by itself and might keep one too long.
+      clients: [
+        ...clients.map((client) => ({ ...client, user: userOf(client.client), failover: client.client % 2 === 0 })),
+        root,
+      ],
+      // Watches belong to root, because the checks need all events.
+      watches: watches.map((watch) => ({ ...watch, user: "root" })),
+    };
   };
-};

@@ -70,7 +70,9 @@ function partialWatch(
     home: random.below(context.members.length),
     atMs: between(random, { min: 0, max: Math.floor(context.safetyMs / 2) }),
     ...stretch,
-    ...(withProbability(random, 60) ? { startRevision: 1 + random.below(200) } : undefined),
+    ...(withProbability(random, 60)
+      ? { startRevision: 1 + random.below(context.isShort === true ? 20 : 200) }
+      : undefined),
     prevKv: withProbability(random, 40),
     noPut: filter === "noPut",
     noDelete: filter === "noDelete",

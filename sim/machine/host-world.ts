@@ -52,7 +52,8 @@ export interface HostWorld<Host> {
   roleChanged(host: Host, role: Role, term: number): void;
   alarmsChanged(host: Host, alarms: readonly AlarmRecord[]): void;
   compactedByItself(host: Host, revision: number, retention: Retention): void;
-  stepped(host: Host): void;
+  /** The member has started or made a step. Its outputs are not carried out yet. */
+  stepped(host: Host, inputs: readonly Input[], outputs: readonly Output[]): void;
   processStarted(host: Host): void;
   processEnded(host: Host, detail: string): void;
   /** The member stopped for good, because others told it that it was removed. */

@@ -168,7 +168,7 @@ export class MemberHost {
       0,
       undefined,
     );
-    this.#world.stepped(this);
+    this.#world.stepped(this, [], started.outputs);
     this.#carryOut(started.outputs);
   }
 
@@ -282,7 +282,7 @@ export class MemberHost {
       this.#failed(error);
       return;
     }
-    this.#world.stepped(this);
+    this.#world.stepped(this, inputs, outputs);
     if (outputs.length > 0) this.#carryOut(outputs);
     this.#disk.stepped();
     const isFull = this.#disk.takeSpaceChange();

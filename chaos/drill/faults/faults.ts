@@ -102,6 +102,8 @@ async function make(fault: Fault, context: FaultContext, capabilities: Capabilit
         processes.setFaultPoint(name, "clock-drift", fault.ppm);
         return { members: [name], detail: `its clock runs ${fault.ppm} ppm faster${roleNote(fault.target)}` };
       });
+    case "interrupt":
+      return skipped("only the simulator sees the outputs of a member");
     case "defragment":
       return skipped("the members of a drill are far from their quota", namesIn(fault.target));
     case "disarmAlarms":

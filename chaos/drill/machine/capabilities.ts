@@ -58,6 +58,7 @@ export function abilityOf(fault: Fault): Ability | undefined {
     case "changeMembers":
       return "manyChanges";
     case "healNetwork":
+    case "interrupt":
     case "defragment":
     case "disarmAlarms":
     case "mendDisk":

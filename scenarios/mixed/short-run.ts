@@ -1,0 +1,55 @@
+/*
+ * Generates a short run of mixed-everything: about a hundred operations and a dozen election timeouts.
+ *
+ * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
+ * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
+ */
+import type { MemberConfig, Random } from "../../core/index.ts";
+import { withVisiblePauses } from "../clock/visible-pauses.ts";
+import type { PlannedFault } from "../faults.ts";
+import { between, oneOf } from "../random-values.ts";
+import type { GenerationContext, ShortRun, Workload } from "../scenario.ts";
+import { generateRareTuning } from "../tuning.ts";
+import { combinedMix, combinedSources } from "../workload/combined.ts";
+import { usersAndRights } from "../workload/users.ts";
+import { denseFaults, electionMsOf } from "./dense-faults.ts";
+import { generateTopics, type Topic } from "./topics.ts";
+
+export function generateShortRun(random: Random): ShortRun {
+  const topics = generateTopics(random.fork("topics"));
+  const timers = { tickMs: oneOf(random, [100, 150, 200]), electionTicks: oneOf(random, [4, 5]) };
+  const config: Partial<MemberConfig> = { ...generateRareTuning(random.fork("rare"), "sim"), ...timers };
+  const cluster: ShortRun["cluster"] = { voters: [3, 3, 3, 3, 3, 5], config };
+  for (const topic of topics) {
+    Object.assign(config, topic.config);
+    Object.assign(cluster, topic.cluster);
+  }
+  const lengthMs = between(random, { min: 8, max: 18 }) * timers.tickMs * timers.electionTicks;
+  const checks = topics.at(-1)?.checks;
+  return {
+    safetyMs: Math.max(lengthMs, ...topics.map(({ safetyMsMin = 0 }) => safetyMsMin)),
+    cluster,
+    workload: workloadOf(topics, random.fork("workload")),
+    faults: (context) => faultsOf(topics, context),
+    ...(checks === undefined ? undefined : { checks }),
+  };
+}
+
+function workloadOf(topics: readonly Topic[], random: Random): Workload {
+  const operationsPerSecond = oneOf(random, [12, 20, 35]);
+  const kind = topics.at(-1)?.workload;
+  if (kind === "users") return usersAndRights({ operationsPerSecond });
+  const own = topics.flatMap(({ sources = [] }) => sources);
+  const sources = kind === "sources" ? own : [...own, ...combinedSources];
+  return combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });
+}
+
+function faultsOf(topics: readonly Topic[], context: GenerationContext): readonly PlannedFault[] {
+  // The first leader is elected after one to two election timeouts. Root then needs time to create the users.
+  const setupMs = topics.at(-1)?.workload === "users" ? 2_000 : 0;
+  const fromMs = setupMs + electionMsOf(context) + context.random.fork("first").below(2 * electionMsOf(context));
+  const classes = topics.flatMap((topic) => topic.classes ?? []);
+  let faults: readonly PlannedFault[] = denseFaults(context, { fromMs, classes, isAllowed: () => true });
+  for (const { editFaults } of topics) faults = editFaults?.(faults, context) ?? faults;
+  return context.config.leaseReads ? withVisiblePauses(faults) : faults;
+}

@@ -1,0 +1,158 @@
+/*
+ * The topics of short runs. A feature shows its bugs only if settings, operations and faults fit together: a snapshot
+ * needs a short log, writes, and a follower that is away. Independent random choices rarely give all three in a hundred
+ * operations, so a topic selects them together.
+ */
+import type { MemberConfig, Random } from "../../core/index.ts";
+import { withOneStateLoss } from "../disk/one-state-loss.ts";
+import { mayStopMember, type PlannedFault } from "../faults.ts";
+import { membershipChanges } from "../membership/random-changes.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
+import type { GenerationContext, Scenario } from "../scenario.ts";
+import {
+  clockDrifts,
+  clockJumps,
+  clogs,
+  defragments,
+  type FaultClass,
+  fullDisks,
+  isolation,
+  kills,
+  pauses,
+  powerLosses,
+  slowDisks,
+  transfers,
+} from "../swarm.ts";
+import { at } from "../timeline.ts";
+import { leases } from "../workload/lease.ts";
+import { compactions, rangeDeletes, ranges } from "../workload/range.ts";
+import { gets, puts } from "../workload/register.ts";
+import type { OperationSource } from "../workload/source.ts";
+import { readOnlyTxns, wideTxns } from "../workload/txn.ts";
+import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
+
+/** What a topic adds to a short run. */
+export interface Topic {
+  readonly config?: Partial<MemberConfig>;
+  readonly cluster?: Partial<Pick<Scenario["cluster"], "voters" | "spares" | "memberConfig">>;
+  readonly sources?: readonly OperationSource[];
+  /** Replaces the mix of all operations: users with rights, or only the `sources`. */
+  readonly workload?: "users" | "sources";
+  readonly classes?: readonly FaultClass[];
+  /** Adds or removes faults that depend on each other. */
+  readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
+  readonly safetyMsMin?: number;
+  readonly checks?: readonly string[];
+}
+type TopicOf = (random: Random) => Topic;
+
+const kib = 1_024;
+
+const crashes: TopicOf = () => ({
+  config: { segmentBytesMax: kib },
+  classes: [powerLosses, slowDisks, interruptsAfter(["segmentsChanged", "writeForwarded", "readForwarded"])],
+});
+
+const elections: TopicOf = () => ({
+  classes: [isolation, transfers, interruptsAfter(["leaderElected", "voteAnswered", "transferStarted", "appendSent"])],
+});
+
+const snapshots: TopicOf = (random) => ({
+  config: {
+    snapshotEntries: oneOf(random, [1, 3, 8]),
+    snapshotCatchUpEntries: oneOf(random, [0, 0, 2]),
+    snapshotChunkBytes: oneOf(random, [128, 512, 4 * kib]),
+  },
+  classes: [oneOf(random, [isolation, kills, clogs]), slowDisks, interruptsAfter(snapshotMoments)],
+});
+
+/**
+ * n1 never writes checkpoints. If all members do, the check `leases` uses a bound that holds only while faults occur one
+ * at a time.
+ */
+export const mayCheckpoint = (name: string): boolean => name !== "n1";
+
+const leaseTimes: TopicOf = (random) => ({
+  config: { leaseCheckpointMs: oneOf(random, [300, 1_000]), leaseCheckMs: 100 },
+  cluster: {
+    memberConfig: (own, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) && withProbability(own, 80) }),
+  },
+  sources: [leases({ weight: 150, ttlSeconds: { min: 1, max: oneOf(random, [3, 10]) }, uses: { min: 3, max: 20 } })],
+  classes: [isolation, transfers, interruptsAfter(["renewalForwarded", "leaderElected"])],
+});
+
+const clocks: TopicOf = (random) => ({
+  config: withProbability(random, 70) ? { leaseReads: true, checkQuorum: true } : {},
+  sources: [gets(60), puts(30)],
+  classes: [clockJumps, clockDrifts, oneOf(random, [isolation, pauses, transfers])],
+});
+
+const members: TopicOf = (random) => {
+  const strictReconfig = withProbability(random, 20);
+  return {
+    config: { strictReconfig, learnersMax: oneOf(random, [1, 3]) },
+    cluster: { voters: [3, 3, 3, 4, 2, 1], spares: [1, 2] },
+    classes: [interruptsAfter(["membersChanged"])],
+    editFaults: (faults, context) => [
+      ...faults,
+      ...membershipChanges(context, { quietMs: electionMsOf(context), lengthMs: electionMsOf(context) }),
+    ],
+    // The strict checks refuse changes until members have been connected for 5 s.
+    safetyMsMin: strictReconfig ? 12_000 : 0,
+  };
+};
+
+const space: TopicOf = (random) => ({
+  // disk/quota-reached.ts explains why only a few revisions fit this quota.
+  config: { quotaBytes: 28 * kib, autoCompactionRevisions: 3, autoCompactionCheckMs: oneOf(random, [2_000, 5_000]) },
+  sources: [puts(80, { valueBytes: 400 })],
+  classes: [defragments, fullDisks, interruptsAfter(["alarmsChanged"])],
+});
+
+const slices: TopicOf = (random) => ({
+  config: { readEntriesPerStepMax: oneOf(random, [1, 2]), keysPerStepMax: oneOf(random, [1, 2, 4]) },
+  sources: [ranges(30), readOnlyTxns(10), wideTxns(30), rangeDeletes(6), compactions(8)],
+});
+
+const maintenance: TopicOf = (random) => ({
+  config: {
+    ...oneOf(random, [{ autoCompactionRevisions: 5, autoCompactionCheckMs: 300 }, { autoCompactionPeriodMs: 1_000 }]),
+    compactionEntriesPerTickMax: 5,
+    versionCheckMs: 200,
+    corruptCheckMs: 1_000,
+    compactHashCheckMs: 1_000,
+    initialCorruptCheck: withProbability(random, 50),
+  },
+});
+
+const users: TopicOf = () => ({ workload: "users", safetyMsMin: 8_000 });
+
+const stateLoss: TopicOf = () => ({
+  sources: [puts(40)],
+  editFaults: withOneStateLoss,
+  safetyMsMin: 12_000,
+});
+
+/** As maintenance/silent-corruption.ts. No member stops: the flipped value is so new that a crash could undo it. */
+const corruption: TopicOf = () => ({
+  config: { corruptCheckMs: 500, snapshotEntries: 1_000_000, autoCompactionRevisions: 0, autoCompactionPeriodMs: 0 },
+  workload: "sources",
+  sources: [puts(1)],
+  editFaults: (faults, { random, safetyMs }) => [
+    ...faults.filter(({ fault }) => !mayStopMember(fault)),
+    at(between(random, { min: safetyMs >> 1, max: safetyMs - 1 })).flipValue(oneOf(random, ["leader", "follower"])),
+  ],
+  checks: ["corruption"],
+});
+
+/** These topics leave the assumptions of all others intact. */
+const combinable = [crashes, elections, snapshots, snapshots, leaseTimes, clocks, slices, maintenance] as const;
+/** A run has at most one of these. */
+const exclusive = [members, members, members, space, users, stateLoss] as const;
+
+/** Selects one or two topics. The settings of the second override those of the first. */
+export function generateTopics(random: Random): readonly Topic[] {
+  if (withProbability(random, 2)) return [corruption(random)];
+  const main = oneOf(random, [...combinable, ...exclusive])(random);
+  return withProbability(random, 60) ? [oneOf(random, combinable)(random), main] : [main];
+}
