@@ -20,7 +20,9 @@ export default scenario({
     const first = random.below(members.length);
     const [wiped, lagging, dying] = members.map((_, turn) => members[(first + turn) % members.length] ?? "");
     if (wiped === undefined || lagging === undefined || dying === undefined) return [];
-    const cutMs = between(random, { min: Math.floor(safetyMs * 0.1), max: Math.floor(safetyMs * 0.3) });
+    // Before it is isolated, the lagging member must learn from a leader that the wiped one has served.
+    const [early, late] = context.isShort === true ? [0.4, 0.5] : [0.1, 0.3];
+    const cutMs = between(random, { min: Math.floor(safetyMs * early), max: Math.floor(safetyMs * late) });
     const wipeMs = cutMs + between(random, { min: 1_000, max: 4_000 });
     // In half of the runs, the only member that holds everything acknowledged is down for a while.
     const death = withProbability(random, 50) ? [at(wipeMs).kill(dying)] : [];
