@@ -2,7 +2,9 @@
  * Carries out the requests of the operator sessions in the simulated cluster, records what came of each change, and starts
  * the machine of a member that was added. It also reports to each member which other members it is connected to.
  */
+
 import { type Reply, requestIdOf } from "../core/index.ts";
+import type { Plan } from "../scenarios/plan.ts";
 import { AlarmDisarmer, type AlarmOutput } from "../scenarios/session/alarm-disarmer.ts";
 import {
   joiningOf,
@@ -16,6 +18,7 @@ import type { MemberHost } from "./machine/member-host.ts";
 import type { SimNetwork } from "./network.ts";
 
 interface OperatorWorld {
+  readonly plan: Plan;
   readonly timeUs: number;
   readonly hosts: readonly MemberHost[];
   readonly network: SimNetwork;
@@ -30,6 +33,9 @@ interface PendingCall {
   readonly requestId: number;
 }
 
+/** Longer than a session needs to confirm an addition in a healed cluster. */
+const unconfirmedMsMax = 5_000;
+
 export class Operator {
   readonly #world: OperatorWorld;
   readonly #recorder: Recorder;
@@ -40,6 +46,8 @@ export class Operator {
   #calls: PendingCall[] = [];
   /** Members whose removal was requested: it may have taken effect although no answer came. */
   readonly #askedToRemove = new Set<MemberHost>();
+  /** Since when a healed cluster has listed a voter whose machine was not started. */
+  readonly #listedSinceMs = new Map<MemberHost, number>();
   /** By from · hosts + to: the incarnation of `from` that knows of the connection; 0: none. */
   readonly #connected: number[] = [];
 
@@ -89,6 +97,22 @@ export class Operator {
     this.#reportConnections();
     // A change that ends is removed from the list.
     for (const entry of [...this.#changes]) this.#wakeChange(entry);
+    if (this.#nowMs >= this.#world.plan.phases.safetyMs) this.#startUnconfirmed();
+  }
+
+  /**
+   * Starts voters whose addition took effect although no session could confirm it. Only a member that the session does
+   * not ask may have applied the change, and the cluster may have no quorum until the new voter runs.
+   */
+  #startUnconfirmed(): void {
+    const { hosts } = this.#world;
+    for (const host of hosts) {
+      if (host.hasJoined || !hosts.some(({ member }) => member?.raft.configuration.voters.includes(host.memberId)))
+        continue;
+      const sinceMs = this.#listedSinceMs.get(host) ?? this.#nowMs;
+      this.#listedSinceMs.set(host, sinceMs);
+      if (this.#nowMs - sinceMs >= unconfirmedMsMax) host.join();
+    }
   }
 
   #wakeChange({ change, session }: { readonly change: MemberChange; readonly session: OperatorSession }): void {

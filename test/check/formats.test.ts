@@ -123,7 +123,7 @@ describe("faultline", () => {
   test.each(["mixed-everything", "users-and-roles"])("the history of a run of %s can be read again", (name) => {
     const scenario = scenarioNamed(name);
     if (scenario === undefined) throw new Error("no scenario");
-    const { history } = runPlan(planOf(scenario, 3));
+    const { history } = runPlan(planOf({ ...scenario, shortRun: () => ({ safetyMs: 8_000 }) }, 3));
     const text = history.map((event) => JSON.stringify(event)).join("\n");
     expect(parseHistory(text, "faultline")).toMatchObject({ type: "events" });
     const operations = new Set(history.flatMap((event) => (event.type === "call" ? [event.operation.op] : [])));

@@ -16,10 +16,11 @@ const planOf = (scenario: Scenario, seed: number, world: World = "sim"): Plan =>
 /** Generating the calls takes most of the time, and no other part of a plan depends on them. */
 const withoutClients = (scenario: Scenario): Scenario => ({
   ...scenario,
+  shortRun: undefined,
   workload: () => ({ clients: [], watches: [] }),
 });
 
-const steady = scenarioNamed("steady") as Scenario;
+const steady: Scenario = { ...(scenarioNamed("steady") as Scenario), shortRun: undefined };
 
 describe.each(scenarios.map((scenario) => [scenario.name, scenario] as const))("%s", (_, scenario) => {
   test("the same seed gives the same plan, another seed another one", () => {
@@ -103,10 +104,10 @@ describe("over some seeds mixed-everything", () => {
     for (const plan of plans) expect(checkPlan(plan)).toMatchObject({ ok: true });
   });
 
-  test("contains every fault except those that would leave nothing to check", () => {
+  test("contains every fault", () => {
     const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault as string)));
     // Healing only a quorum belongs to the end of a run and is not a planned fault.
-    const never = ["flipValue", "healCore"];
+    const never = ["healCore"];
     expect(Object.keys(faultMeanings).filter((name) => !made.has(name))).toEqual(never);
   });
 

@@ -37,7 +37,7 @@ function runQuietly(
 ): RunResult {
   const steady = scenarioNamed("steady");
   if (steady === undefined) throw new Error("steady is gone");
-  const plan = planOf(steady, 3);
+  const plan = planOf({ ...steady, shortRun: undefined }, 3);
   const members = plan.members.map((member) => ({ ...member, config: { ...member.config, ...config } }));
   const clients = plan.clients.map((client) => ({ ...client, calls: client.calls.filter(isCalled) }));
   return runPlan({ ...plan, members, clients, phases: { ...plan.phases, safetyMs } });
