@@ -1,26 +1,21 @@
 /*
- * Entry point for simulations of Raft alone: the Raft machine, the log writer and their types, without key space, leases
- * and watches. Everything else enters core through index.ts.
+ * Entry point for simulations of Raft alone: the Raft machine, the log and snapshots, without key space, leases and
+ * watches. Everything else enters core through index.ts.
  */
-export { assert, InvariantViolation } from "./assert.ts";
-export { emptyBytes } from "./bytes.ts";
+export { assert, unreachable } from "./assert.ts";
+export { equalBytes } from "./bytes.ts";
 export { defaultMemberConfig, type MemberConfig } from "./config.ts";
-export {
-  compareIds,
-  indexOf,
-  type LogIndex,
-  type MemberId,
-  memberIdOf,
-  noIndex,
-  noTerm,
-  type Term,
-  type WriteId,
-} from "./ids.ts";
-export type { Random } from "./ports.ts";
-export { votersOf } from "./raft/cluster-configuration.ts";
+export * from "./ids.ts";
+export { nextIncarnation } from "./incarnation.ts";
+export type { LogOperation, Output } from "./output.ts";
+export { describeMessage } from "./peer/describe.ts";
+
+export type { BackendInstall, BackendView, Random } from "./ports.ts";
+export { describeConfiguration } from "./raft/describe.ts";
 export { blankHardState } from "./raft/hard-state.ts";
-export type { Configuration, Entry, HardState, RaftMessage, SnapshotChunk } from "./raft/message.ts";
-export { majorityOf } from "./raft/quorum.ts";
+export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
-export type { Ready, Role } from "./raft/ready.ts";
-export { LogWriter } from "./server/log-writer.ts";
+export type { Ready } from "./raft/ready.ts";
+export { LogWriter, type WritableLog } from "./server/log-writer.ts";
+export { Snapshots } from "./server/snapshots.ts";
+export { type LogPlace, noPlace, type OpenedLog, openLog } from "./storage/open-log.ts";

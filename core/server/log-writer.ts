@@ -16,6 +16,8 @@ import type { LogPosition, LogStore } from "../storage/log-store.ts";
 import { type LogPlace, noPlace } from "../storage/open-log.ts";
 import type { Outbox } from "./outbox.ts";
 
+export type WritableLog = Pick<LogStore, "append" | "compact" | "reset" | "persisted" | "end">;
+
 /** A write that is not durable yet, and the messages that wait for it. */
 interface PendingWrite {
   readonly writeId: WriteId;
@@ -29,15 +31,19 @@ interface PendingWrite {
 
 export class LogWriter {
   readonly #raft: Raft;
-  readonly #log: LogStore;
-  readonly #outbox: Outbox;
+  readonly #log: WritableLog;
+  readonly #outbox: Pick<Outbox, "push" | "send">;
   #lastWriteId = 0;
   /** In order of writeId. */
   readonly #pending: PendingWrite[] = [];
   /** Differs from the stored hard state only in its commit index. */
   #unwritten: HardState | undefined;
 
-  constructor(options: { readonly raft: Raft; readonly log: LogStore; readonly outbox: Outbox }) {
+  constructor(options: {
+    readonly raft: Raft;
+    readonly log: WritableLog;
+    readonly outbox: Pick<Outbox, "push" | "send">;
+  }) {
     this.#raft = options.raft;
     this.#log = options.log;
     this.#outbox = options.outbox;

@@ -28,6 +28,11 @@ import type { Applier } from "./applier.ts";
 import type { LogWriter } from "./log-writer.ts";
 import type { Outbox } from "./outbox.ts";
 
+/** The part of the state machine that snapshots use. */
+interface AppliedState extends Pick<StateMachine, "appliedIndex" | "appliedTerm" | "reload"> {
+  readonly membership: { readonly configuration: Configuration };
+}
+
 interface InstalledSnapshot {
   readonly index: LogIndex;
   readonly term: Term;
@@ -41,12 +46,12 @@ type BackendSync =
 
 export class Snapshots {
   readonly #raft: Raft;
-  readonly #machine: StateMachine;
+  readonly #machine: AppliedState;
   readonly #config: MemberConfig;
-  readonly #outbox: Outbox;
+  readonly #outbox: Pick<Outbox, "push" | "send" | "event">;
   readonly #logWriter: LogWriter;
-  readonly #hub: WatchHub;
-  readonly #applier: Applier;
+  readonly #hub: Pick<WatchHub, "isNotifying" | "reset">;
+  readonly #applier: Pick<Applier, "isBusy">;
   readonly #out: SnapshotOutbox;
   readonly #in: SnapshotInbox;
   #sync: BackendSync | undefined;
@@ -58,13 +63,13 @@ export class Snapshots {
   constructor(options: {
     readonly id: MemberId;
     readonly raft: Raft;
-    readonly machine: StateMachine;
-    readonly backend: Backend;
+    readonly machine: AppliedState;
+    readonly backend: Pick<Backend, "openView" | "beginInstall">;
     readonly config: MemberConfig;
-    readonly outbox: Outbox;
+    readonly outbox: Pick<Outbox, "push" | "send" | "event">;
     readonly writer: LogWriter;
-    readonly hub: WatchHub;
-    readonly applier: Applier;
+    readonly hub: Pick<WatchHub, "isNotifying" | "reset">;
+    readonly applier: Pick<Applier, "isBusy">;
   }) {
     const { id, machine, backend, config } = options;
     this.#raft = options.raft;

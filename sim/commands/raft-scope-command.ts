@@ -8,7 +8,8 @@ import { setImmediate } from "node:timers/promises";
 import { Progress } from "../../reports/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import type { SeedRange } from "../campaign/selection.ts";
-import { type Finding, search, traceOf } from "../raft-scope/search.ts";
+import { raftScope } from "../raft-scope/scope.ts";
+import { runSeed } from "../steps/run-steps.ts";
 import { defaultOut } from "./write-run-command.ts";
 
 interface Output {
@@ -16,8 +17,12 @@ interface Output {
   readonly json?: true;
 }
 
-/** Runs between two checks for Ctrl-C. */
-const batchRuns = 50;
+type Finding = NonNullable<ReturnType<typeof search>["finding"]>;
+
+function search(seed: number) {
+  const { events, digest, broken } = runSeed(raftScope, seed);
+  return { runs: 1, events, digest, finding: broken && { ...broken, seed, events } };
+}
 
 /** @returns the exit code */
 export async function searchRaft({ from, to }: SeedRange, output: Output): Promise<number> {
@@ -34,7 +39,7 @@ export async function searchRaft({ from, to }: SeedRange, output: Output): Promi
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   while (runs < planned && finding === undefined && !isInterrupted) {
     const seed = from + runs;
-    const batch = search({ firstSeed: seed, runsMax: output.json ? 1 : Math.min(batchRuns, planned - runs) });
+    const batch = search(seed);
     runs += batch.runs;
     events += batch.events;
     finding = batch.finding;
@@ -64,10 +69,10 @@ function printJson(seed: number, { events, digest, finding }: ReturnType<typeof 
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 
-function printFinding({ seed, rule, text, events, stack }: Finding, out: string): void {
+function printFinding({ seed, rule, text, events }: Finding, out: string): void {
   const lines = [
     `violated Raft seed ${seed} after ${events} events`,
-    `  ${rule}: ${stack ?? text}`,
+    `  ${rule}: ${text}`,
     `  events   ${writeTrace(seed, out)}`,
     `  repeat   faultline sim --scope raft --seed ${seed}`,
   ];
@@ -77,7 +82,9 @@ function printFinding({ seed, rule, text, events, stack }: Finding, out: string)
 /** @returns the path of the file */
 function writeTrace(seed: number, out: string): string {
   const path = join(out, `raft-${seed}.txt`);
+  const lines: string[] = [];
+  runSeed(raftScope, seed, { trace: (line) => lines.push(line) });
   mkdirSync(out, { recursive: true });
-  writeFileSync(path, `${traceOf(seed).join("\n")}\n`);
+  writeFileSync(path, `${lines.join("\n")}\n`);
   return path;
 }

@@ -1,0 +1,168 @@
+/*
+ * What a cluster must do once its faults have ended: elect a leader, commit on every member, answer reads, and keep
+ * working when a minority fails. A leader may step down at any tick, so no check relies on it to stay.
+ * Source: Raft thesis §3.10 (transfer), §4.2.2 (removing a leader), §6.2 (check-quorum), §9.6 (pre-vote).
+ */
+
+import type { Random } from "../../../core/raft-only.ts";
+import { someOf, withProbability } from "../../../scenarios/random-values.ts";
+import { SimRandom } from "../../random.ts";
+import { fail } from "../failure.ts";
+import { isListed, isVoter } from "../member/configuration.ts";
+import type { Member } from "../member/member.ts";
+import type { Cluster } from "../world/cluster.ts";
+import { partition } from "../world/perform.ts";
+import { exchange, runRounds, settle } from "../world/rounds.ts";
+import { runUntilWorking } from "./progress.ts";
+
+/** A cluster that works, with at least three voters. */
+interface Working {
+  readonly cluster: Cluster;
+  readonly leader: Member;
+  /** The other voters, and a random one of them. */
+  readonly followers: readonly Member[];
+  readonly follower: Member;
+  readonly random: Random;
+}
+
+const checks = {
+  transfer: checkTransfer,
+  disturbance: checkDisturbance,
+  "lost-leader": checkLostLeader,
+  "stalled-disk": checkStalledDisk,
+  removal: checkRemoval,
+};
+
+export function runFinalCheck(cluster: Cluster): void {
+  const {
+    members,
+    setup: { finalCheck },
+  } = cluster;
+  if (finalCheck === "none") return;
+  cluster.tracer?.line(`the faults end; final check: ${finalCheck}`);
+  const random = new SimRandom(cluster.seed).fork("final");
+  cluster.network.heal();
+  for (const member of members) member.plannedCrash = undefined;
+  if (finalCheck === "minority-down") {
+    // After a membership change or a loss of state, a particular member may be needed.
+    if (!cluster.hasChangeRequests && members.every(({ hasLostState }) => !hasLostState))
+      stopMinority(cluster, members.slice(0, cluster.setup.voters), random);
+    runUntilWorking(cluster);
+    return;
+  }
+  const leader = runUntilWorking(cluster);
+  if (members.some(({ isStopped }) => isStopped)) return;
+  const followers = members.filter(({ id }) => id !== leader.id && isVoter(leader.state.configuration, id));
+  const [follower] = someOf(random, followers, 1);
+  if (finalCheck === "requests") checkRequests(cluster, leader);
+  else if (follower !== undefined && followers.length >= 2)
+    checks[finalCheck]({ cluster, leader, followers, follower, random });
+}
+
+function stopMinority(cluster: Cluster, voters: readonly Member[], random: Random): void {
+  for (const member of someOf(random, voters, (voters.length - 1) >> 1)) stop(cluster, member);
+}
+
+function stop(cluster: Cluster, member: Member): void {
+  member.isStopped = true;
+  cluster.crash(member, 0);
+}
+
+/** Every member answers its reads, and each write is committed or refused. */
+function checkRequests(cluster: Cluster, leader: Member): void {
+  const { history } = cluster;
+  const members = cluster.members.filter(({ id }) => isListed(leader.state.configuration, id));
+  for (const member of members) {
+    const { reads } = history.of(member.id);
+    // A follower repeats the reads whose request to the leader was lost. A leader has lost none.
+    for (const readContext of member === leader ? [] : [...reads.keys()]) {
+      cluster.request(member, { type: "read", readContext });
+      settle(cluster);
+    }
+    const isAccepted = cluster.read(member);
+    settle(cluster);
+    if (!isAccepted || reads.size > 0)
+      fail("read-unanswered", member, "does not answer a read in a cluster that works");
+  }
+  const commands = members.flatMap((member) => cluster.write(member, { commands: 2, sizeBytes: 30 }) ?? []);
+  settle(cluster);
+  const lost = commands.find(
+    (command) => !history.committedCommands.has(command) && !history.droppedCommands.has(command),
+  );
+  if (lost !== undefined) fail("write-unanswered", leader, `neither commits nor refuses command ${lost}`);
+}
+
+function checkTransfer({ cluster, leader, follower }: Working): void {
+  cluster.write(leader);
+  cluster.request(leader, { type: "transfer", to: follower.id });
+  settle(cluster);
+  if (!follower.isLeader)
+    fail("transfer-failed", follower, `does not take over from ${leader.name} in a cluster that works`);
+}
+
+/** A member that receives nothing, whether or not others receive its messages, does not depose a leader with a quorum. */
+function checkDisturbance({ cluster, leader, follower, random }: Working): void {
+  const { preVote, checkQuorum, electionTicks } = cluster.config;
+  if (!preVote || !checkQuorum) return;
+  const term = leader.raft?.term;
+  if (withProbability(random, 50)) partition(cluster, [follower]);
+  else for (const other of cluster.members) cluster.network.cut(other, follower);
+  for (let round = 0; round < 5 * electionTicks && leader.isLeader; round++) {
+    if (round === 4 * electionTicks) cluster.network.heal();
+    runRounds(cluster, 1);
+    if (leader.raft?.term !== term)
+      fail("leader-disturbed", leader, `loses its term ${term} because ${follower.name} received no messages`);
+  }
+}
+
+/**
+ * A leader whose links fail in one or both directions is replaced. With check-quorum it also steps down. Clients keep
+ * sending it reads and writes meanwhile.
+ */
+function checkLostLeader({ cluster, leader, follower, random }: Working): void {
+  const { checkQuorum, electionTicks, preVote } = cluster.config;
+  const isHeard = preVote && withProbability(random, 50);
+  // Learners stay connected to the leader: they do not count towards its quorum.
+  const cutOff = cluster.members.filter(
+    ({ id }) => id === leader.id || leader.state.configuration.learners.includes(id),
+  );
+  if (isHeard) {
+    for (const other of cluster.members) cluster.network.cut(other, leader);
+    // At least one voter does not hear the leader, so that it can campaign.
+    cluster.network.cut(leader, follower);
+  } else partition(cluster, cutOff);
+  for (const endTick = leader.ticks + 2 * electionTicks; leader.ticks <= endTick && leader.isLeader; ) {
+    runRounds(cluster, 1);
+    cluster.read(leader);
+    // Without check-quorum, a leader that can only send keeps the member with the longest log as its follower forever.
+    if ((checkQuorum || !isHeard) && withProbability(random, 50)) cluster.write(leader);
+  }
+  if (checkQuorum && leader.isLeader)
+    fail("leader-without-quorum", leader, "still leads after two election timeouts without a quorum");
+  runUntilWorking(cluster, cutOff);
+  cluster.network.heal();
+  runUntilWorking(cluster);
+}
+
+/** The others continue to commit while the disk of the leader or of one follower hangs. */
+function checkStalledDisk({ cluster, leader, follower, random }: Working): void {
+  const stalled = withProbability(random, 50) ? leader : follower;
+  cluster.stalled = stalled;
+  const command = cluster.write(leader);
+  settle(cluster);
+  if (command === undefined || cluster.history.committedCommands.has(command)) return;
+  fail("waits-for-one-disk", leader, `does not commit while the disk of ${stalled.name} hangs`);
+}
+
+/** A leader removes itself while a minority of the remaining voters is down. Its first messages after that are lost. */
+function checkRemoval({ cluster, leader, followers, random }: Working): void {
+  stopMinority(cluster, followers, random);
+  cluster.request(leader, { type: "change", changes: [{ change: "remove", member: leader.name }] });
+  while (leader.isLeader) if (!exchange(cluster)) return;
+  // The leader repeats its request to one voter in each tick, and needs enough ticks to reach two of them.
+  if (cluster.config.electionTicks > 3) cluster.network.inFlight = [];
+  // A removed member stops after an election timeout.
+  runRounds(cluster, cluster.config.electionTicks + 1);
+  stop(cluster, leader);
+  runUntilWorking(cluster);
+}

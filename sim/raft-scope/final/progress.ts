@@ -1,0 +1,83 @@
+/*
+ * Waits until a cluster without new faults works again.
+ */
+
+import type { MemberId } from "../../../core/raft-only.ts";
+import { BrokenRule } from "../../steps/small-scope.ts";
+import { LimitReached } from "../failure.ts";
+import { hasMajority, isListed } from "../member/configuration.ts";
+import type { Member } from "../member/member.ts";
+import type { Cluster } from "../world/cluster.ts";
+import { runRounds, settle } from "../world/rounds.ts";
+
+/** Elections with equal timeouts may fail many times in a row. */
+const roundsMax = 600;
+
+/**
+ * Runs rounds until a leader has committed a new command, and all members of its configuration have applied it.
+ *
+ * @param cutOff members that need not take part
+ * @returns the leader
+ */
+export function runUntilWorking(cluster: Cluster, cutOff: readonly Member[] = []): Member {
+  const { members, history } = cluster;
+  const commandsBefore = history.committedCommands.size;
+  for (let round = 0; round < roundsMax; round++) {
+    for (const member of members) cluster.start(member);
+    if (cluster.setup.recovery && round % 10 === 3) reconnect(cluster);
+    runRounds(cluster, 1);
+    const { leader } = cluster;
+    if (round % 20 === 19) checkRecoveryIsPossible(cluster);
+    if (leader === undefined || cutOff.includes(leader)) continue;
+    if (history.committedCommands.size === commandsBefore) {
+      cluster.write(leader);
+      settle(cluster);
+    }
+    const { configuration } = leader.state;
+    const isDone = (member: Member): boolean =>
+      member.isStopped || cutOff.includes(member) || !isListed(configuration, member.id) || follows(member, leader);
+    if (
+      leader.isLeader &&
+      history.committedCommands.size > commandsBefore &&
+      configuration.outgoing.length === 0 &&
+      members.every(isDone)
+    )
+      return leader;
+  }
+  const states = members.flatMap(({ name, raft }) =>
+    raft === undefined
+      ? []
+      : `${name} is ${raft.recoveryStatus === "normal" ? raft.role : raft.recoveryStatus} at index ${raft.appliedIndex}`,
+  );
+  throw new BrokenRule(
+    "no-progress",
+    `no write has reached all members in ${roundsMax} ticks without a fault: ${states.join(", ")}`,
+  );
+}
+
+const follows = ({ raft, ownHistory }: Member, leader: Member): boolean =>
+  raft?.recoveryStatus === "normal" &&
+  ownHistory === undefined &&
+  raft.leaderId === leader.id &&
+  raft.appliedIndex === leader.raft?.lastIndex;
+
+/** Members with an outdated configuration learn of the others through their connections. */
+function reconnect(cluster: Cluster): void {
+  for (const member of cluster.members) {
+    if (member.raft?.recoveryStatus === "normal" && member.ownHistory === undefined) continue;
+    for (const other of cluster.members) {
+      if (other !== member && other.process !== undefined) cluster.request(member, { type: "connect", to: other.id });
+    }
+  }
+}
+
+/** Recovering members cannot register each other, so they wait forever if they are a majority. */
+function checkRecoveryIsPossible({ members, history }: Cluster): void {
+  const isMissing = (id: MemberId): boolean => history.of(id).member.mayLackState || history.of(id).member.isStopped;
+  for (const { configuration } of [history.state, ...members.map(({ state }) => state)]) {
+    if (configuration.voters.length === 1 && members.some(({ ownHistory }) => ownHistory !== undefined)) continue;
+    if (!members.some(({ mayLackState }) => mayLackState)) return;
+    if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
+      throw new LimitReached("a majority of the voters has lost state");
+  }
+}

@@ -1,0 +1,47 @@
+/*
+ * Generates the steps of a run from three sources: single random actions, episodes, and faults at critical moments.
+ */
+
+import type { Random } from "../../../core/raft-only.ts";
+import { oneOf, withProbability } from "../../../scenarios/random-values.ts";
+import type { RaftStep } from "../plan/step.ts";
+import type { Cluster } from "../world/cluster.ts";
+import { Choices } from "./choices.ts";
+import { reactTo } from "./critical-moments.ts";
+import { type Episode, elect, fallBehind, loseState, restart, restoreSoleVoter } from "./episodes.ts";
+import { generateActions, itemAt, type Weighted } from "./mix.ts";
+
+export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () => boolean): Iterable<RaftStep> {
+  const { setup, history } = cluster;
+  const choose = new Choices(cluster, random);
+  const actions = generateActions(choose);
+  const actionsWeight = actions.reduce((sum, { weight }) => sum + weight, 0);
+  const episodes: Weighted<Episode>[] = [
+    { item: restart, weight: oneOf(random, [0, 0, 1, 2]) },
+    { item: fallBehind, weight: oneOf(random, [0, 1]) },
+    { item: loseState, weight: setup.recovery ? oneOf(random, [0, 1, 1]) : 0 },
+  ];
+  const totalWeight = episodes.reduce((sum, { weight }) => sum + weight, actionsWeight);
+  const reactionPercent = oneOf(random, [0, 5, 20]);
+  const length = withProbability(random, 1) ? 3_000 : oneOf(random, [150, 300, 300, 600]);
+
+  const isNewSoleVoter = setup.voters === 1 && history.state.index === 0;
+  if (isNewSoleVoter && setup.recovery && withProbability(random, 70)) yield* restoreSoleVoter(choose);
+  else if (withProbability(random, 70)) yield* elect(choose);
+
+  let moment = history.lastMoment;
+  // Steps count too, so that the run also ends if no member can start.
+  for (let steps = 0, end = cluster.events + length; steps < length && cluster.events < end && !hasEnded(); ) {
+    const position = choose.below(totalWeight);
+    if (position >= actionsWeight) yield* itemAt(episodes, position - actionsWeight)?.(choose) ?? [];
+    else {
+      const step = itemAt(actions, position)?.(choose);
+      if (step === undefined) continue;
+      yield step;
+    }
+    steps += 1;
+    if (history.lastMoment === moment) continue;
+    moment = history.lastMoment;
+    if (moment !== undefined && choose.below(100) < reactionPercent) yield* reactTo(choose, moment);
+  }
+}

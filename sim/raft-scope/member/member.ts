@@ -1,0 +1,139 @@
+/*
+ * A member across its incarnations: its disk, its wall clock, the faults that affect it, and its current process.
+ */
+
+import { type MemberConfig, type MemberId, nextIncarnation, Raft, type Random } from "../../../core/raft-only.ts";
+import { SimRandom } from "../../random.ts";
+import { fail, LimitReached } from "../failure.ts";
+import type { RaftSetup } from "../plan/setup.ts";
+import { StateBackend } from "./backend.ts";
+import { idOfSlot } from "./configuration.ts";
+import { Disk } from "./disk.ts";
+import { encodeChanges, type MachineState } from "./machine.ts";
+import type { ProcessObserver } from "./observer.ts";
+import { Process } from "./process.ts";
+
+/** What all members of a run share. */
+export interface Environment {
+  readonly setup: RaftSetup;
+  readonly config: MemberConfig;
+  readonly seed: number;
+  readonly initialState: MachineState;
+  /** All snapshots that were sent, by number. */
+  readonly snapshots: MachineState[];
+  observe(member: Member, raft: Raft, backend: StateBackend): ProcessObserver;
+}
+
+/** The wall clock advances by this much from one start to the next. */
+const startIntervalMs = 8_000;
+
+export class Member {
+  readonly id: MemberId;
+  readonly slot: number;
+  readonly name: string;
+  disk: Disk;
+  /** Undefined while the member is down. */
+  process: Process | undefined;
+  wallClockMs = 0;
+  /** Ticks that all its processes have handled. */
+  ticks = 0;
+  /** All its incarnations, oldest first. */
+  readonly incarnations: number[] = [];
+  /** It must not start. */
+  isStopped = false;
+  /** Number of further inputs that belong to its current step. */
+  batchedInputs = 0;
+  /** It crashes after that many further outputs. */
+  plannedCrash: { outputs: number; readonly seed: number } | undefined;
+  /** Its disk was restored, wiped or damaged at some time. */
+  hasLostState = false;
+  /** It has lost a term, a vote or entries, and its disk does not record that yet. */
+  isUnaware = false;
+  /** Present from the restore of a disk on which it is the sole voter until it has recovered. */
+  ownHistory: OwnHistory | undefined;
+  readonly #environment: Environment;
+  readonly #random: Random;
+
+  constructor(slot: number, environment: Environment) {
+    this.id = idOfSlot(slot);
+    this.slot = slot;
+    this.name = `n${slot + 1}`;
+    this.disk = new Disk(environment.initialState, environment.setup.logFormat);
+    this.#environment = environment;
+    this.#random = new SimRandom(environment.seed, slot + 1);
+  }
+
+  get raft(): Raft | undefined {
+    return this.process?.raft;
+  }
+  get state(): MachineState {
+    return this.process === undefined ? this.disk.backend.state : this.process.backend.state;
+  }
+  get isLeader(): boolean {
+    return this.process?.raft.role === "leader";
+  }
+  /** It has lost state, and is not known to have recovered. */
+  get mayLackState(): boolean {
+    return this.hasLostState && (this.ownHistory !== undefined || this.raft?.recoveryStatus !== "normal");
+  }
+
+  start(): Process {
+    const { disk } = this;
+    const { config, setup, snapshots } = this.#environment;
+    this.#beginIncarnation();
+    const log = disk.open(this, config);
+    const backend = new StateBackend(this, disk.backend, snapshots);
+    const raft = new Raft({
+      id: this.id,
+      configuration: backend.state.configuration,
+      config,
+      hardState: disk.log.hardState,
+      snapshotIndex: disk.log.base.index,
+      snapshotTerm: disk.log.base.term,
+      entries: log?.entries ?? [...disk.log.entries],
+      appliedIndex: backend.state.index,
+      random: this.#random,
+      incarnation: disk.incarnation,
+      recoveryStatus: setup.recovery ? "checking" : "normal",
+      hasServed: () => false,
+      wasVoter: (id) => backend.state.voted.includes(id),
+      leaveJoint: () => encodeChanges([]),
+    });
+    this.process = new Process({
+      raft,
+      backend,
+      config,
+      log,
+      observer: this.#environment.observe(this, raft, backend),
+    });
+    return this.process;
+  }
+
+  /** @param seed decides which unsynced data survives; 0: none */
+  crash(seed: number): void {
+    this.disk.losePower(seed, this.process?.backend.image);
+    this.process = undefined;
+    this.batchedInputs = 0;
+    this.plannedCrash = undefined;
+  }
+
+  #beginIncarnation(): void {
+    this.wallClockMs += startIntervalMs;
+    const previous = this.disk.incarnation;
+    const next = nextIncarnation({ previous, wallClockMs: this.wallClockMs, random: this.#random });
+    if (next <= previous) fail("incarnation-fell", this, `starts incarnation ${next} after ${previous}`);
+    if (this.incarnations.includes(next)) throw new LimitReached(`${this.name} repeats a random incarnation number`);
+    this.incarnations.push(next);
+    this.disk.incarnation = next;
+  }
+}
+
+/** What a restored sole voter has done next to its cluster. */
+export interface OwnHistory {
+  /** It has committed a command alone. */
+  hasWritten: boolean;
+  /** It has compacted its log or received a snapshot, so some entries cannot be compared. */
+  hasDroppedEntries: boolean;
+  /** Highest index that a leader has sent to it. */
+  offeredIndex: number;
+}

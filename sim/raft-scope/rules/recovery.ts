@@ -1,0 +1,188 @@
+/*
+ * Rules for a member that is checking or recovering: which members it must ask, and which answers it needs before it counts
+ * again. They are the premises of the proof in core/raft/recovery/README.md, checked on the messages alone.
+ */
+import type {
+  AppliedConfiguration,
+  Configuration,
+  HelloReply,
+  MemberId,
+  PreVote,
+  Raft,
+  RaftMessage,
+  RegisterReply,
+  Vote,
+} from "../../../core/raft-only.ts";
+import { fail } from "../failure.ts";
+import { halvesWith, hasMajority, isListed, isSoleVoter } from "../member/configuration.ts";
+import { isBehind, logEndOf } from "./elections.ts";
+import { checkLimitsOfCounting } from "./limits.ts";
+import type { EarlierState, Subject } from "./subject.ts";
+
+export class RecoveryRules {
+  readonly #subject: Subject;
+  /** The answers to this incarnation. */
+  readonly #helloReplies: HelloReply[] = [];
+  readonly #registerReplies: RegisterReply[] = [];
+  /** The newest configuration in an answer that lists this member. */
+  #reported: AppliedConfiguration | undefined;
+  /** The tick at which each member last made contact. */
+  readonly #contactTicks = new Map<MemberId, number>();
+  readonly #asked: MemberId[] = [];
+  /** Members that must have been asked at the end of this step. */
+  #due: MemberId[] = [];
+  #ticks = 0;
+
+  constructor(subject: Subject) {
+    this.#subject = subject;
+  }
+
+  received(message: RaftMessage, before: EarlierState): void {
+    const { member, raft } = this.#subject;
+    const { type } = message;
+    if (type === "append" || type === "heartbeat" || type === "preVote") this.contacted(message.from);
+    if ((type !== "helloReply" && type !== "registerReply") || message.incarnation !== member.disk.incarnation) return;
+    const { applied } = message;
+    if (isListed(applied.configuration, member.id) && applied.index > (this.#reported?.index ?? -1))
+      this.#reported = applied;
+    if (type === "registerReply") {
+      this.#registerReplies.push(message);
+      return;
+    }
+    this.#helloReplies.push(message);
+    if (before.status !== "checking" || raft.divergence !== undefined) return;
+    const isRevealing = message.seenTerm > before.term || message.matchIndex > before.lastIndex;
+    if (raft.recoveryStatus !== "recovering") {
+      if (isRevealing)
+        fail(
+          "loss-unnoticed",
+          member,
+          `does not recover, although n${message.from} knows a term or entries that it lacks`,
+        );
+    } else if (!member.hasLostState)
+      fail("loss-imagined", member, `begins to recover after the answer of n${message.from}, but has lost nothing`);
+  }
+
+  /** The configuration on the disk may be out of date, so any member that makes contact may know more. */
+  contacted(id: MemberId): void {
+    if (this.#subject.raft.recoveryStatus !== "checking") return;
+    this.#due.push(id);
+    this.#contactTicks.set(id, this.#ticks);
+  }
+
+  ticked(): void {
+    const { raft } = this.#subject;
+    this.#ticks += 1;
+    if (raft.recoveryStatus === "normal" || (raft.recoveryStatus === "recovering" && this.#isRegistered())) return;
+    this.#due.push(...this.#configuration.voters.filter((id) => id !== raft.id));
+  }
+
+  created(message: RaftMessage, cause: RaftMessage | undefined, before: EarlierState): void {
+    const { member } = this.#subject;
+    const { type, to } = message;
+    if ((type === "hello" || type === "register") && !this.#asked.includes(to)) this.#asked.push(to);
+    const counts =
+      type === "registerReply" || ((type === "appendAccepted" || type === "heartbeatReply") && !message.isRecovering);
+    if (counts) fail("counted-during-recovery", member, `sends ${type} to n${to} as if it had recovered`);
+    if (type !== "voteReply" && type !== "preVoteReply") return;
+    if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
+    if (message.granted) checkLimitsOfCounting(this.#subject);
+  }
+
+  stepped(): void {
+    const { member, raft } = this.#subject;
+    if (this.#due.length === 0 || raft.divergence !== undefined) return;
+    const missed = this.#due.find((id) => !this.#asked.includes(id));
+    if (missed !== undefined)
+      fail("member-not-asked", member, `is ${raft.recoveryStatus}, but does not ask n${missed}`);
+    this.#due = [];
+  }
+
+  /** The member has become normal. */
+  ended(status: Raft["recoveryStatus"]): void {
+    const { member, raft } = this.#subject;
+    if (raft.divergence !== undefined) return;
+    if (status === "checking") this.#checkEndOfChecking();
+    else if (!this.#isRegistered())
+      fail("recovered-early", member, "counts again before enough voters have registered it twice");
+    else if (raft.termAt(raft.stableIndex) !== raft.term)
+      fail("recovered-early", member, "counts again before an entry of its leader's term is durable");
+  }
+
+  /** The newest configuration that this member knows.  */
+  get #configuration(): Configuration {
+    const { member, raft } = this.#subject;
+    const reported = this.#reported;
+    // The indexes of two histories cannot be compared.
+    const ownIndex = member.ownHistory !== undefined && raft.recoveryStatus === "recovering" ? -1 : raft.appliedIndex;
+    return reported !== undefined && reported.index > ownIndex ? reported.configuration : raft.configuration;
+  }
+
+  #checkEndOfChecking(): void {
+    const { member, config } = this.#subject;
+    const configuration = this.#configuration;
+    const hasAnswered = (id: MemberId): boolean =>
+      id === member.id || this.#helloReplies.some(({ from }) => from === id);
+    if (!halvesWith(configuration, member.id).every((half) => hasMajority(half, hasAnswered))) {
+      fail("check-ended-early", member, "trusts its disk before a quorum has answered");
+    }
+    if (this.#helloReplies.some(({ leads, applied }) => leads && isListed(applied.configuration, member.id))) return;
+    if (isSoleVoter(configuration, member.id)) {
+      if (config.soleVoterAtOnce || this.#ticks >= 2 * config.electionTicks - 1) return;
+      fail(
+        "check-ended-early",
+        member,
+        "is the sole voter, and trusts its disk before the longest election timeout has passed",
+      );
+    }
+    if (this.#ticks >= config.electionTicks) return;
+    const contacts = [...this.#contactTicks].filter(([, tick]) => tick === this.#ticks).map(([id]) => id);
+    const silent = [...configuration.voters, ...contacts].find((id) => !hasAnswered(id));
+    if (silent !== undefined)
+      fail("check-ended-early", member, `trusts its disk without waiting for the answer of n${silent}`);
+  }
+
+  /** Whether, in two rounds, the voters that did not register this member were too few for a quorum. */
+  #isRegistered(): boolean {
+    const halves = halvesWith(this.#configuration, this.#subject.member.id);
+    const replies = this.#registerReplies;
+    const isComplete = (round: number): boolean =>
+      halves.every(
+        (half) => !hasMajority(half, (id) => !replies.some((reply) => reply.round === round && reply.from === id)),
+      );
+    return [...new Set(replies.map(({ round }) => round))].filter(isComplete).length >= 2;
+  }
+
+  /** The logs of the voters that have registered this member take the place of its own. */
+  #checkVote(request: PreVote | Vote, isGranted: boolean, before: EarlierState): void {
+    const { member, raft, history } = this.#subject;
+    const ahead = this.#registerReplies.filter(
+      (reply) => isBehind(request, reply) && history.state.voted.includes(reply.from),
+    );
+    if (isGranted) {
+      if (!this.#isRegistered())
+        fail(
+          "counted-during-recovery",
+          member,
+          `grants a ${request.type} before enough voters have registered it twice`,
+        );
+      if (ahead.length > 0 && history.configurationIndex === 0)
+        fail(
+          "vote-for-outdated-log",
+          member,
+          `grants a ${request.type} to n${request.from}, whose log is behind that of a registering voter`,
+        );
+    } else if (
+      request.term > before.term &&
+      raft.recovery?.missing === 0 &&
+      ahead.length === 0 &&
+      !isBehind(request, logEndOf(raft))
+    ) {
+      fail(
+        "vote-refused",
+        member,
+        `is registered, but refuses a ${request.type} to n${request.from}, whose log is up to date`,
+      );
+    }
+  }
+}

@@ -1,0 +1,175 @@
+/*
+ * Passes the events of one process to the rules. Most rules check what a member sends: a vote that is not durable breaks a
+ * rule at once, while two leaders would also need a crash and a second candidate at the right moments.
+ */
+
+import type { MemberId, RaftMessage, Ready } from "../../../core/raft-only.ts";
+import { BrokenRule } from "../../steps/small-scope.ts";
+import { fail } from "../failure.ts";
+import type { ProcessObserver } from "../member/observer.ts";
+import { DivergenceRules } from "./divergence.ts";
+import { checkDurability } from "./durability.ts";
+import { checkLearnedFromVoter, checkNewRole, checkVote, checkVoteRequest, recordVote } from "./elections.ts";
+import { EvidenceRules } from "./evidence.ts";
+import { checkLimits } from "./limits.ts";
+import { ReadRules } from "./reads.ts";
+import { RecoveryRules } from "./recovery.ts";
+import { ReplicationRules } from "./replication.ts";
+import { checkSnapshotMessage } from "./snapshots.ts";
+import { EarlierState, type Subject, WatchedProcess } from "./subject.ts";
+
+export class Rules implements ProcessObserver {
+  readonly #subject: Subject;
+  readonly #watched: WatchedProcess;
+  readonly #replication: ReplicationRules;
+  readonly #reads: ReadRules;
+  readonly #evidence: EvidenceRules;
+  /** Present while the process is checking or recovering. */
+  #recovery: RecoveryRules | undefined;
+  /** Present while the member has a history of its own. The rules of plain Raft do not apply then. */
+  #divergence: DivergenceRules | undefined;
+  /** The state before the current input, and at the last call of `changed`. */
+  readonly #before = new EarlierState();
+  readonly #seen = new EarlierState();
+  #isAlone = false;
+  /** The message that has caused everything in the next Ready. */
+  #cause: RaftMessage | undefined;
+
+  constructor(subject: Subject) {
+    const { member, raft, history } = subject;
+    this.#subject = subject;
+    this.#watched = new WatchedProcess(subject);
+    this.#replication = new ReplicationRules(subject);
+    this.#reads = new ReadRules(subject);
+    this.#evidence = new EvidenceRules(subject);
+    this.#recovery = raft.recoveryStatus === "normal" ? undefined : new RecoveryRules(subject);
+    this.#divergence = member.ownHistory && new DivergenceRules(subject, member.ownHistory);
+    history.invariants.ended(member.slot);
+  }
+
+  beforeInput(isAlone: boolean): void {
+    this.#before.copyFrom(this.#subject.raft);
+    this.#isAlone = isAlone;
+    this.#cause = undefined;
+  }
+
+  received(message: RaftMessage): void {
+    if (this.#isAlone) this.#cause = message;
+    if (message.type === "heartbeat") this.#reads.receivedHeartbeat(message);
+    this.#evidence.received(message);
+    this.#recovery?.received(message, this.#before);
+    if (this.#divergence !== undefined) this.#divergence.received(message, this.#before);
+    else if (message.type === "append") this.#replication.receivedAppend(message, this.#before);
+    else if (message.type === "voteReply" || message.type === "preVoteReply")
+      checkLearnedFromVoter(this.#subject, message, this.#before);
+  }
+
+  ticked(): void {
+    this.#recovery?.ticked();
+  }
+
+  connected(to: MemberId): void {
+    this.#recovery?.contacted(to);
+  }
+
+  readAccepted(readContext: number): void {
+    this.#reads.accepted(readContext);
+  }
+
+  appended(commands: readonly Uint8Array[]): void {
+    this.#replication.appended(commands);
+  }
+
+  changed(): void {
+    const subject = this.#subject;
+    const { raft, member } = subject;
+    const seen = this.#seen;
+    if (this.#recovery !== undefined && raft.recoveryStatus === "normal") {
+      this.#recovery.ended(seen.status);
+      this.#recovery = undefined;
+      if (seen.status === "recovering") {
+        this.#divergence?.recovered();
+        this.#divergence = undefined;
+      }
+    }
+    if (member.hasLostState) checkLimits(subject);
+    if (this.#divergence === undefined) {
+      if (raft.role !== seen.role || raft.term !== seen.term) checkNewRole(subject, seen);
+      this.#replication.changed(seen);
+    }
+    seen.copyFrom(raft);
+  }
+
+  ready(ready: Ready): void {
+    for (const message of ready.messages) this.#created(message);
+    for (const message of ready.messagesAfterPersist) this.#created(message);
+    this.#cause = undefined;
+    if (this.#divergence === undefined) {
+      this.#replication.ready(ready);
+      this.#reads.ready(ready);
+    } else this.#divergence.ready(ready);
+  }
+
+  sent(message: RaftMessage): void {
+    if (this.#divergence === undefined) checkDurability(this.#subject, message);
+    if (message.type === "voteReply" && message.granted) recordVote(this.#subject, message);
+    else if (message.type === "snapshotChunk" || message.type === "snapshotChunkReply")
+      checkSnapshotMessage(this.#subject, message);
+  }
+
+  stepped(): void {
+    const { member, raft, history } = this.#subject;
+    this.#evidence.stepped();
+    this.#recovery?.stepped();
+    if (this.#divergence !== undefined) {
+      this.#divergence.stepped();
+      return;
+    }
+    if (raft.role === "leader") {
+      // A sole voter wins at once but sends nothing until its term is durable. A crash before that undoes the leadership.
+      if (member.disk.log.hardState.term < raft.term) return;
+      history.highestLeaderTerm = Math.max(history.highestLeaderTerm, raft.term);
+    }
+    history.invariants.afterStep(member.slot, this.#watched);
+    const { broken } = history.invariants;
+    if (broken !== undefined) throw new BrokenRule(broken.rule, broken.text);
+    if (raft.divergence !== undefined)
+      fail("correct-member-ended", member, `takes its history for diverged from that of n${raft.divergence.from}`);
+    if (raft.laterIncarnation > 0 && !member.incarnations.includes(raft.laterIncarnation)) {
+      fail(
+        "correct-member-ended",
+        member,
+        `exits because of incarnation ${raft.laterIncarnation}, which never existed`,
+      );
+    }
+  }
+
+  /** Checks a message when Raft returns it, which may be long before it leaves. */
+  #created(message: RaftMessage): void {
+    const cause = this.#cause;
+    this.#evidence.created(message, cause);
+    this.#recovery?.created(message, cause, this.#before);
+    this.#divergence?.created(message, cause, this.#before);
+    switch (message.type) {
+      case "append":
+        this.#replication.createdAppend(message);
+        break;
+      case "appendAccepted":
+      case "appendRejected":
+        this.#replication.createdReply(message, cause);
+        break;
+      case "preVote":
+      case "vote":
+        if (this.#isAlone) checkVoteRequest(this.#subject, message);
+        break;
+      case "preVoteReply":
+      case "voteReply":
+        if (cause?.type === "vote" || cause?.type === "preVote")
+          checkVote(this.#subject, cause, message.granted, this.#before);
+        break;
+      default:
+        // All other messages can matter to reads.
+        this.#reads.created(message);
+    }
+  }
+}

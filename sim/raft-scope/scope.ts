@@ -1,0 +1,69 @@
+/*
+ * The `raft` scope: Raft, its log and its snapshots, without the rest of a member. README.md describes steps and rules.
+ */
+
+import type { Random } from "../../core/raft-only.ts";
+import type { SmallScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
+import { LimitReached } from "./failure.ts";
+import { runFinalCheck } from "./final/final-checks.ts";
+import { generateSetup } from "./generate/setup.ts";
+import { generateSteps } from "./generate/steps.ts";
+import { type RaftSetup, setupShape } from "./plan/setup.ts";
+import { type RaftStep, stepShape } from "./plan/step.ts";
+import { toCluster } from "./to-cluster.ts";
+import { Cluster } from "./world/cluster.ts";
+import { DiskFaults } from "./world/disk-faults.ts";
+import { performStep } from "./world/perform.ts";
+
+export const raftScope: SmallScope<RaftSetup, RaftStep> = {
+  name: "raft",
+  setupShape,
+  stepShape,
+  generateSetup,
+  start: (options) => new RaftWorld(options),
+  toCluster,
+};
+
+class RaftWorld implements StepWorld<RaftStep> {
+  readonly #cluster: Cluster;
+  readonly #disks: DiskFaults;
+  #hasEnded = false;
+
+  constructor(options: WorldStart<RaftSetup>) {
+    this.#cluster = new Cluster(options);
+    this.#disks = new DiskFaults(this.#cluster);
+  }
+
+  get events(): number {
+    return this.#cluster.events;
+  }
+  get digest(): number {
+    return this.#cluster.digest;
+  }
+
+  generateSteps(random: Random): Iterable<RaftStep> {
+    return generateSteps(this.#cluster, random, () => this.#hasEnded);
+  }
+
+  perform(step: RaftStep): void {
+    try {
+      if (!this.#hasEnded) performStep(this.#cluster, this.#disks, step);
+    } catch (error) {
+      this.#endAtLimit(error);
+    }
+  }
+
+  finish(): void {
+    try {
+      if (!this.#hasEnded) runFinalCheck(this.#cluster);
+    } catch (error) {
+      this.#endAtLimit(error);
+    }
+  }
+
+  #endAtLimit(error: unknown): void {
+    if (!(error instanceof LimitReached)) throw error;
+    this.#cluster.tracer?.line(`the run ends at a limit of recovery: ${error.message}`);
+    this.#hasEnded = true;
+  }
+}

@@ -1,0 +1,124 @@
+/*
+ * Faults that take durable state from a member: an old copy of its disk, an empty disk, and a damaged log. A fault is
+ * ignored if it is known in advance to exceed the limits in core/raft/recovery/README.md.
+ */
+
+import { fail } from "../failure.ts";
+import { hasQuorum, isListed, isSoleVoter } from "../member/configuration.ts";
+import { Disk } from "../member/disk.ts";
+import { applyEntry } from "../member/machine.ts";
+import type { Member } from "../member/member.ts";
+import type { Cluster } from "./cluster.ts";
+
+/** Recovery tolerates that one other member loses its registration. */
+const losersMax = 2;
+
+export class DiskFaults {
+  readonly #cluster: Cluster;
+  readonly #copies: { readonly member: Member; readonly disk: Disk }[] = [];
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  copy(member: Member): void {
+    if (member.ownHistory !== undefined || !member.disk.isCertain) return;
+    const disk = member.disk.copy();
+    disk.losePower(0, undefined);
+    this.#copies.push({ member, disk });
+    this.#cluster.tracer?.line(`the disk of ${member.name} is copied: ${disk.log.describe()}`);
+  }
+
+  /** @param back number of newer copies to pass over */
+  restore(member: Member, back: number): void {
+    const copies = this.#copies.filter((copy) => copy.member === member);
+    const copy = copies[Math.max(0, copies.length - 1 - back)];
+    if (copy !== undefined) this.#replace(member, copy.disk.copy());
+  }
+
+  wipe(member: Member): void {
+    this.#replace(member, new Disk(this.#cluster.initialState, this.#cluster.setup.logFormat));
+  }
+
+  damage(member: Member, seed: number): void {
+    const { disk } = member;
+    if (!this.#cluster.setup.logFormat || !this.#mayLose(member, disk)) return;
+    // Core refuses to start a sole voter from a damaged log.
+    if (disk.backend.state.configuration.voters.length === 1) return;
+    this.#cluster.crash(member, 0);
+    this.#cluster.tracer?.line(`a bit flips in the log of ${member.name}`);
+    disk.damage(seed);
+    member.hasLostState = true;
+  }
+
+  /** Checks what a start would read after a power loss or a flipped bit. It uses a copy, so the member is not affected. */
+  probe(member: Member, fault: "power loss" | "flipped bit", seed: number): void {
+    const { setup, config, history, tracer } = this.#cluster;
+    if (!setup.logFormat || member.ownHistory !== undefined) return;
+    tracer?.line(`a copy of the disk of ${member.name} is read after a ${fault}`);
+    const disk = member.disk.copy();
+    if (fault === "power loss") disk.losePower(seed, member.process?.backend.image);
+    else disk.damage(seed);
+    disk.open(member, config);
+    const { commitIndex } = disk.log.hardState;
+    if (!disk.holds(commitIndex, history.committedTerms[commitIndex])) {
+      fail("log-commits-too-much", member, `would start with commit index ${commitIndex} and ${disk.log.describe()}`);
+    }
+  }
+
+  #replace(member: Member, disk: Disk): void {
+    const cluster = this.#cluster;
+    if (!this.#mayLose(member, disk)) return;
+    if (startsAsSoleVoter(member, disk)) {
+      if (disk.lastIndex === 0 || !this.#canContinueWithout(member)) return;
+      // A member that restarted with the configuration from before its promotion would follow the sole voter.
+      for (const other of cluster.members) other.disk.backend = other.process?.backend.image ?? other.disk.backend;
+      member.ownHistory = { hasWritten: false, hasDroppedEntries: false, offeredIndex: 0 };
+    }
+    cluster.crash(member, 0);
+    cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`);
+    member.isUnaware ||= !disk.log.endsLike(member.disk.log) || disk.lastIndex !== member.disk.lastIndex;
+    member.hasLostState = true;
+    member.disk = disk;
+  }
+
+  #mayLose(member: Member, disk: Disk): boolean {
+    const { setup, members, history } = this.#cluster;
+    return (
+      setup.recovery &&
+      history.soleCommitter !== member &&
+      members.every(({ ownHistory }) => ownHistory === undefined) &&
+      members.filter((other) => other !== member && other.hasLostState).length < losersMax &&
+      !isSoleVoter(history.state.configuration, member.id) &&
+      // A member that is not in its own configuration is taken for a new one.
+      isListed(disk.backend.state.configuration, member.id)
+    );
+  }
+
+  /** Whether the other members are a quorum, and all of them have applied the current configuration. */
+  #canContinueWithout(member: Member): boolean {
+    const { members, history } = this.#cluster;
+    const { configuration, removed } = history.state;
+    const isCurrent = (other: Member): boolean =>
+      !other.hasLostState &&
+      other.state.index >= history.configurationIndex &&
+      other.batchedInputs === 0 &&
+      other.disk.unfinished.length === 0;
+    return (
+      removed.length === 0 &&
+      hasQuorum(configuration, (id) => id !== member.id) &&
+      members.every((other) => !isListed(configuration, other.id) || isCurrent(other))
+    );
+  }
+}
+
+/** Whether the member is the sole voter in the backend, and no entry of the log changes that. */
+function startsAsSoleVoter({ id }: Member, disk: Disk): boolean {
+  let { state } = disk.backend;
+  while (isSoleVoter(state.configuration, id)) {
+    const entry = disk.log.entryAt(state.index + 1);
+    if (entry === undefined) return true;
+    state = applyEntry(state, entry);
+  }
+  return false;
+}

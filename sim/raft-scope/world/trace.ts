@@ -1,0 +1,71 @@
+/*
+ * The lines of a trace. An input begins a line. Its outputs and the new state of the member follow, indented. Log
+ * positions are printed as term/index.
+ */
+
+import { describeConfiguration, describeMessage, type Raft, unreachable } from "../../../core/raft-only.ts";
+import type { DiskWrite } from "../member/disk.ts";
+import { decodeNumber } from "../member/machine.ts";
+import type { Member } from "../member/member.ts";
+import type { ProcessOutput } from "../member/outputs.ts";
+import type { Request } from "../member/process.ts";
+
+export class Tracer {
+  readonly line: (text: string) => void;
+  readonly #states = new Map<Member, string>();
+
+  constructor(line: (text: string) => void) {
+    this.line = line;
+  }
+
+  request({ name }: Member, request: Request): void {
+    this.line(`${name} ${describeRequest(request)}`);
+  }
+
+  output({ name }: Member, { message, write }: ProcessOutput): void {
+    this.line(
+      `  ${name} ${message === undefined ? `begins ${describeWrite(write)}` : `sends ${describeMessage(message)}`}`,
+    );
+  }
+
+  /** Prints the state if it has changed. */
+  state(member: Member, raft: Raft): void {
+    const role = raft.recoveryStatus === "normal" ? raft.role : raft.recoveryStatus;
+    const log = `last ${raft.termAt(raft.lastIndex)}/${raft.lastIndex}, committed ${raft.commitIndex}, applied ${raft.appliedIndex}`;
+    const text = `  ${member.name} is ${role} in term ${raft.term}: ${log}, ${describeConfiguration(raft.configuration)}`;
+    if (this.#states.get(member) !== text) this.line(text);
+    this.#states.set(member, text);
+  }
+}
+
+function describeRequest(request: Request): string {
+  switch (request.type) {
+    case "write":
+      return `is asked to write command ${request.commands.map(decodeNumber).join(", ")}`;
+    case "read":
+      return `is asked for read ${request.readContext}`;
+    case "change":
+      return `is asked to change the members: ${request.changes.map(({ change, member }) => `${change} ${member}`).join(", ")}`;
+    case "transfer":
+      return `is asked to transfer leadership to n${request.to}`;
+    case "connect":
+      return `connects to n${request.to}`;
+    case "sendSnapshot":
+      return `begins a snapshot for n${request.to}`;
+    case "compact":
+      return "is asked to compact its log";
+    default:
+      return unreachable(request);
+  }
+}
+
+function describeWrite({ writeId, change, backend }: DiskWrite): string {
+  const head = `write ${writeId}:`;
+  if (backend !== undefined) return `${head} backend up to index ${backend.state.index}`;
+  if (change === undefined) return `${head} creation or repair of the log`;
+  if (change.type !== "append") return `${head} ${change.type} log at ${change.base.term}/${change.base.index}`;
+  const { hardState, entries } = change;
+  const parts = entries.map(({ term, index }) => `entry ${term}/${index}`);
+  if (hardState !== undefined) parts.push(`term ${hardState.term}, vote ${hardState.votedFor ?? "none"}`);
+  return `${head} ${parts.join(", ")}`;
+}
