@@ -9,6 +9,16 @@ const slow = [
   "test/sim/**/*.test.ts",
   "test/reports/**/*.test.ts",
 ];
+/**
+ * Files that need a process of their own, because they replace timers or other built-in functions, or keep much memory.
+ * All other files share their workers, so that each worker loads and optimizes the product only once.
+ */
+const isolated = [
+  "test/sim/program/*.test.ts",
+  "test/chaos/member/floods.test.ts",
+  "test/planted/reproductions.test.ts",
+  "test/server/idle-load.test.ts",
+];
 /** Complete end-to-end suites, which only `npm run test:long` runs. */
 const long = "test/**/*.long.test.ts";
 const all = "test/**/*.test.ts";
@@ -17,10 +27,11 @@ export default defineConfig({
   plugins: [compiledSources],
   test: {
     globalSetup: "./test/kit/build.ts",
+    setupFiles: "./test/kit/setup.ts",
     testTimeout: 300_000,
     hookTimeout: 300_000,
-    // Node loads these itself: the compiled product, and the bundles of test/planted/run-reproduction.ts.
-    server: { deps: { external: [/\/dist\/.*\.js$/, /\.tsbuild\/reproductions\//] } },
+    // Node loads the compiled product itself.
+    server: { deps: { external: [/\/dist\/.*\.js$/] } },
     // A test ends before inlining has paid for its compile time.
     execArgv: ["--no-turbo-inlining"],
     // Tests with real processes mostly wait, so more of them than cores run at a time.
@@ -28,9 +39,9 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     reporters: ["default", "./test/kit/plain-reporter.ts"],
     projects: [
-      { extends: true, test: { name: "slow", include: slow, exclude: [long] } },
-      // Quick files share their worker process, so that each worker loads the product only once.
-      { extends: true, test: { name: "quick", include: [all], exclude: [...slow, long], isolate: false } },
+      { extends: true, test: { name: "slow", include: slow, exclude: [...isolated, long], isolate: false } },
+      { extends: true, test: { name: "isolated", include: isolated, exclude: [long] } },
+      { extends: true, test: { name: "quick", include: [all], exclude: [...slow, ...isolated, long], isolate: false } },
       { extends: true, test: { name: "long", include: [long] } },
     ],
   },

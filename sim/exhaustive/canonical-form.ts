@@ -35,9 +35,15 @@ const unlessAsked: LeftOut = {
 /** Classes with private fields, whose objects cannot be read. No scenario may use them. */
 export const hiding: readonly string[] = ["ReadLease"];
 
+/** The field names that an object has, and those that its text contains. */
+interface Shape {
+  readonly names: readonly string[];
+  readonly fields: readonly string[];
+}
+
 /** Writes values as texts; `asksOthers` is that of the scenario. */
 export class CanonicalForm {
-  readonly #fields = new Map<string, readonly string[]>();
+  readonly #shapes = new Map<string, Shape[]>();
   readonly #asksOthers: boolean;
 
   constructor(options: { readonly asksOthers: boolean }) {
@@ -74,6 +80,7 @@ export class CanonicalForm {
 
   #textOfObject(value: object, renaming: Renaming): string {
     if (Array.isArray(value)) {
+      if (value.length === 0) return "[]";
       const texts = value.map((element) => this.textOf(element, renaming));
       if (isOfMembers(value)) return `{${inOrder(texts).join(",")}}`;
       return `[${(areMessages(value) ? this.#byReceiver(value, texts, renaming) : texts).join(",")}]`;
@@ -111,17 +118,22 @@ export class CanonicalForm {
       .map(({ text }) => text);
   }
 
-  /** The field names in order, without the omitted ones. Records of one kind always have the same fields. */
+  /** The field names in order, without the omitted ones. */
   #fieldsOf(kind: string, held: object): readonly string[] {
     const names = Object.keys(held);
-    const shape = `${kind} ${names.join(" ")}`;
-    const known = this.#fields.get(shape);
-    if (known !== undefined) return known;
+    const shapes = this.#shapes.get(kind) ?? [];
+    for (const shape of shapes) if (areEqual(shape.names, names)) return shape.fields;
     const out = [...(always[kind] ?? []), ...(this.#asksOthers ? [] : (unlessAsked[kind] ?? []))];
     const fields = inOrder(names.filter((name) => !out.includes(name)));
-    this.#fields.set(shape, fields);
+    this.#shapes.set(kind, [...shapes, { names, fields }]);
     return fields;
   }
+}
+
+function areEqual(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let position = 0; position < a.length; position++) if (a[position] !== b[position]) return false;
+  return true;
 }
 
 /** The entries of the ring in order; its start and its unused cells have no effect. */

@@ -221,8 +221,8 @@ export class SmallMemberStates {
     };
     this.#numbers.set(text, known.local.number);
     this.#all.push(known);
-    for (const renaming of this.#renamings) {
-      const renamed = `member ${this.#canonicalForm.textOf(contents, renaming)}`;
+    for (const [position, renaming] of this.#renamings.entries()) {
+      const renamed = `member ${position === 0 ? text : this.#canonicalForm.textOf(contents, renaming)}`;
       this.hashes.push(hashText(renamed, 1), hashText(renamed, 2));
     }
     return known;

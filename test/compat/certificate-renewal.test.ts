@@ -6,6 +6,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "node:tls";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Authority, type Pair } from "../kit/certificates.ts";
@@ -91,6 +92,8 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
         const { exitCode, stderr } = await ctl("put", `k/${number}`, "1");
         if (exitCode === 0) acknowledged.push(`k/${number}`);
         else failed.push(stderr);
+        // Without a pause, the starts of etcdctl would occupy a core.
+        await pause(100);
       }
     })();
     const more = async (): Promise<void> => {

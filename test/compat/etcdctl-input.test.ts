@@ -6,6 +6,7 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
+import { callGateway } from "../kit/gateway.ts";
 import { type RealCluster, startCluster, until, whyNoEtcdctl } from "../kit/real-members.ts";
 
 const whyNot = whyNoEtcdctl();
@@ -99,8 +100,9 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   afterAll(() => cluster.close());
 
   const programs = { stock: "etcdctl", ours: `"${process.execPath}" "${builtProgram}" etcdctl` };
+  // Without --norc, bash reads the user's start-up files, because its input is a socket.
   const start = (program: keyof typeof programs, line: string) =>
-    spawn("bash", ["-c", `ctl() { ${programs[program]} "$@"; }; ctl ${line}`], {
+    spawn("bash", ["--norc", "-c", `ctl() { ${programs[program]} "$@"; }; ctl ${line}`], {
       env: { PATH: process.env["PATH"], ETCDCTL_API: "3", ETCDCTL_ENDPOINTS: cluster.endpoints },
     });
 
@@ -121,18 +123,21 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   /** Runs the line below a new prefix. The result has the prefix `KEY` again. */
   async function outcome(program: keyof typeof programs, { line, input = "" }: Typed) {
     const key = `k${String(keys++).padStart(4, "0")}/`;
-    const before = await run("stock", "txn", filled(change('put KEYa 1\nput KEYb 2\nput "KEYa b" 3'), key));
-    expect(before.exitCode).toBe(0);
+    const success = ["a", "b", "a b"].map((name, position) => ({
+      request_put: { key: btoa(`${key}${name}`), value: btoa(`${position + 1}`) },
+    }));
+    await callGateway(cluster.endpoints, "kv/txn", { success });
     const { stdout, exitCode } = await run(program, filled(line, key).toString(), filled(input, key));
-    const after = await run("stock", `get --prefix ${key} --hex`);
-    const hex = Buffer.from(key).toString("hex").replace(/../g, "\\x$&");
-    return { stdout: stdout.replaceAll(key, "KEY"), exitCode, after: after.stdout.replaceAll(hex, "KEY") };
+    const range = { key: btoa(key), range_end: btoa(key.replace("/", "0")) };
+    const { kvs = [] } = await callGateway(cluster.endpoints, "kv/range", range);
+    const after = kvs.map((pair) => [atob(pair.key).replace(key, "KEY"), atob(pair.value ?? "")]);
+    return { stdout: stdout.replaceAll(key, "KEY"), exitCode, after };
   }
 
   test.each(Object.keys(inputs))(
     "%s has the same effect as with a stock etcdctl, or none",
     async (kind) => {
-      const unchanged = (await outcome("ours", typed("get KEYnone"))).after;
+      const unchanged = Object.entries({ KEYa: "1", "KEYa b": "3", KEYb: "2" });
       for (const each of inputs[kind] ?? []) {
         const [stock, ours] = await Promise.all([outcome("stock", each), outcome("ours", each)]);
         const what = { line: each.line, input: String(each.input ?? "") };

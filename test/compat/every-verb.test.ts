@@ -4,13 +4,19 @@
  * `--help`, so that no command is missing.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { run as runOurCtl } from "../../chaos/ctl/etcdctl.ts";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
 import { builtProgram } from "../kit/build.ts";
-import { type CtlResult, type RealCluster, spawnEtcdctl, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import { printedBy } from "../kit/printed.ts";
+import {
+  type CtlResult,
+  type Program,
+  type RealCluster,
+  spawnEtcdctl,
+  startCluster,
+  whyNoEtcdctl,
+} from "../kit/real-members.ts";
 
 const whyNot = whyNoEtcdctl() ?? whyNoStockEtcd;
 const suite = whyNot === undefined ? describe : describe.skip;
@@ -223,11 +229,11 @@ const scripts: { readonly [what: string]: readonly Line[] } = {
     line("user list"),
   ],
   snapshots: [
-    line("snapshot save $directory/$side.db", { at: "leader", ownWords: true }),
-    line("snapshot save $directory/$side.db"),
-    line("snapshot status $directory/$side.db", { until36: true }),
-    line("snapshot restore $directory/$side.db --data-dir=$directory/$side.restored", { until36: true }),
-    line("snapshot restore $directory/$side.db --data-dir=$directory/$side.restored", { until36: true }),
+    line("snapshot save $directory/saved.db", { at: "leader", ownWords: true }),
+    line("snapshot save $directory/saved.db"),
+    line("snapshot status $directory/saved.db", { until36: true }),
+    line("snapshot restore $directory/saved.db --data-dir=$directory/saved.restored", { until36: true }),
+    line("snapshot restore $directory/saved.db --data-dir=$directory/saved.restored", { until36: true }),
   ],
   "make-mirror": [
     line("put mirror/1 x"),
@@ -236,44 +242,32 @@ const scripts: { readonly [what: string]: readonly Line[] } = {
   ],
 };
 
-/** The combinations of client and server. */
-const pairings = [
-  { what: "etcdctl 3.4 with Faultline members", left: { program: "ours", ctl: "stock" } },
-  { what: "Faultline's etcdctl with stock etcd", left: { program: "stock", ctl: "ours" } },
-] as const;
-
-suite.each(pairings)(`every command of $what${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, ({ left }) => {
-  const directory = join(tmpdir(), `faultline-verbs-${process.pid}-${left.ctl}`);
-  let ours: Side;
-  let stock: Side;
+suite(`every command gives the result of etcdctl 3.4 with stock etcd${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
+  let reference: Side;
+  let ourMembers: Side;
+  let ourCtl: Side;
   beforeAll(async () => {
-    spawnSync("mkdir", ["-p", directory]);
-    const binary = stockEtcd.kind === "etcd" ? stockEtcd.binary : "";
-    const stockProgram = { etcd: binary };
-    [ours, stock] = await Promise.all([
-      startSide(
-        "ours",
-        await startCluster(3, [], left.program === "ours" ? "ours" : stockProgram),
-        directory,
-        left.ctl,
-      ),
-      startSide("stock", await startCluster(3, [], stockProgram), directory, "stock"),
+    const stock = { etcd: stockEtcd.kind === "etcd" ? stockEtcd.binary : "" };
+    [reference, ourMembers, ourCtl] = await Promise.all([
+      startSide(stock, "stock"),
+      startSide("ours", "stock"),
+      startSide(stock, "ours"),
     ]);
-  }, 60_000);
-  afterAll(async () => {
-    await Promise.all([ours.cluster.close(), stock.cluster.close()]);
-    rmSync(directory, { recursive: true, force: true });
   });
+  afterAll(() => Promise.all([reference, ourMembers, ourCtl].map(({ cluster }) => cluster.close())));
 
   test.each(Object.keys(scripts))("%s", async (what) => {
     for (const each of scripts[what] ?? []) {
-      if (left.ctl === "ours" && each.until36 === true) continue;
-      const [mine, theirs] = await Promise.all([type(ours, each), type(stock, each)]);
-      if (left.ctl === "ours" && each.ownWords === true) {
-        expect([each.args, mine.exitCode]).toEqual([each.args, theirs.exitCode]);
-        continue;
-      }
-      expect({ typed: each.args.join(" "), ...mine }).toEqual({ typed: each.args.join(" "), ...theirs });
+      const [expected, ofMembers, ofCtl] = await Promise.all([
+        type(reference, each),
+        type(ourMembers, each),
+        each.until36 ? undefined : type(ourCtl, each),
+      ]);
+      const typed = each.args.join(" ");
+      expect(ofMembers, `etcdctl 3.4 with Faultline members: ${typed}`).toEqual(expected);
+      if (each.until36) continue;
+      const compared = each.ownWords ? { exitCode: expected.exitCode } : expected;
+      expect(ofCtl, `Faultline's etcdctl with stock etcd: ${typed}`).toMatchObject(compared);
     }
   });
 
@@ -297,11 +291,11 @@ interface Side {
   readonly captured: Map<string, string>;
 }
 
-async function startSide(name: string, cluster: RealCluster, directory: string, ctl: Ctl): Promise<Side> {
+async function startSide(program: Program, ctl: Ctl): Promise<Side> {
+  const cluster = await startCluster(3, ["--bcrypt-cost=4"], program);
   await cluster.ready();
   const captured = new Map([
-    ["directory", directory],
-    ["side", name],
+    ["directory", cluster.directory],
     ["self", cluster.endpoints.split(",")[0] ?? ""],
   ]);
   return { ctl, cluster, captured };
@@ -351,6 +345,10 @@ async function run(
   until: { readonly input: string; readonly lines?: number | undefined; readonly untilKey?: string | undefined },
 ): Promise<CtlResult> {
   const { input, lines, untilKey } = until;
+  if (ctl === "ours" && !needsProcess(args) && input === "" && lines === undefined && untilKey === undefined) {
+    const { code, ...printed } = await printedBy(() => runOurCtl(["--endpoints", endpoints, ...args]));
+    return { ...printed, exitCode: code };
+  }
   const child = ctl === "ours" ? spawnOurCtl(endpoints, args) : spawnEtcdctl(endpoints, args);
   let stdout = "";
   let stderr = "";
@@ -373,6 +371,17 @@ async function run(
   return { stdout, stderr, exitCode };
 }
 
+const startedVerbs = new Set<string>();
+
+/** Each command runs once as a process, which shows that it ends by itself. Later uses run in this process. */
+function needsProcess(args: readonly string[]): boolean {
+  const typed = args.slice(args[0] === "--user" ? 2 : 0).join(" ");
+  const verb = /^(?:(?:alarm|auth|endpoint|lease|member|role|snapshot|user) )?\S+/.exec(typed)?.[0] ?? typed;
+  const isFirst = !startedVerbs.has(verb);
+  startedVerbs.add(verb);
+  return isFirst;
+}
+
 function spawnOurCtl(endpoints: string, args: readonly string[]): ChildProcess {
   return spawn(process.execPath, [builtProgram, "etcdctl", "--endpoints", endpoints, ...args], {
     env: { PATH: process.env["PATH"] },
@@ -383,7 +392,6 @@ function spawnOurCtl(endpoints: string, args: readonly string[]): ChildProcess {
 /** Removes ids, ports, durations, sizes and paths, which differ between clusters. */
 function plain(side: Side, text: string): string {
   let result = text.replaceAll(side.captured.get("directory") ?? "", "DIRECTORY");
-  result = result.replaceAll(`/${side.captured.get("side")}.`, "/SIDE.");
   for (const port of side.cluster.clientPorts) result = result.replaceAll(`:${port}`, ":CLIENT");
   for (const port of side.cluster.peerPorts) result = result.replaceAll(`:${port}`, ":PEER");
   return (

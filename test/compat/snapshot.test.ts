@@ -2,33 +2,29 @@
  * Snapshot files work between Faultline and etcd 3.4 in both directions: the tools of each check and restore files of
  * the other, and a member that starts from them has the same keys at the same revisions.
  */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
+import { run as etcdutl } from "../../chaos/ctl/etcdutl.ts";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
-import { builtProgram } from "../kit/build.ts";
-import { etcdctl, RealMember, whyNoEtcdctl } from "../kit/real-members.ts";
+import { callGateway } from "../kit/gateway.ts";
+import { printedBy } from "../kit/printed.ts";
+import { etcdctl, type Program, RealMember, whyNoEtcdctl } from "../kit/real-members.ts";
 
 const whyNot = whyNoEtcdctl() ?? whyNoStockEtcd;
 const suite = whyNot === undefined ? describe : describe.skip;
-const root = join(import.meta.dirname, "../..");
-
-interface Started {
-  readonly endpoint: string;
-  end(): Promise<void>;
-}
 
 suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   let directory: string;
-  let running: Started[] = [];
+  let running: RealMember[] = [];
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), "faultline-snapshot-"));
   });
   afterEach(async () => {
-    for (const each of running) await each.end();
+    for (const each of running) await each.close();
     running = [];
     rmSync(directory, { recursive: true, force: true });
   });
@@ -50,29 +46,16 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
     const deadline = Date.now() + 240_000;
     while (!(await answers(endpoint))) if (Date.now() > deadline) throw new Error(`${endpoint} does not answer`);
   };
-  const startOurs = (name: string, ports: { client: number; peer: number }, cluster: string): RealMember => {
-    const member = new RealMember({
-      name,
-      args: argsOf(name, ports, cluster),
-      logFile: join(directory, `${name}.log`),
-    });
-    running.push({ endpoint: `127.0.0.1:${ports.client}`, end: () => member.close() });
-    member.start();
-    return member;
-  };
-  const startStock = (name: string, ports: { client: number; peer: number }, cluster: string): ChildProcess => {
-    const binary = stockEtcd.kind === "etcd" ? stockEtcd.binary : "";
-    const child = spawn(binary, argsOf(name, ports, cluster), { env: { PATH: process.env["PATH"] }, stdio: "ignore" });
-    const ended = new Promise<void>((resolve) => child.once("close", () => resolve()));
-    running.push({
-      endpoint: `127.0.0.1:${ports.client}`,
-      async end() {
-        child.kill("SIGKILL");
-        await ended;
-      },
-    });
-    return child;
-  };
+  const starter =
+    (program: Program) =>
+    (name: string, ports: { client: number; peer: number }, cluster: string): void => {
+      const logFile = join(directory, `${name}.log`);
+      const member = new RealMember({ name, args: argsOf(name, ports, cluster), logFile, program });
+      running.push(member);
+      member.start();
+    };
+  const startOurs = starter("ours");
+  const startStock = starter({ etcd: stockEtcd.kind === "etcd" ? stockEtcd.binary : "" });
   const twoPorts = async (): Promise<{ client: number; peer: number }> => {
     const [client = 0, peer = 0] = await freePorts(2);
     return { client, peer };
@@ -83,15 +66,14 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
     return stdout;
   };
   /** Runs a tool on a file: `faultline etcdutl`, or etcd's etcdctl 3.4. */
-  const tool = (ours: boolean, ...args: string[]): { stdout: string; stderr: string; status: number | null } =>
-    ours
-      ? spawnSync(process.execPath, [builtProgram, "etcdutl", ...args], {
-          cwd: root,
-          encoding: "utf8",
-        })
-      : spawnSync("etcdctl", args, { env: { PATH: process.env["PATH"], ETCDCTL_API: "3" }, encoding: "utf8" });
-  const succeed = (ours: boolean, ...args: string[]): string => {
-    const { stdout, stderr, status } = tool(ours, ...args);
+  const tool = async (ours: boolean, ...args: string[]) => {
+    if (!ours)
+      return spawnSync("etcdctl", args, { env: { PATH: process.env["PATH"], ETCDCTL_API: "3" }, encoding: "utf8" });
+    const { code, ...printed } = await printedBy(() => etcdutl(args));
+    return { ...printed, status: code };
+  };
+  const succeed = async (ours: boolean, ...args: string[]): Promise<string> => {
+    const { stdout, stderr, status } = await tool(ours, ...args);
     expect([args, status, stderr]).toEqual([args, 0, expect.any(String)]);
     return stdout;
   };
@@ -99,7 +81,8 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
   /** Writes keys with several versions, one deleted, one with a lease, one large; and compacts. */
   const fill = async (endpoint: string): Promise<void> => {
     for (let number = 0; number < 60; number++) {
-      await ctl(endpoint, "put", `key/${number % 40}`, number === 7 ? "x".repeat(100_000) : `value ${number}`);
+      const value = btoa(number === 7 ? "x".repeat(100_000) : `value ${number}`);
+      await callGateway(endpoint, "kv/put", { key: btoa(`key/${number % 40}`), value });
     }
     await ctl(endpoint, "del", "key/3");
     await ctl(endpoint, "compact", "20");
@@ -128,8 +111,8 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
         const old = await contentOf(source, "--rev=45");
 
         // Both tools must report the same, except that etcd 3.4 counts all entries of all buckets as keys.
-        const ourStatus = JSON.parse(succeed(true, "snapshot", "status", file, "-w", "json"));
-        const stockStatus = JSON.parse(succeed(false, "snapshot", "status", file, "-w", "json"));
+        const ourStatus = JSON.parse(await succeed(true, "snapshot", "status", file, "-w", "json"));
+        const stockStatus = JSON.parse(await succeed(false, "snapshot", "status", file, "-w", "json"));
         expect(ourStatus).toMatchObject({
           hash: stockStatus.hash,
           revision: stockStatus.revision,
@@ -143,7 +126,7 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
         for (const [position, place] of places.entries()) cluster.push(`r${position}=${peerUrlOf(place.peer)}`);
         const list = cluster.join(",");
         for (const [position, place] of places.entries()) {
-          succeed(
+          await succeed(
             to === "ours",
             ...["snapshot", "restore", file, "--name", `r${position}`, "--data-dir", join(directory, `r${position}`)],
             ...["--initial-cluster", list, "--initial-advertise-peer-urls", peerUrlOf(place.peer)],
@@ -183,11 +166,11 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
       ...["snapshot", "restore", file, "--name", "r0", "--data-dir", join(directory, "r0")],
       ...["--initial-cluster", cluster, "--initial-advertise-peer-urls", peerUrlOf(place.peer)],
     ];
-    expect(tool(true, ...args, "--bump-revision", "1000")).toMatchObject({
+    expect(await tool(true, ...args, "--bump-revision", "1000")).toMatchObject({
       status: 1,
       stderr: "Error: --mark-compacted required if --revision-bump > 0\n",
     });
-    succeed(true, ...args, "--bump-revision", "1000", "--mark-compacted");
+    await succeed(true, ...args, "--bump-revision", "1000", "--mark-compacted");
     startOurs("r0", place, cluster);
     const endpoint = `127.0.0.1:${place.client}`;
     await ready(endpoint);
@@ -208,25 +191,25 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
     const bytes = readFileSync(file);
     const broken = join(directory, "broken.db");
     const target = join(directory, "target");
-    const refused = (path: string, ...args: string[]): string => {
-      const { status, stderr } = tool(true, "snapshot", "restore", path, "--data-dir", target, ...args);
+    const refused = async (path: string, ...args: string[]): Promise<string> => {
+      const { status, stderr } = await tool(true, "snapshot", "restore", path, "--data-dir", target, ...args);
       expect(status).toBe(1);
       expect(existsSync(join(target, "member"))).toBe(false);
       return stderr.trim().split("\n").at(-1) ?? "";
     };
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
     writeFileSync(broken, bytes);
-    expect(refused(broken)).toMatch(/^Error: expected sha256 \[[\d ]+\], got \[[\d ]+\]$/);
+    expect(await refused(broken)).toMatch(/^Error: expected sha256 \[[\d ]+\], got \[[\d ]+\]$/);
     writeFileSync(broken, bytes.subarray(0, bytes.length - 32));
-    expect(refused(broken)).toBe("Error: snapshot missing hash but --skip-hash-check=false");
+    expect(await refused(broken)).toBe("Error: snapshot missing hash but --skip-hash-check=false");
     writeFileSync(broken, "nothing of the kind");
-    expect(refused(broken)).toBe("Error: snapshot missing hash but --skip-hash-check=false");
-    expect(refused(broken, "--skip-hash-check")).toBe("Error: invalid database");
-    expect(refused(file, "--name", "other")).toContain('couldn\'t find local name "other"');
-    expect(tool(true, "snapshot", "restore", file, "--data-dir", join(directory, "source"))).toMatchObject({
+    expect(await refused(broken)).toBe("Error: snapshot missing hash but --skip-hash-check=false");
+    expect(await refused(broken, "--skip-hash-check")).toBe("Error: invalid database");
+    expect(await refused(file, "--name", "other")).toContain('couldn\'t find local name "other"');
+    expect(await tool(true, "snapshot", "restore", file, "--data-dir", join(directory, "source"))).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("not empty or could not be read"),
     });
-    expect(tool(true, "snapshot", "restore", join(directory, "none"))).toMatchObject({ status: 1 });
+    expect(await tool(true, "snapshot", "restore", join(directory, "none"))).toMatchObject({ status: 1 });
   });
 });

@@ -1,19 +1,13 @@
-/*
- * A process that serves etcd's API over gRPC: a single Faultline member or stock etcd, with its own ports and data
- * directory. It starts empty and ends with `close`.
- */
-import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ServiceError, status as statusNumbers } from "@grpc/grpc-js";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
+import { etcdCommand, type MemberProgram, memberEnvironment } from "../../chaos/cluster/programs.ts";
+import { Supervisor } from "../../chaos/cluster/supervisor.ts";
 import { MemberListResponseSchema } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { builtProgram } from "../kit/build.ts";
 import { type Caller, type OpenStream, type Outcome, okStatus, type PendingCall, type Target } from "./target.ts";
 
-const root = join(import.meta.dirname, "../..");
 /** Stands for the Faultline member instead of a path. */
 export const ours = "faultline";
 const identity = (bytes: Buffer): Buffer => bytes;
@@ -22,9 +16,9 @@ const startMsMax = 120_000;
 export class GrpcTarget implements Target {
   readonly name: string;
   memberIds: readonly bigint[] = [];
-  readonly #command: readonly [string, ...string[]];
+  readonly #program: MemberProgram;
   readonly #flags: readonly string[];
-  #child: ChildProcess | undefined;
+  #supervisor = new Supervisor();
   #client: Client | undefined;
   #directory: string | undefined;
   /** Callbacks that wait for the next reply. */
@@ -32,7 +26,7 @@ export class GrpcTarget implements Target {
 
   private constructor(program: string, flags: readonly string[]) {
     this.name = program === ours ? "process" : "etcd";
-    this.#command = program === ours ? [process.execPath, builtProgram, "etcd"] : [program];
+    this.#program = program === ours ? { kind: "faultline" } : { kind: "etcd", binary: program };
     this.#flags = flags;
   }
 
@@ -129,22 +123,25 @@ export class GrpcTarget implements Target {
 
   async restart(): Promise<void> {
     await this.close();
-    const directory = mkdtempSync(join(tmpdir(), "faultline-differential-"));
+    this.#supervisor = new Supervisor();
+    const directory = this.#supervisor.temporaryDirectory("faultline-differential-");
     this.#directory = directory;
     const [clientPort, peerPort] = await freePorts(2);
     const clientUrl = `http://127.0.0.1:${clientPort}`;
     const peerUrl = `http://127.0.0.1:${peerPort}`;
-    const [command, ...args] = [
-      ...this.#command,
+    const command = etcdCommand(this.#program, [
       ...["--name=one", `--data-dir=${join(directory, "one")}`, "--initial-cluster-token=differential"],
       ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
       ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
       ...[`--initial-cluster=one=${peerUrl}`, "--logger=zap", "--log-outputs=stderr"],
-    ];
-    const log = openSync(join(directory, "log"), "a");
-    const child = spawn(command, [...args, ...this.#flags], { cwd: root, detached: true, stdio: ["ignore", log, log] });
-    closeSync(log);
-    this.#child = child;
+      ...this.#flags,
+    ]);
+    await this.#supervisor.start({
+      name: this.name,
+      ...command,
+      env: memberEnvironment(),
+      logFile: join(directory, "log"),
+    });
     this.#client = new Client(`127.0.0.1:${clientPort}`, credentials.createInsecure(), {
       "grpc.initial_reconnect_backoff_ms": 20,
       "grpc.min_reconnect_backoff_ms": 20,
@@ -154,20 +151,13 @@ export class GrpcTarget implements Target {
       "grpc.max_receive_message_length": -1,
       "grpc.max_send_message_length": -1,
     });
-    await this.#ready(child);
+    await this.#ready();
   }
 
   async close(): Promise<void> {
     this.#client?.close();
     this.#client = undefined;
-    const child = this.#child;
-    this.#child = undefined;
-    if (child !== undefined && child.exitCode === null && child.signalCode === null) {
-      const gone = new Promise((resolve) => child.once("exit", resolve));
-      child.kill("SIGKILL");
-      await gone;
-    }
-    if (this.#directory !== undefined) rmSync(this.#directory, { recursive: true, force: true });
+    await this.#supervisor.close();
     this.#directory = undefined;
   }
 
@@ -181,7 +171,7 @@ export class GrpcTarget implements Target {
     return this.#client;
   }
 
-  async #ready(child: ChildProcess): Promise<void> {
+  async #ready(): Promise<void> {
     const deadline = performance.now() + startMsMax;
     const caller = { member: 0, token: undefined };
     for (;;) {
@@ -190,7 +180,8 @@ export class GrpcTarget implements Target {
         this.memberIds = fromBinary(MemberListResponseSchema, outcome.bytes).members.map((member) => member.ID);
         return;
       }
-      if (child.exitCode !== null) throw new Error(`${this.name} ended while it started:\n${this.log}`);
+      if (this.#supervisor.stateOf(this.name) === "down")
+        throw new Error(`${this.name} ended while it started:\n${this.log}`);
       if (performance.now() > deadline) throw new Error(`${this.name} does not serve:\n${this.log}`);
       await new Promise((resolve) => setTimeout(resolve, 20));
     }

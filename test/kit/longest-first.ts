@@ -4,19 +4,24 @@
  */
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-const longest = /test\/(?:readme|planted\/legal|compat\/(?:load-check|every-verb)|chaos\/drill\/drill)/;
+const longest = [
+  /test\/(?:readme|planted\/legal|compat\/load-check|chaos\/drill\/drill)/,
+  /test\/(?:differential|compat|chaos\/drill|chaos\/member\/(?:membership|process|floods))/,
+  /test\/chaos/,
+];
 
-/** It opens so many sockets that the proxies of drills become slow, so it starts after the other slow files. */
-const floods = "floods.test.ts";
+/**
+ * Vitest keeps a worker only while the next file belongs to the same project. The isolated floods.test.ts opens so many
+ * sockets that the proxies of drills become slow, so it starts after them.
+ */
+const projects = ["slow", "isolated", "quick"];
 
-function rankOf({ moduleId, project }: TestSpecification): number {
-  if (longest.test(moduleId)) return 0;
-  if (moduleId.endsWith(floods)) return 2;
-  return project.name === "slow" ? 1 : 3;
-}
+const projectRank = ({ project }: TestSpecification): number => projects.indexOf(project.name);
+const fileRank = ({ moduleId }: TestSpecification): number =>
+  [...longest, /./].findIndex((pattern) => pattern.test(moduleId));
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b));
+    return (await super.sort(files)).toSorted((a, b) => projectRank(a) - projectRank(b) || fileRank(a) - fileRank(b));
   }
 }

@@ -1,11 +1,12 @@
-import { fc, test } from "@fast-check/vitest";
-import { expect } from "vitest";
+import fc from "fast-check";
+import { expect, test } from "vitest";
 import { bytesOfText } from "../../core/bytes.ts";
 import { KeyTable } from "../../core/mvcc/key-table.ts";
+import { forAll } from "../kit/for-all.ts";
 
 const arbitraryKeys = fc.array(fc.uint8Array({ minLength: 1, maxLength: 24 }), { maxLength: 3_000 });
 
-test.prop([arbitraryKeys], { numRuns: 30 })("every key is found once, whatever bytes surround it", (keys) => {
+forAll([arbitraryKeys], { numRuns: 30 })("every key is found once, whatever bytes surround it", (keys) => {
   const table = new KeyTable();
   const known = new Map<string, unknown>();
   for (const [position, key] of [...keys, ...keys].entries()) {

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { readBugs } from "../../sim/bugs/planted-bugs.ts";
-import { runReproduction } from "./run-reproduction.ts";
+import { loadReproduction } from "./load-reproduction.ts";
 
 const bugs = readBugs().map((bug) => {
   if (bug.reproduction === undefined) throw new Error(`add a line "Reproduction: PATH" to ${bug.name}.change`);
@@ -13,19 +13,13 @@ const bugs = readBugs().map((bug) => {
 
 describe("without a bug the reproduction passes", () => {
   const reproductions = [...new Set(bugs.map(({ reproduction }) => reproduction))].sort((a, b) => (a < b ? -1 : 1));
-  test.each(reproductions)("%s", (reproduction) => runReproduction(reproduction));
+  test.each(reproductions)("%s", (reproduction) => loadReproduction(reproduction)());
 });
 
 describe("with the bug the reproduction fails", () => {
   test.each(bugs)("$name", async (bug) => {
-    const outcome = await runReproduction(bug.reproduction, bug).then(
-      () => "passes: the reproduction does not detect the bug",
-      (error: unknown) => (isCausedByBug(error) ? "fails" : `cannot run: ${String(error)}`),
-    );
-    expect(outcome).toBe("fails");
+    const run = loadReproduction(bug.reproduction, bug);
+    // A ReferenceError means that the change no longer fits the code, which says nothing about the bug.
+    await expect(async () => run()).rejects.not.toBeInstanceOf(ReferenceError);
   });
 });
-
-/** False when the code could not be loaded, which says nothing about the bug. */
-const isCausedByBug = (error: unknown): boolean =>
-  !(error instanceof SyntaxError || error instanceof ReferenceError || /Failed to load|Build failed/.test(`${error}`));

@@ -1,10 +1,11 @@
-import { fc, test } from "@fast-check/vitest";
-import { describe, expect } from "vitest";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
 import { emptyBytes } from "../../core/bytes.ts";
 import { indexOf, noIndex, noTerm, termOf } from "../../core/ids.ts";
 import { entryBytes, RaftLog } from "../../core/raft/log.ts";
 import type { Entry } from "../../core/raft/message.ts";
 import { arbitraryEntries } from "../kit/arbitraries.ts";
+import { forAll } from "../kit/for-all.ts";
 
 const entry = (index: number, term: number): Entry => ({
   index: indexOf(index),
@@ -93,7 +94,7 @@ describe("merging a leader's entries", () => {
       return { own: extend(own, 1), leader, append: leader.slice(start, start + count) };
     });
 
-  test.prop([logs])("equals merging into a plain array, and writes new entries once", ({ own, append }) => {
+  forAll([logs])("equals merging into a plain array, and writes new entries once", ({ own, append }) => {
     const log = new RaftLog({
       baseIndex: noIndex,
       baseTerm: noTerm,
@@ -111,7 +112,7 @@ describe("merging a leader's entries", () => {
     expect(log.stableIndex).toBe(firstNew < 0 ? own.length : firstNew);
   });
 
-  test.prop([logs])(
+  forAll([logs])(
     "each exchange of hints gets closer to the last common entry, and never goes back before it",
     ({ own, leader }) => {
       const follower = new RaftLog({ ...found, entries: own });
@@ -152,7 +153,7 @@ describe("merging a leader's entries", () => {
 });
 
 describe("batches", () => {
-  test.prop([arbitraryEntries({ firstIndex: 1, lengthMax: 12 }), fc.nat(120)])(
+  forAll([arbitraryEntries({ firstIndex: 1, lengthMax: 12 }), fc.nat(120)])(
     "a slice has at least one entry and otherwise as many as fit, and consecutive slices give the log",
     (entries, bytesMax) => {
       const log = new RaftLog({

@@ -1,8 +1,9 @@
-import { fc, test } from "@fast-check/vitest";
-import { describe, expect } from "vitest";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
 import { type MemberId, memberIdOf } from "../../core/ids.ts";
 import { majorityOf, reachedByMajority, reachedByQuorum, voteOutcome } from "../../core/raft/quorum.ts";
 import { arbitraryConfiguration } from "../kit/arbitraries.ts";
+import { forAll } from "../kit/for-all.ts";
 
 /** The slow, obvious version: the highest value that a majority has reached. */
 function slowReached(values: readonly number[]): number {
@@ -15,16 +16,16 @@ const values = fc.array(fc.integer({ min: 0, max: 6 }), { maxLength: 7 });
 const fewIds = fc.bigInt({ min: 1n, max: 7n }).map(memberIdOf);
 
 describe("quorum", () => {
-  test.prop([fc.integer({ min: 1, max: 9 })])("two majorities of the same voters always share one", (voters) => {
+  forAll([fc.integer({ min: 1, max: 9 })])("two majorities of the same voters always share one", (voters) => {
     expect(2 * majorityOf(voters)).toBeGreaterThan(voters);
     expect(2 * (majorityOf(voters) - 1)).toBeLessThanOrEqual(voters);
   });
 
-  test.prop([values])("the value that a majority has reached is the middle of the sorted values", (reached) => {
+  forAll([values])("the value that a majority has reached is the middle of the sorted values", (reached) => {
     expect(reachedByMajority(reached)).toBe(slowReached(reached));
   });
 
-  test.prop([values.filter((incoming) => incoming.length > 0), values])(
+  forAll([values.filter((incoming) => incoming.length > 0), values])(
     "a joint configuration reaches the lower value of its halves, and an empty outgoing half has no effect",
     (incoming, outgoing) => {
       expect(reachedByQuorum(incoming, outgoing)).toBe(Math.min(slowReached(incoming), slowReached(outgoing)));
@@ -35,7 +36,7 @@ describe("quorum", () => {
     expect(() => reachedByQuorum([], [1])).toThrow("a quorum of no voters");
   });
 
-  test.prop([arbitraryConfiguration(fewIds), fc.array(fc.tuple(fewIds, fc.boolean()))])(
+  forAll([arbitraryConfiguration(fewIds), fc.array(fc.tuple(fewIds, fc.boolean()))])(
     "a vote is decided exactly when no further answers can change it",
     (configuration, answers) => {
       const votes = new Map<MemberId, boolean>(answers);

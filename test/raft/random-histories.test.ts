@@ -3,17 +3,18 @@
  * adds learners and compacts its log. Then it is connected to its cluster again, with or without a restart. The other
  * members must continue undisturbed. The first member must stop, or recover and hold the same entries as they do.
  */
-import { fc, test } from "@fast-check/vitest";
+import fc from "fast-check";
 import { expect } from "vitest";
 import { utf8Decode, utf8Encode } from "../../core/bytes.ts";
 import { indexOf, memberIdOf } from "../../core/ids.ts";
 import type { Entry } from "../../core/raft/message.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { forAll } from "../kit/for-all.ts";
 import { Cluster, configurationData, type Disk, type Node } from "./cluster.ts";
 
 const idsOf = (numbers: readonly number[]) => numbers.map((id) => memberIdOf(BigInt(id)));
 
-test.prop([fc.nat(1_000_000_000)], { numRuns: 200 })(
+forAll([fc.nat(1_000_000_000)], { numRuns: 200 })(
   "a first member with a diverged history stops or recovers, and does not disturb its cluster",
   (seed) => {
     const diverged = new DivergedCluster(seed);

@@ -3,18 +3,19 @@
  * are lost and delayed, but no disk loses state. So no member may conclude that its history diverged and stop. At the
  * end the cluster must work.
  */
-import { fc, test } from "@fast-check/vitest";
+import fc from "fast-check";
 import { expect } from "vitest";
 import { utf8Decode, utf8Encode } from "../../core/bytes.ts";
 import { compareIds, indexOf, type MemberId, memberIdOf } from "../../core/ids.ts";
 import type { Configuration, RaftMessage } from "../../core/raft/message.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { forAll } from "../kit/for-all.ts";
 import { Cluster, configurationData, type Node } from "./cluster.ts";
 
 const everyId: readonly MemberId[] = [1, 2, 3, 4, 5, 6, 7].map((id) => memberIdOf(BigInt(id)));
 const membersMax = 5;
 
-test.prop([fc.nat(1_000_000_000)], { numRuns: 100 })(
+forAll([fc.nat(1_000_000_000)], { numRuns: 100 })(
   "membership changes never stop a correct member or make it wait forever",
   (seed) => {
     const cluster = new ChangingCluster(seed);
@@ -110,7 +111,7 @@ class ChangingCluster {
   private check(): void {
     const ended = this.cluster.events.find((event) => event.includes(" ends"));
     this.cluster.events = [];
-    expect(ended, "a correct member stopped").toBeUndefined();
+    if (ended !== undefined) expect.fail(`a correct member stopped: ${ended}`);
   }
 
   private get leader(): Node | undefined {

@@ -3,7 +3,7 @@
  * crashes lose unfinished writes. There are also compactions, snapshots and transfers. After each step the test checks
  * the five properties of the Raft paper (figure 3). At the end the faults stop, and the cluster must work.
  */
-import { fc, test } from "@fast-check/vitest";
+import fc from "fast-check";
 import { expect } from "vitest";
 import { assert } from "../../core/assert.ts";
 import { utf8Decode, utf8Encode } from "../../core/bytes.ts";
@@ -11,6 +11,7 @@ import { compareIds, indexOf, type LogIndex, type MemberId, memberIdOf, noTerm }
 import type { Configuration, Entry, RaftMessage } from "../../core/raft/message.ts";
 import { majorityOf } from "../../core/raft/quorum.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { forAll } from "../kit/for-all.ts";
 import { Cluster, type Disk, type Node } from "./cluster.ts";
 
 /** Options of a run. Those for kinds of steps are weights; 0: the run has no such step. */
@@ -66,7 +67,7 @@ const anyOptions: fc.Arbitrary<RunOptions> = fc.record({
   restore: fc.constantFrom(0, 1, 4),
 });
 
-test.prop([anyOptions], { numRuns: 100 })(
+forAll([anyOptions], { numRuns: 100 })(
   "members never disagree under message loss, copies, delays, crashes and slow disks, and work again afterwards",
   (options) => {
     const run = new FaultyRun(options);

@@ -1,7 +1,8 @@
-import { fc, test as property } from "@fast-check/vitest";
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { LinkParameters } from "../../scenarios/faults.ts";
 import { deliveryOf } from "../../scenarios/message-delivery.ts";
+import { forAll } from "../kit/for-all.ts";
 
 const parametersArbitrary: fc.Arbitrary<LinkParameters> = fc
   .record({
@@ -20,7 +21,7 @@ const message = fc.record({
   parameters: parametersArbitrary,
 });
 
-property.prop([message], { numRuns: 300 })(
+forAll([message], { numRuns: 300 })(
   "a message is delivered at most twice, with whole milliseconds of delay within the link parameters",
   (of) => {
     const fate = deliveryOf(of);

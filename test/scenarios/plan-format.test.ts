@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { fc, test as property } from "@fast-check/vitest";
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PlannedFault } from "../../scenarios/faults.ts";
 import { generatePlan } from "../../scenarios/generate-plan.ts";
@@ -8,6 +8,7 @@ import type { Plan } from "../../scenarios/plan.ts";
 import { checkPlan, parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { forAll } from "../kit/for-all.ts";
 
 const law = { minDelayMs: 1, maxDelayMs: 2, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
 const watch = {
@@ -79,7 +80,7 @@ test("a plan written by hand can be read back unchanged", () => {
   expect(parsePlan(serialisePlan(small))).toEqual({ ok: true, plan: small });
 });
 
-property.prop([fc.constantFrom(...scenarios.map(({ name }) => name)), fc.nat({ max: 1_000_000 })], { numRuns: 15 })(
+forAll([fc.constantFrom(...scenarios.map(({ name }) => name)), fc.nat({ max: 1_000_000 })], { numRuns: 15 })(
   "every generated plan can be read back unchanged",
   (name: string, seed: number) => {
     const scenario = scenarioNamed(name) as Scenario;
@@ -290,7 +291,7 @@ test.each(malformed)("the error for %s names the place and a remedy", (_, text, 
   expect(error).not.toContain("\n");
 });
 
-property.prop([fc.nat(), fc.string({ unit: "binary", maxLength: 3 })], { numRuns: 200 })(
+forAll([fc.nat(), fc.string({ unit: "binary", maxLength: 3 })], { numRuns: 200 })(
   "no damage to the text of a plan makes the reader throw",
   (position: number, insert: string) => {
     // A plan without its last line break is still complete.

@@ -1,10 +1,11 @@
-import { fc, test as property } from "@fast-check/vitest";
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { WatchEvent, WatchReply } from "../../core/index.ts";
 import { bytesOfText, clusterIdOf, leaseIdOf, memberIdOf, revisionOf, termOf, watchIdOf } from "../../core/index.ts";
 import type { PlannedWatch } from "../../scenarios/plan.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { type WatchInput, type WatchOutput, WatchSession } from "../../scenarios/session/watch.ts";
+import { forAll } from "../kit/for-all.ts";
 
 const planned: PlannedWatch = {
   client: 6,
@@ -277,7 +278,7 @@ describe("reading replies", () => {
 // A fake cluster of three members with one log of revisions. Each stream sends the log in batches of random size from
 // its start revision, and breaks at random. The watcher must still see each revision once, in order, and all of them in
 // the end.
-property.prop(
+forAll(
   [
     fc.integer({ min: 1, max: 60 }),
     fc.array(fc.record({ batch: fc.integer({ min: 1, max: 9 }), ends: fc.boolean(), progress: fc.boolean() }), {

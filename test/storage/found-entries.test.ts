@@ -1,9 +1,10 @@
-import { fc, test } from "@fast-check/vitest";
+import fc from "fast-check";
 import { describe, expect } from "vitest";
 import { indexOf, noIndex, noTerm } from "../../core/ids.ts";
 import { RaftLog } from "../../core/raft/log.ts";
 import type { Entry, EntryList } from "../../core/raft/message.ts";
 import { createLog, recoverLog } from "../../core/storage/log-store.ts";
+import { forAll } from "../kit/for-all.ts";
 import { entry, hardState, identity, MemoryDisk } from "./log-kit.ts";
 
 const config = { segmentBytesMax: 1024 };
@@ -47,7 +48,7 @@ function expectSame(list: EntryList, entries: readonly Entry[]): void {
 }
 
 describe("entries found on a disk", () => {
-  test.prop([arbitraryWrites, fc.nat(30), fc.nat(60), fc.nat(60)])(
+  forAll([arbitraryWrites, fc.nat(30), fc.nat(60), fc.nat(60)])(
     "the entries and each part of them are those that were written",
     (writes, compactTo, a, b) => {
       const { found, model } = onDisk(writes, compactTo);
@@ -60,7 +61,7 @@ describe("entries found on a disk", () => {
     },
   );
 
-  test.prop([arbitraryWrites, fc.array(fc.tuple(fc.nat(3), fc.nat(40), fc.nat(5)), { maxLength: 12 })])(
+  forAll([arbitraryWrites, fc.array(fc.tuple(fc.nat(3), fc.nat(40), fc.nat(5)), { maxLength: 12 })])(
     "a log in memory behaves the same with found entries as with objects",
     (writes, steps) => {
       const { found, model, base } = onDisk(writes, 0);

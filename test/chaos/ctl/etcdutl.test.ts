@@ -1,18 +1,13 @@
-/*
- * `faultline etcdutl` on files: the formats of a status, and the texts and exit codes for invalid files.
- */
-import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { tableText } from "../../../chaos/ctl/etcdctl/print.ts";
+import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { BboltWriter } from "../../../chaos/member/backend/bbolt/writer.ts";
 import { utf8Encode } from "../../../core/index.ts";
-import { builtProgram } from "../../kit/build.ts";
-
-const root = join(import.meta.dirname, "../..");
+import { printedBy } from "../../kit/printed.ts";
 
 describe("etcdutl", () => {
   let directory: string;
@@ -45,70 +40,76 @@ describe("etcdutl", () => {
   });
   afterAll(() => rmSync(directory, { recursive: true }));
 
-  const run = (...args: string[]) => {
-    const { stdout, stderr, status } = spawnSync(process.execPath, [builtProgram, "etcdutl", ...args], {
-      cwd: root,
-      encoding: "utf8",
-    });
-    return { stdout, stderr, status };
+  const run = async (...args: string[]) => {
+    const { code, ...printed } = await printedBy(() => etcdutl(args));
+    return { ...printed, status: code };
   };
 
-  test("a status has the number of current keys and the last revision, in all formats", () => {
-    const json = JSON.parse(run("snapshot", "status", path, "-w", "json").stdout);
+  test("a status has the number of current keys and the last revision, in all formats", async () => {
+    const json = JSON.parse((await run("snapshot", "status", path, "-w", "json")).stdout);
     expect(json).toEqual({ hash: json.hash, revision: 5, totalKey: 2, totalSize: 24_576, version: "3.6.0" });
     const hash = Number(json.hash).toString(16);
-    expect(run("snapshot", "status", path)).toEqual({
+    expect(await run("snapshot", "status", path)).toEqual({
       stdout: `${hash}, 5, 2, 25 kB, 3.6.0\n`,
       stderr: "",
       status: 0,
     });
-    expect(run("-w", "fields", "snapshot", "status", path).stdout).toBe(
+    expect((await run("-w", "fields", "snapshot", "status", path)).stdout).toBe(
       `"Hash" : ${json.hash}\n"Revision" : 5\n"Keys" : 2\n"Size" : 24576\n"Version" : 3.6.0\n`,
     );
-    expect(run("-w", "table", "snapshot", "status", path).stdout.split("\n")[1]).toBe(
+    expect((await run("-w", "table", "snapshot", "status", path)).stdout.split("\n")[1]).toBe(
       "|   HASH   | REVISION | TOTAL KEYS | TOTAL SIZE | VERSION |",
     );
   });
 
-  test("migrate refuses all storage versions except 3.6 and 3.7", () => {
+  test("migrate refuses all storage versions except 3.6 and 3.7", async () => {
     mkdirSync(join(directory, "m1", "member"), { recursive: true });
     const to = (target: string, place = "m1") =>
       run("migrate", "--data-dir", join(directory, place), "--target-version", target);
-    expect(to("3.6")).toEqual({ stdout: "", stderr: "storage version up-to-date: 3.6.0\n", status: 0 });
-    expect(to("3.5")).toMatchObject({ stdout: "", status: 1 });
-    expect(to("3.5").stderr).toMatch(/cannot be migrated to storage version 3.5: only 3.6 and 3.7 are supported/);
-    expect(to("new").stderr).toMatch(/wrong target version format/);
-    expect(to("3.6", "nowhere").stderr).toMatch(/there is no member in/);
+    expect(await to("3.6")).toEqual({ stdout: "", stderr: "storage version up-to-date: 3.6.0\n", status: 0 });
+    expect(await to("3.5")).toMatchObject({ stdout: "", status: 1 });
+    expect((await to("3.5")).stderr).toMatch(
+      /cannot be migrated to storage version 3.5: only 3.6 and 3.7 are supported/,
+    );
+    expect((await to("new")).stderr).toMatch(/wrong target version format/);
+    expect((await to("3.6", "nowhere")).stderr).toMatch(/there is no member in/);
   });
 
-  test("an invalid snapshot is an error with exit code 1, and wrong usage prints etcdutl's texts", () => {
+  test("an invalid snapshot is an error with exit code 1, and wrong usage prints etcdutl's texts", async () => {
     const other = join(directory, "other");
     writeFileSync(other, "some text");
     // The hash is checked first, as in etcd's tools: most files that are not snapshots have none.
-    const restored = (file: string): string =>
-      run("snapshot", "restore", file, "--data-dir", join(directory, "restored")).stderr.split("\n").at(-2) ?? "";
-    expect(restored(other)).toBe("Error: snapshot missing hash but --skip-hash-check=false");
-    expect(restored(join(directory, "none"))).toBe(`Error: open ${join(directory, "none")}: no such file or directory`);
-    expect(run("snapshot", "status", other)).toEqual({ stdout: "", stderr: "Error: invalid database\n", status: 1 });
-    expect(run("snapshot", "status", join(directory, "none"))).toMatchObject({
+    const restored = async (file: string): Promise<string> =>
+      (await run("snapshot", "restore", file, "--data-dir", join(directory, "restored"))).stderr.split("\n").at(-2) ??
+      "";
+    expect(await restored(other)).toBe("Error: snapshot missing hash but --skip-hash-check=false");
+    expect(await restored(join(directory, "none"))).toBe(
+      `Error: open ${join(directory, "none")}: no such file or directory`,
+    );
+    expect(await run("snapshot", "status", other)).toEqual({
+      stdout: "",
+      stderr: "Error: invalid database\n",
+      status: 1,
+    });
+    expect(await run("snapshot", "status", join(directory, "none"))).toMatchObject({
       stderr: `Error: stat ${join(directory, "none")}: no such file or directory\n`,
       status: 1,
     });
-    expect(run("-w", "yaml", "snapshot", "status", path)).toMatchObject({
+    expect(await run("-w", "yaml", "snapshot", "status", path)).toMatchObject({
       stderr: expect.stringMatching(/^Error: unsupported output format "yaml"/),
       status: 4,
     });
-    expect(run("snapshot", "status")).toMatchObject({
+    expect(await run("snapshot", "status")).toMatchObject({
       stderr: expect.stringMatching(/^Error: snapshot status command needs <filename>: filename is missing\n/),
       status: 128,
     });
-    expect(run("snapshots").stderr).toMatch(/^Error: unknown command "snapshots" for "etcdutl"\n/);
-    expect(run("snapshot")).toMatchObject({
+    expect((await run("snapshots")).stderr).toMatch(/^Error: unknown command "snapshots" for "etcdutl"\n/);
+    expect(await run("snapshot")).toMatchObject({
       stdout: expect.stringContaining("restore [options] <filename>"),
       status: 0,
     });
-    expect(run("snap", "stat", path, "-w=json")).toMatchObject({ status: 0 });
-    expect(run("defrag", "--data-dir", directory).status).toBe(1);
+    expect(await run("snap", "stat", path, "-w=json")).toMatchObject({ status: 0 });
+    expect((await run("defrag", "--data-dir", directory)).status).toBe(1);
   });
 });
 

@@ -6,11 +6,12 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fc, test } from "@fast-check/vitest";
-import { describe, expect } from "vitest";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
 import { BboltError, BboltFile } from "../../../chaos/member/backend/bbolt/reader.ts";
 import { BboltWriter } from "../../../chaos/member/backend/bbolt/writer.ts";
 import { compareBytes, crc32c } from "../../../core/index.ts";
+import { forAll } from "../../kit/for-all.ts";
 import { whyNoEtcdctl } from "../../kit/real-members.ts";
 
 type Content = readonly { readonly name: string; readonly entries: readonly (readonly [Uint8Array, Uint8Array])[] }[];
@@ -82,7 +83,7 @@ const contents = fc
   ]);
 
 describe("bbolt", () => {
-  test.prop([contents], { numRuns: 100 })("the reader returns the written entries and finds no problem", (content) => {
+  forAll([contents], { numRuns: 100 })("the reader returns the written entries and finds no problem", (content) => {
     const bytes = written(content);
     expect(bytes.length % 4096).toBe(0);
     const file = fileOf(bytes);
@@ -91,7 +92,7 @@ describe("bbolt", () => {
     expect(file.sizeBytes).toBe(bytes.length);
   });
 
-  test.prop([contents, fc.nat(), fc.integer({ min: 1, max: 255 })], { numRuns: 200 })(
+  forAll([contents, fc.nat(), fc.integer({ min: 1, max: 255 })], { numRuns: 200 })(
     "a changed byte is harmless or a problem with a name",
     (content, where, change) => {
       const bytes = written(content);

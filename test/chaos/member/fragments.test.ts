@@ -2,8 +2,8 @@
  * The fragments of a watch response contain every event once and in order. Each is below the limit unless it has a
  * single event. Only watches that allow it are split.
  */
-import { fc, test } from "@fast-check/vitest";
-import { describe, expect } from "vitest";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
 import { Fragments } from "../../../chaos/member/calls/fragments.ts";
 import {
   clusterIdOf,
@@ -16,6 +16,7 @@ import {
   watchIdOf,
 } from "../../../core/index.ts";
 import { streamCalls } from "../../../core/wire/calls.ts";
+import { forAll } from "../../kit/for-all.ts";
 
 const plainReply: WatchReply = {
   type: "watch",
@@ -51,7 +52,7 @@ function fragments(bytesMax: number, allowed: boolean): Fragments {
 const sizeOf = (reply: WatchReply): number => streamCalls.watch.encodeReply(reply).length;
 
 describe("fragments", () => {
-  test.prop([fc.array(fc.nat(4_000), { minLength: 2, maxLength: 60 }), fc.integer({ min: 500, max: 20_000 })])(
+  forAll([fc.array(fc.nat(4_000), { minLength: 2, maxLength: 60 }), fc.integer({ min: 500, max: 20_000 })])(
     "hold every event once and in order, below the bound, all but the last marked",
     (sizes, bytesMax) => {
       const events = sizes.map((bytes, position) => eventOf(position, bytes));

@@ -1,11 +1,12 @@
 /*
  * JSON in request bodies: every split of the bytes gives the same values, and 64-bit numbers keep all digits.
  */
-import { fc, test } from "@fast-check/vitest";
-import { describe, expect } from "vitest";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
 import { refuseRepeats } from "../../../chaos/member/http/json/repeats.ts";
 import { JsonValues, parseValue, quoteLongNumbers } from "../../../chaos/member/http/json/values.ts";
 import { TxnRequestSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { forAll } from "../../kit/for-all.ts";
 
 const bound = 1 << 20;
 
@@ -15,7 +16,7 @@ function split(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
 }
 
 describe("values of a body", () => {
-  test.prop([
+  forAll([
     fc.array(fc.oneof(fc.dictionary(fc.string(), fc.jsonValue()), fc.array(fc.jsonValue()))),
     fc.array(fc.nat()),
   ])("any split of the bytes gives the same values", (values, cuts) => {
@@ -78,7 +79,7 @@ describe("a field that stands twice in one object", () => {
     expect(refusal(text)).toBe("taken"),
   );
 
-  test.prop([fc.dictionary(fc.string(), fc.jsonValue())])("nothing is read wrongly in any JSON", (value) => {
+  forAll([fc.dictionary(fc.string(), fc.jsonValue())])("nothing is read wrongly in any JSON", (value) => {
     // For a message that knows none of its fields, nothing counts as a repetition.
     expect(refusal(JSON.stringify({ zz: value }))).toBe("taken");
     expect(refusal(`{"zz":${JSON.stringify(value)},"failure":[], "failure":[]}`)).toMatch(/duplicate field "failure"$/);

@@ -1,9 +1,10 @@
 /*
  * Certificate revocation lists: what is read from valid ones, and that damaged ones are refused.
  */
-import { fc, test } from "@fast-check/vitest";
-import { expect } from "vitest";
+import fc from "fast-check";
+import { expect, test } from "vitest";
 import { readRevocationList, serialText } from "../../../chaos/member/ports/revocation-list.ts";
+import { forAll } from "../../kit/for-all.ts";
 
 /** One element of ASN.1 in DER. */
 function der(tag: number, ...content: readonly Buffer[]): Buffer {
@@ -32,7 +33,7 @@ const list = (serials: readonly Buffer[], ...times: readonly string[]): Buffer =
 
 const serial = fc.uint8Array({ minLength: 1, maxLength: 20 }).map((bytes) => Buffer.from(bytes));
 
-test.prop([fc.array(serial, { maxLength: 20 })])("every serial number of a list is found", (serials) => {
+forAll([fc.array(serial, { maxLength: 20 })])("every serial number of a list is found", (serials) => {
   const found = readRevocationList(list(serials, "260101000000Z", "20600201000000Z"));
   expect([...found.serials].sort()).toEqual([...new Set(serials.map((one) => serialText(one.toString("hex"))))].sort());
   expect(found.nextUpdate).toEqual(new Date("2060-02-01T00:00:00Z"));
@@ -48,7 +49,7 @@ test("several lists in one PEM file are joined, and the earliest next update cou
   expect(found.nextUpdate).toEqual(new Date("2026-03-01T00:00:00Z"));
 });
 
-test.prop([fc.nat(), fc.integer({ min: 1, max: 255 })])("damage never loops or crashes", (at, change) => {
+forAll([fc.nat(), fc.integer({ min: 1, max: 255 })])("damage never loops or crashes", (at, change) => {
   const bytes = list([Buffer.from([1]), Buffer.from([2])], "260101000000Z");
   bytes[at % bytes.length] = ((bytes[at % bytes.length] ?? 0) + change) % 256;
   try {

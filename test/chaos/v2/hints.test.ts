@@ -69,7 +69,7 @@ test.skipIf(whyNoEtcdctl() !== undefined)(
       [["rm", "/k"], ""],
     ] as const) {
       const script = `(${await hintFor(...args)}) >/dev/null && etcdctl get /k --print-value-only`;
-      expect(execFileSync("bash", ["-c", script], { env, encoding: "utf8" }), script).toBe(after);
+      expect(execFileSync("bash", ["--norc", "-c", script], { env, encoding: "utf8" }), script).toBe(after);
     }
   },
 );

@@ -1,0 +1,22 @@
+/*
+ * Runs before each test file. Most files share their worker process with earlier and later ones.
+ */
+import { afterAll, expect, vi } from "vitest";
+
+afterAll(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  vi.useRealTimers();
+});
+
+/** Vitest needs seconds to compare a megabyte. Everything except equal bytes of the same class is still left to it. */
+function areEqualBytes(a: unknown, b: unknown): true | undefined {
+  const isEqual =
+    a instanceof Uint8Array && b instanceof Uint8Array && a.constructor === b.constructor && Buffer.compare(a, b) === 0;
+  return isEqual ? true : undefined;
+}
+
+// The testers of a worker stay from file to file.
+const isAdded = Symbol.for("faultline.areEqualBytes");
+if (!Reflect.has(globalThis, isAdded)) expect.addEqualityTesters([areEqualBytes]);
+Reflect.set(globalThis, isAdded, true);
