@@ -12,7 +12,7 @@ import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } fr
 const dist = import.meta.dirname;
 
 /** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
-const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|prom-client|ws)(?:\/|$)/;
+const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;
 /** Optional or rarely used dependencies of the bundled packages. */
 const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
 

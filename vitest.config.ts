@@ -1,6 +1,7 @@
 import { defineConfig } from "vitest/config";
 import { compiledSources } from "./test/kit/compiled-sources.ts";
 import { LongestFirst } from "./test/kit/longest-first.ts";
+import { waitMsMax } from "./test/kit/wait-until.ts";
 
 /** Tests that start processes, simulate whole clusters or search exhaustively. All others are quick. */
 const slow = [
@@ -30,6 +31,7 @@ export default defineConfig({
     setupFiles: "./test/kit/setup.ts",
     testTimeout: 300_000,
     hookTimeout: 300_000,
+    expect: { poll: { timeout: waitMsMax } },
     // Node loads the compiled product itself.
     server: { deps: { external: [/\/dist\/.*\.js$/] } },
     // A test ends before inlining has paid for its compile time.

@@ -95,14 +95,10 @@ describe("a command of the README works as typed", () => {
     if (installs.length > 0) continue;
     const name = commands.map(({ text }) => text).join("; ");
     const isSkipped = name.includes("--target etcd") && noEtcd !== undefined;
-    test.skipIf(isSkipped)(
-      isSkipped ? `${name}: ${noEtcd}` : name,
-      async () => {
-        const { code, output } = await run(commands);
-        expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));
-        expect(code, output).toBe(showsEarlyProgressOfEtcd(output) ? 1 : 0);
-      },
-      300_000,
-    );
+    test.skipIf(isSkipped)(isSkipped ? `${name}: ${noEtcd}` : name, async () => {
+      const { code, output } = await run(commands);
+      expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));
+      expect(code, output).toBe(showsEarlyProgressOfEtcd(output) ? 1 : 0);
+    });
   }
 });

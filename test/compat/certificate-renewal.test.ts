@@ -16,14 +16,12 @@ import {
   type RealCluster,
   spawnEtcdctl,
   startCluster,
-  until,
   whyNoEtcdctl,
 } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl();
 const suite = whyNot === undefined ? describe : describe.skip;
-/** Time limit for a busy machine. */
-const patience = { timeout: 600_000 };
 const hosts = ["127.0.0.1", "localhost"];
 const https = { client: "https", peer: "https" } as const;
 
@@ -58,12 +56,12 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
       "ours",
       https,
     );
-    await Promise.all(cluster.members.map((member) => member.logged("serving client traffic", 1, 120_000)));
-  }, patience.timeout);
+    await Promise.all(cluster.members.map((member) => member.logged("serving client traffic", 1)));
+  });
   afterEach(async () => {
     await cluster.close();
     rmSync(directory, { recursive: true, force: true });
-  }, patience.timeout);
+  });
 
   const asClient = (pair: Pair): string[] => ["--cacert", trustFile, "--cert", pair.certFile, "--key", pair.keyFile];
   const ctl = (...args: string[]): Promise<CtlResult> =>
@@ -98,9 +96,8 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
     })();
     const more = async (): Promise<void> => {
       const before = acknowledged.length;
-      await until(
+      await waitUntil(
         () => acknowledged.length >= before + 2,
-        120_000,
         () => `writes: ${failed.join("")}`,
       );
     };
@@ -126,9 +123,8 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
     for (let number = 0; !printed.includes("begin"); number++) await ctl("put", `begin/${number}`, "1");
     return {
       sees: (keys: readonly string[]): Promise<void> =>
-        until(
+        waitUntil(
           () => keys.every((key) => printed.includes(`${key}\n`)),
-          60_000,
           () => `all of ${keys}: ${printed}`,
         ),
       isRunning: (): boolean => child.exitCode === null,
@@ -139,82 +135,74 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
     };
   }
 
-  test(
-    "from the same authority: new connections use the new certificates, old ones continue, and no write fails",
-    patience,
-    async () => {
-      const watch = await watcher();
-      const writes = writer();
-      try {
-        for (const [position, name] of ["m1", "m2", "m3"].entries()) {
-          expect(await shown(cluster.clientPorts[position])).toBe(`${name} first`);
-          // Replaces the certificate, then its key.
-          await authority.issue(name, { commonName: `${name} second`, hosts });
-          expect(await shown(cluster.clientPorts[position])).toBe(`${name} second`);
-          expect(await shown(cluster.peerPorts[position])).toBe(`${name} second`);
-          await writes.more();
-        }
-        await authority.issue("client", { commonName: "root" });
+  test("from the same authority: new connections use the new certificates, old ones continue, and no write fails", async () => {
+    const watch = await watcher();
+    const writes = writer();
+    try {
+      for (const [position, name] of ["m1", "m2", "m3"].entries()) {
+        expect(await shown(cluster.clientPorts[position])).toBe(`${name} first`);
+        // Replaces the certificate, then its key.
+        await authority.issue(name, { commonName: `${name} second`, hosts });
+        expect(await shown(cluster.clientPorts[position])).toBe(`${name} second`);
+        expect(await shown(cluster.peerPorts[position])).toBe(`${name} second`);
         await writes.more();
-        await writes.stop();
-        expect(writes.failed).toEqual([]);
-        await watch.sees(writes.acknowledged);
-        expect(watch.isRunning()).toBe(true);
-        for (const member of cluster.members) expect(member.log).not.toContain("rejected connection");
-      } finally {
-        await writes.stop();
-        await watch.end();
       }
-    },
-  );
+      await authority.issue("client", { commonName: "root" });
+      await writes.more();
+      await writes.stop();
+      expect(writes.failed).toEqual([]);
+      await watch.sees(writes.acknowledged);
+      expect(watch.isRunning()).toBe(true);
+      for (const member of cluster.members) expect(member.log).not.toContain("rejected connection");
+    } finally {
+      await writes.stop();
+      await watch.end();
+    }
+  });
 
-  test(
-    "from a new authority: after a time with both, a restarted member joins with the new authority only",
-    patience,
-    async () => {
-      const next = await Authority.create(join(directory, "next"), "Next Authority");
-      const foreign = client;
-      const writes = writer();
-      try {
-        // Step 1: members and clients trust both authorities.
-        const both = [authority.caFile, next.caFile].map((file) => readFileSync(file, "utf8").trimEnd());
-        writeFileSync(trustFile, `${both.join("\n")}\n`);
+  test("from a new authority: after a time with both, a restarted member joins with the new authority only", async () => {
+    const next = await Authority.create(join(directory, "next"), "Next Authority");
+    const foreign = client;
+    const writes = writer();
+    try {
+      // Step 1: members and clients trust both authorities.
+      const both = [authority.caFile, next.caFile].map((file) => readFileSync(file, "utf8").trimEnd());
+      writeFileSync(trustFile, `${both.join("\n")}\n`);
+      await writes.more();
+      // Step 2: all members and clients use certificates of the new authority.
+      for (const [position, name] of ["m1", "m2", "m3"].entries()) {
+        const { certFile, keyFile } = await next.issue(name, { commonName: `${name} next`, hosts });
+        writeFileSync(pairs[position]?.certFile ?? "", readFileSync(certFile));
+        writeFileSync(pairs[position]?.keyFile ?? "", readFileSync(keyFile));
+        expect(await shown(cluster.clientPorts[position])).toBe(`${name} next`);
         await writes.more();
-        // Step 2: all members and clients use certificates of the new authority.
-        for (const [position, name] of ["m1", "m2", "m3"].entries()) {
-          const { certFile, keyFile } = await next.issue(name, { commonName: `${name} next`, hosts });
-          writeFileSync(pairs[position]?.certFile ?? "", readFileSync(certFile));
-          writeFileSync(pairs[position]?.keyFile ?? "", readFileSync(keyFile));
-          expect(await shown(cluster.clientPorts[position])).toBe(`${name} next`);
-          await writes.more();
-        }
-        client = await next.issue("client", { commonName: "root" });
-        // Step 3: no member or client trusts the old authority.
-        writeFileSync(trustFile, readFileSync(next.caFile));
-        await writes.more();
-        // A restarted member reads only new files. It must still connect to the others, which were never restarted, and
-        // they to it.
-        for (const member of cluster.members) {
-          await member.end("SIGTERM");
-          await writes.more();
-          member.start();
-          await member.logged("serving client traffic", 2, 120_000);
-          await writes.more();
-        }
-        await writes.stop();
-        const { stdout } = await ctl("get", "k/", "--prefix", "--keys-only");
-        const keys = stdout.split("\n");
-        expect(writes.acknowledged.filter((key) => !keys.includes(key))).toEqual([]);
-        const health = await ctl("endpoint", "health");
-        expect(`${health.stdout}${health.stderr}`.split("is healthy")).toHaveLength(4);
-        const old = await etcdctl(cluster.endpoints.split(",")[0] ?? "", [
-          ...asClient(foreign),
-          ...["--command-timeout=1s", "get", "k/0"],
-        ]);
-        expect([old.exitCode, old.stdout]).toEqual([1, ""]);
-      } finally {
-        await writes.stop();
       }
-    },
-  );
+      client = await next.issue("client", { commonName: "root" });
+      // Step 3: no member or client trusts the old authority.
+      writeFileSync(trustFile, readFileSync(next.caFile));
+      await writes.more();
+      // A restarted member reads only new files. It must still connect to the others, which were never restarted, and
+      // they to it.
+      for (const member of cluster.members) {
+        await member.end("SIGTERM");
+        await writes.more();
+        member.start();
+        await member.logged("serving client traffic", 2);
+        await writes.more();
+      }
+      await writes.stop();
+      const { stdout } = await ctl("get", "k/", "--prefix", "--keys-only");
+      const keys = stdout.split("\n");
+      expect(writes.acknowledged.filter((key) => !keys.includes(key))).toEqual([]);
+      const health = await ctl("endpoint", "health");
+      expect(`${health.stdout}${health.stderr}`.split("is healthy")).toHaveLength(4);
+      const old = await etcdctl(cluster.endpoints.split(",")[0] ?? "", [
+        ...asClient(foreign),
+        ...["--command-timeout=1s", "get", "k/0"],
+      ]);
+      expect([old.exitCode, old.stdout]).toEqual([1, ""]);
+    } finally {
+      await writes.stop();
+    }
+  });
 });

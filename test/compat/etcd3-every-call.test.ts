@@ -203,13 +203,13 @@ suite(`every call of npm etcd3${whyNoStockEtcd === undefined ? "" : `: skipped, 
       listen(client, called);
       sides.push({ client, known: new Map() });
     }
-  }, 60_000);
+  });
   afterAll(async () => {
     for (const { client } of sides) client.close();
     for (const cluster of clusters) await cluster.close();
   });
 
-  test.each(Object.keys(chapters) as (keyof typeof chapters)[])("%s", { timeout: 60_000 }, async (chapter) => {
+  test.each(Object.keys(chapters) as (keyof typeof chapters)[])("%s", async (chapter) => {
     for (const [what, make] of chapters[chapter]) {
       const [ours, stock] = await Promise.all(sides.map(({ client, known }) => outcomeOf(make(client, known))));
       expect([what, ours]).toEqual([what, stock]);

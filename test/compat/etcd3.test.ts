@@ -4,7 +4,8 @@
  */
 import { Etcd3, EtcdLeaseInvalidError } from "etcd3";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type RealCluster, startCluster, until } from "../kit/real-members.ts";
+import { type RealCluster, startCluster } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 
 describe("npm etcd3", () => {
   let cluster: RealCluster;
@@ -57,9 +58,8 @@ describe("npm etcd3", () => {
     await client.put("seen/a").value("1");
     await client.put("seen/b").value("2");
     await client.delete().key("seen/a");
-    await until(
+    await waitUntil(
       () => events.length >= 3,
-      120_000,
       () => events.join(),
     );
     expect(events).toEqual(["put seen/a 1", "put seen/b 2", "delete seen/a"]);

@@ -7,7 +7,8 @@ import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
 import { callGateway } from "../kit/gateway.ts";
-import { type RealCluster, startCluster, until, whyNoEtcdctl } from "../kit/real-members.ts";
+import { type RealCluster, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl();
 const suite = whyNot === undefined ? describe : describe.skip;
@@ -96,7 +97,7 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   beforeAll(async () => {
     cluster = await startCluster(1);
     await cluster.ready();
-  }, 60_000);
+  });
   afterAll(() => cluster.close());
 
   const programs = { stock: "etcdctl", ours: `"${process.execPath}" "${builtProgram}" etcdctl` };
@@ -134,30 +135,26 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
     return { stdout: stdout.replaceAll(key, "KEY"), exitCode, after };
   }
 
-  test.each(Object.keys(inputs))(
-    "%s has the same effect as with a stock etcdctl, or none",
-    async (kind) => {
-      const unchanged = Object.entries({ KEYa: "1", "KEYa b": "3", KEYb: "2" });
-      for (const each of inputs[kind] ?? []) {
-        const [stock, ours] = await Promise.all([outcome("stock", each), outcome("ours", each)]);
-        const what = { line: each.line, input: String(each.input ?? "") };
-        if (each.refused !== undefined) {
-          expect({ ...what, after: ours.after, failed: ours.exitCode !== 0 }).toEqual({
-            ...what,
-            after: unchanged,
-            failed: true,
-          });
-        } else if (stock.exitCode === 0) expect({ ...what, ...ours }).toEqual({ ...what, ...stock });
-        else {
-          // The stock one prints its usage as well.
-          const { stdout: _usage, ...rest } = stock;
-          const { stdout, ...own } = ours;
-          expect({ ...what, ...own, stdout }).toEqual({ ...what, ...rest, stdout: expect.any(String) });
-        }
+  test.each(Object.keys(inputs))("%s has the same effect as with a stock etcdctl, or none", async (kind) => {
+    const unchanged = Object.entries({ KEYa: "1", "KEYa b": "3", KEYb: "2" });
+    for (const each of inputs[kind] ?? []) {
+      const [stock, ours] = await Promise.all([outcome("stock", each), outcome("ours", each)]);
+      const what = { line: each.line, input: String(each.input ?? "") };
+      if (each.refused !== undefined) {
+        expect({ ...what, after: ours.after, failed: ours.exitCode !== 0 }).toEqual({
+          ...what,
+          after: unchanged,
+          failed: true,
+        });
+      } else if (stock.exitCode === 0) expect({ ...what, ...ours }).toEqual({ ...what, ...stock });
+      else {
+        // The stock one prints its usage as well.
+        const { stdout: _usage, ...rest } = stock;
+        const { stdout, ...own } = ours;
+        expect({ ...what, ...own, stdout }).toEqual({ ...what, ...rest, stdout: expect.any(String) });
       }
-    },
-    300_000,
-  );
+    }
+  });
 
   test("del with two keys prints the range and waits, unless --range is given", async () => {
     const began = performance.now();
@@ -178,16 +175,14 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
       ["success requests (get, put, del):\n", `put ${key} done\n\n`],
       ["failure requests (get, put, del):\n", "\n"],
     ] as const) {
-      await until(
+      await waitUntil(
         () => output.includes(prompt),
-        20_000,
         () => `no ${prompt} in ${output}`,
       );
       child.stdin.write(lines);
     }
-    await until(
+    await waitUntil(
       () => output.includes("SUCCESS\n\nOK\n"),
-      20_000,
       () => output,
     );
     return output;
@@ -229,9 +224,8 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
       output += piece.toString();
     });
     watched.stdin.write("watch --rev 1\n");
-    await until(
+    await waitUntil(
       () => output.includes("PUT\nsample\n1\n"),
-      20_000,
       () => output,
     );
     watched.kill();

@@ -2,7 +2,8 @@
  * etcd's own etcdctl 3.4 with a cluster of three Faultline members prints the same as with etcd.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { etcdctl, type RealCluster, spawnEtcdctl, startCluster, until, whyNoEtcdctl } from "../kit/real-members.ts";
+import { etcdctl, type RealCluster, spawnEtcdctl, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl();
 const suite = whyNot === undefined ? describe : describe.skip;
@@ -134,9 +135,8 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
       printed.past += piece;
     });
     try {
-      await until(
+      await waitUntil(
         () => printed.past === "PUT\nw/0\nbefore\n",
-        120_000,
         () => JSON.stringify(printed),
       );
       // A watch without a start revision begins at an unknown time after the client starts, so write until it sees a
@@ -149,14 +149,12 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
       await ctl(["put", "w/1", "a"]);
       await ctl(["del", "w/1"]);
       await ctl(["put", "w/0", "after"]);
-      await until(
+      await waitUntil(
         () => printed.live === "PUT\nw/1\na\nDELETE\nw/1\n\nPUT\nw/0\nafter\n",
-        120_000,
         () => JSON.stringify(printed),
       );
-      await until(
+      await waitUntil(
         () => printed.past === "PUT\nw/0\nbefore\nPUT\nw/0\nafter\n",
-        120_000,
         () => JSON.stringify(printed),
       );
     } finally {
@@ -195,10 +193,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     const id = /^lease ([0-9a-f]{16}) granted with TTL\(2s\)\n$/.exec(granted)?.[1] ?? "";
     expect(id).toHaveLength(16);
     await ctl(["put", "short", "v", "--lease", id]);
-    for (let attempt = 0; attempt < 100 && (await ctl(["get", "short"])) !== ""; attempt++) {
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-    expect(await ctl(["get", "short"])).toBe("");
+    await expect.poll(() => ctl(["get", "short"]), { interval: 250 }).toBe("");
   });
 
   test("compaction discards old revisions, and a repeated one is refused", async () => {
@@ -275,21 +270,13 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
       printed.second += piece;
     });
     try {
-      await until(
-        () => printed.first + printed.second !== "",
-        120_000,
-        () => "no client got the lock",
-      );
+      await waitUntil(() => printed.first + printed.second !== "", "no client got the lock");
       await new Promise((resolve) => setTimeout(resolve, 300));
       expect([printed.first, printed.second].filter((each) => each !== "")).toHaveLength(1);
       const [holder, other] = printed.first === "" ? (["second", "first"] as const) : (["first", "second"] as const);
       expect(printed[holder]).toMatch(/^door\/[0-9a-f]+\n/);
       (holder === "first" ? first : second).kill("SIGINT");
-      await until(
-        () => printed[other] !== "",
-        120_000,
-        () => "the second client did not get the lock",
-      );
+      await waitUntil(() => printed[other] !== "", "the second client did not get the lock");
     } finally {
       first.kill("SIGKILL");
       second.kill("SIGKILL");

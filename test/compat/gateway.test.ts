@@ -10,7 +10,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
-import { type RealCluster, startCluster, until } from "../kit/real-members.ts";
+import { type RealCluster, startCluster } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 import { WebSocketClient } from "../kit/web-socket-client.ts";
 
 const suite = whyNoStockEtcd === undefined ? describe : describe.skip;
@@ -167,9 +168,8 @@ suite(`JSON beside etcd 3.4${whyNoStockEtcd === undefined ? "" : `: skipped, ${w
           // Control frames follow after the answer to the earlier messages.
           if (typeof each !== "string" || each.endsWith("}}")) await client.frames(1);
         }
-        await until(
+        await waitUntil(
           () => client.ended,
-          120_000,
           () => JSON.stringify(client.answer),
         );
         const frames = client.answer.frames.map(([kind, text]) => `${kind} ${kind === 1 ? shapeOf(text) : text}`);

@@ -3,7 +3,8 @@
  * whose holders end.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { etcdctl, type RealCluster, spawnEtcdctl, startCluster, until, whyNoEtcdctl } from "../kit/real-members.ts";
+import { etcdctl, type RealCluster, spawnEtcdctl, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl();
 const suite = whyNot === undefined ? describe : describe.skip;
@@ -66,9 +67,8 @@ suite(`etcdctl 3.4 at work${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`
     };
   };
   const printedBy = (holder: ReturnType<typeof hold>, lines: number) =>
-    until(
+    waitUntil(
       () => holder.lines().length >= lines,
-      120_000,
       () => `${lines} lines, not ${holder.lines().join("|")}`,
     );
 

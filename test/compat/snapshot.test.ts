@@ -13,6 +13,7 @@ import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
 import { callGateway } from "../kit/gateway.ts";
 import { printedBy } from "../kit/printed.ts";
 import { etcdctl, type Program, RealMember, whyNoEtcdctl } from "../kit/real-members.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl() ?? whyNoStockEtcd;
 const suite = whyNot === undefined ? describe : describe.skip;
@@ -42,10 +43,7 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
   };
   const answers = async (endpoint: string): Promise<boolean> =>
     (await etcdctl(endpoint, ["get", "none", "--command-timeout=10s"])).exitCode === 0;
-  const ready = async (endpoint: string): Promise<void> => {
-    const deadline = Date.now() + 240_000;
-    while (!(await answers(endpoint))) if (Date.now() > deadline) throw new Error(`${endpoint} does not answer`);
-  };
+  const ready = (endpoint: string): Promise<void> => waitUntil(() => answers(endpoint), `an answer of ${endpoint}`);
   const starter =
     (program: Program) =>
     (name: string, ports: { client: number; peer: number }, cluster: string): void => {

@@ -95,7 +95,7 @@ describe("faultline bugs --by exhaustive", () => {
     });
     expect(printed.stderr).toContain(`found    ${name}`);
     expect(readFileSync(join(folder, "bugs.md"), "utf8")).toContain("two-leaders in `votes-and-crashes`, 9 steps");
-  }, 120_000);
+  });
 
   test("refuses an unknown kind of search, and a bug without a small scenario", async () => {
     expect(await run(["bugs", "longer-log-wins", "--by", "luck"])).toBe(2);

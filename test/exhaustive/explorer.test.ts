@@ -43,17 +43,13 @@ function lessened(scenario: SmallScenario): SmallScenario {
 }
 
 describe("an exhaustive search", () => {
-  test.each(smallScenarios)(
-    "exhausts $name with smaller budgets and finds no violation",
-    (scenario) => {
-      const explorer = explored(lessened(scenario));
-      expect(explorer.violation).toBeUndefined();
-      expect(explorer.ending).toBe("exhausted");
-      expect(explorer.states).toBeGreaterThan(100);
-      expect(explorer.waiting).toBe(0);
-    },
-    120_000,
-  );
+  test.each(smallScenarios)("exhausts $name with smaller budgets and finds no violation", (scenario) => {
+    const explorer = explored(lessened(scenario));
+    expect(explorer.violation).toBeUndefined();
+    expect(explorer.ending).toBe("exhausted");
+    expect(explorer.states).toBeGreaterThan(100);
+    expect(explorer.waiting).toBe(0);
+  });
 
   test("gives the same states, transitions and depth each time", () => {
     const [one, other] = [

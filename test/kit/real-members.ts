@@ -10,11 +10,9 @@ import type { Command } from "../../chaos/cluster/link/links.ts";
 import { memberFlags } from "../../chaos/cluster/member-flags.ts";
 import { etcdCommand } from "../../chaos/cluster/programs.ts";
 import { Supervisor } from "../../chaos/cluster/supervisor.ts";
+import { waitMsMax, waitUntil } from "./wait-until.ts";
 
 const root = join(import.meta.dirname, "../..");
-
-/** Time limit for a start or an end. It only ends a test that hangs; a busy machine can be slow. */
-const timeoutMsDefault = 240_000;
 
 export interface Ended {
   readonly exitCode: number | null;
@@ -78,20 +76,19 @@ export class RealMember {
   }
 
   /** Waits until the log contains the text at least `times` times. */
-  async logged(text: string, times = 1, timeoutMs = timeoutMsDefault): Promise<void> {
-    await until(
+  async logged(text: string, times = 1): Promise<void> {
+    await waitUntil(
       () => this.log.split(text).length > times,
-      timeoutMs,
       () => `"${text}" in the log:\n${this.log}`,
     );
   }
 
-  async ended(timeoutMs = timeoutMsDefault): Promise<Ended> {
+  async ended(): Promise<Ended> {
     const ended = this.#ended;
     if (ended === undefined) throw new Error("not started");
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_resolve, reject) => {
-      timer = setTimeout(() => reject(new Error(`${this.name} did not end:\n${this.log}`)), timeoutMs);
+      timer = setTimeout(() => reject(new Error(`${this.name} did not end:\n${this.log}`)), waitMsMax);
     });
     return Promise.race([ended, late]).finally(() => clearTimeout(timer));
   }
@@ -177,15 +174,6 @@ export async function startCluster(
       await files.close();
     },
   };
-}
-
-/** Checks the condition every 20 ms until it holds. */
-export async function until(condition: () => boolean, timeoutMs: number, what: () => string): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!condition()) {
-    if (Date.now() > deadline) throw new Error(`not within ${timeoutMs} ms: ${what()}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 // ---- etcdctl -------------------------------------------------------------------------------------------------

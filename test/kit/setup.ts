@@ -2,6 +2,10 @@
  * Runs before each test file. Most files share their worker process with earlier and later ones.
  */
 import { afterAll, expect, vi } from "vitest";
+import { usePartOfPorts } from "../../chaos/cluster/link/free-ports.ts";
+
+// The id of the parent separates test runs on the same machine.
+usePartOfPorts({ part: process.ppid + Number(process.env["VITEST_POOL_ID"]), parts: 8 });
 
 afterAll(() => {
   vi.restoreAllMocks();

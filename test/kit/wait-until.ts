@@ -1,12 +1,14 @@
 import { setTimeout as pause } from "node:timers/promises";
 
-/** The limit only ends a test that hangs. It is long, because a busy machine can be slow. */
-const limitMs = 240_000;
+/** The limit of every wait. It only ends a test that hangs. It is long, because a busy machine can be slow. */
+export const waitMsMax = 240_000;
 
-/** Waits until the condition holds. */
-export async function waitUntil(holds: () => boolean, what: string): Promise<void> {
-  for (const endMs = performance.now() + limitMs; performance.now() < endMs; await pause(10)) {
-    if (holds()) return;
+/** Waits until the condition holds. An asynchronous condition asks another process, so it is checked less often. */
+export async function waitUntil(holds: () => boolean | Promise<boolean>, what: string | (() => string)): Promise<void> {
+  for (const endMs = performance.now() + waitMsMax; performance.now() < endMs; ) {
+    const answer = holds();
+    if (await answer) return;
+    await pause(answer instanceof Promise ? 100 : 20);
   }
-  throw new Error(`not within ${limitMs / 1_000} s: ${what}`);
+  throw new Error(`not within ${waitMsMax / 1_000} s: ${typeof what === "string" ? what : what()}`);
 }

@@ -3,10 +3,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { connect, type Socket } from "node:net";
-import { until } from "./real-members.ts";
-
-/** Ends a test that hangs. It is long, because a busy machine can be slow. */
-const timeoutMs = 120_000;
+import { waitUntil } from "./wait-until.ts";
 
 export class WebSocketClient {
   readonly socket: Socket;
@@ -61,17 +58,12 @@ export class WebSocketClient {
 
   /** Waits until the server has answered the upgrade, because a stock etcd ignores earlier frames. */
   opened(): Promise<void> {
-    return until(
-      () => this.answer.head !== "" || this.ended,
-      timeoutMs,
-      () => "an answer",
-    );
+    return waitUntil(() => this.answer.head !== "" || this.ended, "an answer");
   }
 
   frames(count: number): Promise<void> {
-    return until(
+    return waitUntil(
       () => this.answer.frames.length >= count,
-      timeoutMs,
       () => `${count} frames: ${JSON.stringify(this.answer).slice(0, 500)}`,
     );
   }

@@ -273,11 +273,11 @@ describe("recovery from every state that a crash can leave", () => {
     expect(enumerate(overwrites)).toBe(2_076);
   });
 
-  it("segments that are closed and begun: 14,566 states", { timeout: 120_000 }, () => {
+  it("segments that are closed and begun: 14,566 states", () => {
     expect(enumerate(rotation)).toBe(14_566);
   });
 
-  it("a log that is compacted: 10,368 states", { timeout: 120_000 }, () => {
+  it("a log that is compacted: 10,368 states", () => {
     expect(enumerate(compactions)).toBe(10_368);
   });
 

@@ -2,7 +2,10 @@
  * Checks the Markdown pages: every link works in the repository and after an install, and the root README stays short.
  */
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { committedFiles, linksOf, missingFilesOf, type Page, pages, wrongLinksOf } from "./pages.ts";
 import { root } from "./sources.ts";
 
@@ -34,9 +37,17 @@ test("source files named in backticks exist", () => {
   expect(pages.flatMap((page) => missingFilesOf(page, committedFiles))).toEqual([]);
 });
 
-test("the npm package contains every page and image that a README links to", { timeout: 240_000 }, () => {
-  const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
-  const [{ files }] = JSON.parse(execFileSync("npm", args, { cwd: root, encoding: "utf8", stdio: "pipe" })) as [
+test("the npm package contains every page and image that a README links to", () => {
+  // In the checkout, npm would build the product again while other tests use it, and compress all of it.
+  const manifest = { ...JSON.parse(readFileSync(join(root, "package.json"), "utf8")), scripts: {} };
+  const paths = [
+    ...pages.flatMap((each) => [each.path, ...linksOf(each)]),
+    ...committedFiles.filter((path) => path.endsWith("ignore")),
+  ];
+  const copies = Object.fromEntries(paths.map((path) => [path, readFileSync(join(root, path))]));
+  const cwd = temporaryFolder({ ...copies, "package.json": JSON.stringify(manifest) });
+  const args = ["pack", "--dry-run", "--json", "--no-update-notifier"];
+  const [{ files }] = JSON.parse(execFileSync("npm", args, { cwd, encoding: "utf8", stdio: "pipe" })) as [
     { readonly files: readonly { readonly path: string }[] },
   ];
   expect(missingFromPackage(pages, new Set(files.map(({ path }) => path)))).toEqual([]);

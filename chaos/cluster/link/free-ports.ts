@@ -11,6 +11,15 @@ const range = { from: 10_000, to: 30_000 } as const;
 
 let cursor = randomInt(range.from, range.to);
 
+/**
+ * Continues in one of `parts` parts of the range. A port is still free until its member has started, so processes that
+ * start many clusters side by side should each use another part.
+ */
+export function usePartOfPorts({ part, parts }: { readonly part: number; readonly parts: number }): void {
+  const size = Math.floor((range.to - range.from) / parts);
+  cursor = range.from + (part % parts) * size + randomInt(Math.ceil(size * 0.8));
+}
+
 /** Goes round the range, so that two clusters that start at the same time in this process never get the same port. */
 function nextPorts(count: number): number {
   const first = cursor + count > range.to ? range.from : cursor;

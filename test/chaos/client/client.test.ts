@@ -8,11 +8,12 @@ import { Cluster } from "../../../chaos/drill/cluster.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { bytesOfText, leaseIdOf, noLease, textOfBytes, type WatchReply } from "../../../core/index.ts";
 import { watchFrom } from "../../kit/requests.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 
 test("a call to a closed port reports that the request was not sent", async () => {
   const client = new EtcdClient({ endpoint: "127.0.0.1:1" });
-  expect(await client.call({ type: "status" }, { timeoutMs: 3_000 }).result).toEqual({ type: "connectionRefused" });
+  expect(await client.call({ type: "status" }, { timeoutMs: waitMsMax }).result).toEqual({ type: "connectionRefused" });
   client.close();
 });
 
@@ -163,7 +164,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStock
     await cluster.processes?.kill("n1");
     await ended;
     expect(reasons).toHaveLength(1);
-    expect((await other.call({ type: "status" }, { timeoutMs: 3_000 }).result).type).toMatch(/^connection/);
+    expect((await other.call({ type: "status" }, { timeoutMs: waitMsMax }).result).type).toMatch(/^connection/);
     other.close();
   });
 });

@@ -86,7 +86,7 @@ test("etcdctl promotes, updates and removes a member by its name, and refuses an
   expect((await ctl(first, "member remove m3")).stderr).toContain('no member is named "m3"; the members are ');
   const peerUrl = members().find((member) => member.id === id)?.peerUrls[0];
   const promoted = async () => (await ctl(first, "member promote db2")).stdout;
-  await expect.poll(promoted, { timeout: 240_000 }).toContain(`${id} promoted`);
+  await expect.poll(promoted).toContain(`${id} promoted`);
   expect((await ctl(first, `member update db2 --peer-urls=${peerUrl}`)).stdout).toContain(`${id} updated`);
   expect((await ctl(first, "member remove db2")).stdout).toContain(`${id} removed`);
 });

@@ -82,7 +82,7 @@ test("Ctrl-C while lock waits prints context canceled, with exit code 1", async 
   ]);
   onTestFinished(() => void child.kill("SIGKILL"));
   await expect
-    .poll(() => printed("get door/ --prefix --count-only -w fields"), { timeout: 120_000, interval: 200 })
+    .poll(() => printed("get door/ --prefix --count-only -w fields"), { interval: 200 })
     .toContain('"Count" : 2');
   child.kill("SIGINT");
   expect(await Promise.all([text(child.stderr), once(child, "exit")])).toEqual([

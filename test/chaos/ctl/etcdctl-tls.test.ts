@@ -96,7 +96,7 @@ describe("a member that requires client certificates", () => {
     ];
     for (const [args, cause] of cases) {
       // On a busy machine the diagnosis can time out.
-      await expect.poll(async () => (await ctl(...args, "get", "a")).stderr, { timeout: 120_000 }).toContain(cause);
+      await expect.poll(async () => (await ctl(...args, "get", "a")).stderr).toContain(cause);
     }
   });
 

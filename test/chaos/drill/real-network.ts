@@ -4,6 +4,7 @@
  */
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
@@ -16,12 +17,16 @@ import {
   type PeerMessage,
 } from "../../../core/index.ts";
 import type { NetworkSubject } from "../../contract/network.suite.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const cluster = clusterIdOf(77n);
 /** Time in milliseconds after which sent messages have arrived. */
 export const quietMs = 40;
-export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Waits in short steps. After a stall of this process, one long timer would fire before the sockets are read. */
+export async function sleep(ms: number): Promise<void> {
+  for (let leftMs = ms; leftMs > 0; leftMs -= 5) await pause(Math.min(5, leftMs));
+}
 
 /** One member's end: a listening port and its peer network. */
 export class End {
@@ -160,11 +165,7 @@ export class RealNetwork implements NetworkSubject {
     await this.#end(member).start(this.#addresses.get(member) ?? new Map());
   }
   async #allConnected(): Promise<void> {
-    await until(
-      () => this.members.every((member) => this.#end(member).connected === 2),
-      5_000,
-      () => "connections",
-    );
+    await waitUntil(() => this.members.every((member) => this.#end(member).connected === 2), "connections");
     await sleep(quietMs);
   }
   send(message: PeerMessage): void {

@@ -11,6 +11,7 @@ import { hexOf, leaseIdOf, memberIdOf, type Request } from "../../../core/index.
 import { builtProgram } from "../../kit/build.ts";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
 import { putOf, rangeOf } from "../../kit/requests.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 import { root } from "../../tidy/sources.ts";
 
 const clusters: RealCluster[] = [];
@@ -31,7 +32,7 @@ async function start(size: number, args: readonly string[]): Promise<EtcdClient[
 
 /** Returns "ok" or the message of the status. */
 async function outcome(client: EtcdClient, request: Request): Promise<string> {
-  const result = await client.call(request, { timeoutMs: 5_000 }).result;
+  const result = await client.call(request, { timeoutMs: waitMsMax }).result;
   return result.type === "reply" ? "ok" : result.type === "status" ? result.text : result.type;
 }
 
@@ -39,13 +40,16 @@ test("automatic compaction removes history beyond the retention on every member"
   const members = await start(3, ["--auto-compaction-retention=1s"]);
   const [first] = members;
   if (first === undefined) throw new Error("no member");
-  for (let round = 0; round < 20; round++) expect(await outcome(first, putOf("k", `${round}`))).toBe("ok");
-  expect(await outcome(first, rangeOf("k", undefined, { revision: 5 }))).toBe("ok");
+  for (let round = 0; round < 4; round++) expect(await outcome(first, putOf("k", `${round}`))).toBe("ok");
+  // The next put makes revision 5 a part of the history.
+  const replacedMs = performance.now();
+  expect(await outcome(first, putOf("k", "last"))).toBe("ok");
   const compacted = "etcdserver: mvcc: required revision has been compacted";
   for (const member of members) {
     await expect
-      .poll(() => outcome(member, rangeOf("k", undefined, { revision: 5 })), { timeout: 15_000, interval: 200 })
+      .poll(() => outcome(member, rangeOf("k", undefined, { revision: 5 })), { interval: 200 })
       .toBe(compacted);
+    expect(performance.now() - replacedMs).toBeGreaterThan(500);
     expect(await outcome(member, rangeOf("k"))).toBe("ok");
   }
   const [cluster] = clusters;
@@ -70,14 +74,15 @@ test("a lease continues from its checkpoint after a leader change and after a re
         if (found.type === "reply" && found.reply.answer.type === "leaseTimeToLive")
           return found.reply.answer.ttlSeconds;
       }
+      await new Promise((resolve) => setTimeout(resolve, 50));
     }
   };
   await new Promise((resolve) => setTimeout(resolve, 6_000));
   const leaderAt = cluster.members.findLastIndex((each) => /became leader at term/.test(each.log));
+  const elapsedSeconds = Math.floor((performance.now() - grantedMs) / 1_000);
   await cluster.members[leaderAt]?.end("SIGKILL");
-  // The leader may not have made a checkpoint since its last one: at most 1 s, plus one second of tolerance.
-  const most = (): number => 1_000 - Math.floor((performance.now() - grantedMs) / 1_000) + 5;
-  expect(await left()).toBeLessThanOrEqual(most());
+  // The last checkpoint is up to 1 s old and rounded up, and the next leader adds an election timeout.
+  expect(await left()).toBeLessThanOrEqual(1_000 - elapsedSeconds + 4);
   for (const each of cluster.members) await each.close();
   for (const each of cluster.members) each.start();
   const afterRestart = await left();
@@ -107,9 +112,7 @@ test("a member with a changed value stops before it serves clients, or gets the 
   expect(checking.log).not.toContain("serving client traffic");
 
   victim.start();
-  await expect
-    .poll(() => outcome(first, putOf("k", "v")), { timeout: 20_000, interval: 200 })
-    .toBe("etcdserver: corrupt cluster");
+  await expect.poll(() => outcome(first, putOf("k", "v")), { interval: 200 }).toBe("etcdserver: corrupt cluster");
   expect(await outcome(first, rangeOf("k"))).toBe("ok");
   const { result } = first.call({ type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "none" });
   const found = await result;
@@ -128,7 +131,7 @@ test("a downgrade is checked against the cluster version, lowers it, and appears
     const response = await fetch(`http://127.0.0.1:${port}/version`);
     return ((await response.json()) as { etcdcluster: unknown }).etcdcluster;
   };
-  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.7.0");
+  await expect.poll(cluster, { interval: 50 }).toBe("3.7.0");
   const downgrade = (action: "validate" | "enable" | "cancel", version: string): Promise<string> =>
     outcome(member, { type: "downgrade", action, version });
   expect(await downgrade("validate", "3.4")).toBe("etcdserver: invalid downgrade target version");
@@ -137,9 +140,9 @@ test("a downgrade is checked against the cluster version, lowers it, and appears
   expect(await downgrade("validate", "3.6")).toBe("etcdserver: cluster has a downgrade job in progress");
   const status = await member.call({ type: "status" }).result;
   expect(status).toMatchObject({ reply: { answer: { downgrade: { enabled: true, targetVersion: "3.6.0" } } } });
-  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.6.0");
+  await expect.poll(cluster, { interval: 50 }).toBe("3.6.0");
   expect(await downgrade("cancel", "")).toBe("ok");
-  await expect.poll(cluster, { timeout: 10_000, interval: 50 }).toBe("3.7.0");
+  await expect.poll(cluster, { interval: 50 }).toBe("3.7.0");
 });
 
 test("a snapshot file has the hash that its member reports", async () => {

@@ -136,7 +136,7 @@ describe("a backend's file", () => {
       rmSync(directory, { recursive: true });
     }
     expect(refused).toBeGreaterThan(offsets.length / 4);
-  }, 60_000);
+  });
 
   test("that is a directory, or whose lock is one, is refused", () => {
     const directory = join(home, "directories");

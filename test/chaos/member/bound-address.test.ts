@@ -10,7 +10,7 @@ import { BoundAddress } from "../../../chaos/member/ports/bound-address.ts";
 import { ConnectionLimit } from "../../../chaos/member/ports/connection-limit.ts";
 import { reservedDescriptors } from "../../../chaos/member/ports/file-descriptors.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const address = { url: "http://127.0.0.1:0", host: "127.0.0.1", port: 0, secure: false };
 const open: { destroy(): void }[] = [];
@@ -83,9 +83,5 @@ test("closing the address closes the connections that wait", async () => {
     isClosed = true;
   });
   bound.close();
-  await until(
-    () => isClosed,
-    30_000,
-    () => "the connection is closed",
-  );
+  await waitUntil(() => isClosed, "the connection is closed");
 });

@@ -3,7 +3,8 @@
  * values that an observer receives.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type RealCluster, startCluster, until } from "../../kit/real-members.ts";
+import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const plain = (text: unknown): string => Buffer.from(String(text), "base64").toString();
@@ -146,9 +147,8 @@ describe("lock and election", () => {
     const response = fetch(`${base}/v3/election/observe`, { method: "POST", body, signal: abort.signal });
     let seen = 0;
     const observed = (count: number): Promise<void> =>
-      until(
+      waitUntil(
         () => seen >= count,
-        30_000,
         () => `${count} values, not ${seen}`,
       );
     const heard = (async () => {

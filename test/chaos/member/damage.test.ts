@@ -9,6 +9,7 @@ import { plainRange } from "../../../chaos/client/plain-range.ts";
 import { type Request, utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 const clusters: RealCluster[] = [];
 const clients: EtcdClient[] = [];
@@ -40,7 +41,7 @@ async function askSurely(client: EtcdClient | undefined, request: Request): Prom
 }
 
 async function ask(client: EtcdClient | undefined, request: Request) {
-  const result = await client?.call(request, { timeoutMs: 15_000 }).result;
+  const result = await client?.call(request, { timeoutMs: waitMsMax }).result;
   if (result?.type !== "reply") throw new Error(`${request.type}: ${JSON.stringify(result)}`);
   return result.reply.answer;
 }

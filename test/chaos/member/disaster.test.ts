@@ -116,7 +116,7 @@ test("an old copy of an initial member that led alone stops when it meets the ot
   founder.start();
   expect(await founder.ended()).toEqual({ exitCode: 2, signal: null });
   expect(founder.log.split("stopping: the history of this member differs from its cluster's")).toHaveLength(3);
-}, 120_000);
+});
 
 describe("force-new-cluster", () => {
   test("the surviving member continues with all its data; old members are refused, and new ones can join", async () => {
@@ -150,7 +150,7 @@ describe("force-new-cluster", () => {
     const { clientPort } = await joins(cluster, 1, "m4");
     expect(await heldAt(clientOf(clientPort), "after")).toBe("alone");
     expect([...(await namesAt(client))].sort()).toEqual(["m2", "m4"]);
-  }, 90_000);
+  });
 
   test("without data it is refused and creates no member", async () => {
     const [clientPort = 0, peerPort = 0] = await freePorts(2);

@@ -12,6 +12,7 @@ import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { memberIdOf, type Request, utf8Encode } from "../../../core/index.ts";
 import { RealMember } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
+import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -72,20 +73,12 @@ const alarm = (action: "get" | "deactivate", id: bigint): Request => ({
 });
 
 const call = (client: EtcdClient, request: Request): Promise<CallResult> =>
-  client.call(request, { timeoutMs: 10_000 }).result;
+  client.call(request, { timeoutMs: waitMsMax }).result;
 const isAnswered = (result: CallResult): boolean => result.type === "reply";
 const isNoSpace = (result: CallResult): boolean =>
   result.type === "status" &&
   result.code === "RESOURCE_EXHAUSTED" &&
   result.text === "etcdserver: mvcc: database space exceeded";
-
-async function until(holds: () => Promise<boolean>, what: string): Promise<void> {
-  for (let tries = 0; tries < 100; tries++) {
-    if (await holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  throw new Error(`never: ${what}`);
-}
 
 async function alarmed(client: EtcdClient): Promise<readonly bigint[]> {
   const result = await call(client, alarm("get", 0n));
@@ -99,8 +92,8 @@ async function fillAndRecover(alone: Alone, disk: { fill(): void; makeRoom(): vo
   for (let number = 0; number < 20; number++)
     expect(isAnswered(await call(client, putOf(`k${number}`, "v")))).toBe(true);
   disk.fill();
-  await until(async () => isNoSpace(await call(client, putOf("more", "x".repeat(20_000)))), "a write is refused");
-  await until(async () => (await alarmed(client)).length === 1, "the alarm is raised");
+  await waitUntil(async () => isNoSpace(await call(client, putOf("more", "x".repeat(20_000)))), "a write is refused");
+  await waitUntil(async () => (await alarmed(client)).length === 1, "the alarm is raised");
   expect(member.log).toContain("the disk has no room left: writes that need any are refused");
   expect(isNoSpace(await call(client, putOf("k1", "w")))).toBe(true);
   expect(isAnswered(await call(client, get("k1")))).toBe(true);
@@ -128,7 +121,7 @@ describe("a full disk", () => {
       fill: () => writeFileSync(alone.points, "no-room"),
       makeRoom: () => rmSync(alone.points),
     });
-  }, 60_000);
+  });
 
   const why = whyNoSmallDisk();
   test.skipIf(why !== undefined)(
@@ -147,7 +140,6 @@ describe("a full disk", () => {
         makeRoom: () => rmSync(filler),
       });
     },
-    60_000,
   );
 
   test.skipIf(why !== undefined)(
@@ -162,8 +154,11 @@ describe("a full disk", () => {
         expect(isAnswered(await call(client, putOf(`k${number}`, "v")))).toBe(true);
       const { bavail, bsize } = statfsSync(directory);
       writeFileSync(filler, new Uint8Array(bavail * bsize - 65_536));
-      await until(async () => isNoSpace(await call(client, putOf("more", "x".repeat(20_000)))), "a write is refused");
-      await until(async () => (await alarmed(client)).length === 1, "the alarm is raised");
+      await waitUntil(
+        async () => isNoSpace(await call(client, putOf("more", "x".repeat(20_000)))),
+        "a write is refused",
+      );
+      await waitUntil(async () => (await alarmed(client)).length === 1, "the alarm is raised");
       await new Promise((resolve) => setTimeout(resolve, 3_000));
       rmSync(filler);
       for (const id of await alarmed(client)) await call(client, alarm("deactivate", id));
@@ -177,7 +172,6 @@ describe("a full disk", () => {
       for (const line of strange) expect(line).toMatch(/^(Write error: [^{]*|mdb_page_spill (flushing )?error 5)$/);
       expect(strange.length).toBeLessThanOrEqual(3);
     },
-    60_000,
   );
 });
 
@@ -198,7 +192,7 @@ describe("a failing sync", () => {
       const result = await call(client, get(`k${number}`));
       expect(result.type === "reply" && result.reply.answer.type === "range" && result.reply.answer.count).toBe(1);
     }
-  }, 60_000);
+  });
 });
 
 /**

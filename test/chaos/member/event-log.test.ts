@@ -204,17 +204,17 @@ test("a member without its peers logs waiting reads and unreachable peers", asyn
       method: "POST",
       body: JSON.stringify({ key: "YQ==" }),
     });
-    await alone?.logged('"msg":"waiting for ReadIndex response took too long, retrying"', 2, 60_000);
-    await alone?.logged('"msg":"prober detected unhealthy status"', 2, 60_000);
+    await alone?.logged('"msg":"waiting for ReadIndex response took too long, retrying"', 2);
+    await alone?.logged('"msg":"prober detected unhealthy status"', 2);
     expect(alone?.log).toMatch(
       /prober detected unhealthy status.*"error":"dial tcp 127.0.0.1:\d+: connect: connection refused"/,
     );
     expect((await asking).status).toBe(503);
-    await alone?.logged('"msg":"timed out waiting for read index response', 1, 60_000);
+    await alone?.logged('"msg":"timed out waiting for read index response', 1);
   } finally {
     await cluster.close();
   }
-}, 180_000);
+});
 
 test("an unpublished member logs this once per request timeout", () => {
   const { narrator, lines, fields } = told();

@@ -13,7 +13,6 @@ import { printedBy } from "../../kit/printed.ts";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
 
-const patience = { timeout: 300_000 };
 const ctl = (line: string) => printedBy(() => runEtcdctl(["--command-timeout=120s", ...line.split(" ")]));
 const utl = (line: string) => printedBy(() => runEtcdutl(line.split(" ")));
 
@@ -43,34 +42,30 @@ function successorOf(cluster: RealCluster, position: number, ...more: string[]):
   return member;
 }
 
-test(
-  "a wiped member prints two commands that bring it back; without a quorum, etcdctl counts the members",
-  patience,
-  async () => {
-    const cluster = await started(3, ["--strict-reconfig-check=false"]);
-    const third = `--endpoints=127.0.0.1:${cluster.clientPorts[2]}`;
-    await answerOf(`${third} put key kept`);
-    await cluster.members[2]?.end("SIGTERM");
-    rmSync(join(cluster.directory, "m3"), { recursive: true });
-    const wiped = successorOf(cluster, 2, "--initial-cluster-state=existing");
-    expect((await wiped.ended()).exitCode).toBe(1);
-    const commands = [...wiped.log.matchAll(/'etcdctl ([^']+)'/g)].map(([, command = ""]) => command);
-    expect(commands).toEqual([expect.stringContaining("member remove"), expect.stringContaining("member add m3")]);
-    for (const command of commands) await answerOf(command);
-    // A linearizable read proves that a member has applied both changes.
-    for (const port of cluster.clientPorts.slice(0, 2)) await answerOf(`--endpoints=127.0.0.1:${port} get key`);
-    wiped.start();
-    await wiped.logged("ready to serve client requests");
-    expect(await answerOf(`${third} get key`)).toBe("key\nkept\n");
+test("a wiped member prints two commands that bring it back; without a quorum, etcdctl counts the members", async () => {
+  const cluster = await started(3, ["--strict-reconfig-check=false"]);
+  const third = `--endpoints=127.0.0.1:${cluster.clientPorts[2]}`;
+  await answerOf(`${third} put key kept`);
+  await cluster.members[2]?.end("SIGTERM");
+  rmSync(join(cluster.directory, "m3"), { recursive: true });
+  const wiped = successorOf(cluster, 2, "--initial-cluster-state=existing");
+  expect((await wiped.ended()).exitCode).toBe(1);
+  const commands = [...wiped.log.matchAll(/'etcdctl ([^']+)'/g)].map(([, command = ""]) => command);
+  expect(commands).toEqual([expect.stringContaining("member remove"), expect.stringContaining("member add m3")]);
+  for (const command of commands) await answerOf(command);
+  // A linearizable read proves that a member has applied both changes.
+  for (const port of cluster.clientPorts.slice(0, 2)) await answerOf(`--endpoints=127.0.0.1:${port} get key`);
+  wiped.start();
+  await wiped.logged("ready to serve client requests");
+  expect(await answerOf(`${third} get key`)).toBe("key\nkept\n");
 
-    await Promise.all(cluster.members.slice(0, 2).map((member) => member.close()));
-    const error = async () => (await ctl(`${third} --command-timeout=500ms get key`)).stderr;
-    await expect.poll(error, { timeout: 120_000 }).toContain("no leader: 1 of 3 members reachable");
-  },
-);
+  await Promise.all(cluster.members.slice(0, 2).map((member) => member.close()));
+  const error = async () => (await ctl(`${third} --command-timeout=500ms get key`)).stderr;
+  await expect.poll(error).toContain("no leader: 1 of 3 members reachable");
+});
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
-  test("members that were restored from different snapshots refuse each other", patience, async () => {
+  test("members that were restored from different snapshots refuse each other", async () => {
     const cluster = await started(2, [], { etcd: stockEtcd().binary });
     const { directory, peerPorts } = cluster;
     for (const name of ["m1", "m2"]) {
@@ -99,7 +94,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStock
     }
   });
 
-  test("the offered command converts a directory, with the writes that only its log has", patience, async () => {
+  test("the offered command converts a directory, with the writes that only its log has", async () => {
     const cluster = await started(1, ["--bcrypt-cost=4"], { etcd: stockEtcd().binary });
     const dataDirectory = join(cluster.directory, "m1");
     const [backend, early] = [join(dataDirectory, "member/snap/db"), join(cluster.directory, "early.db")];

@@ -18,7 +18,7 @@ import { type FlagsRead, readFlags } from "../../../chaos/member/flags/flags.ts"
 import { logRotationOf } from "../../../chaos/member/flags/log-rotation-config.ts";
 import { openLog } from "../../../chaos/member/log/log.ts";
 import { RotatingFile } from "../../../chaos/member/log/log-rotation.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const names = Object.keys(flagTable).filter(isFlagName);
 const read = (...argv: string[]): FlagsRead => readFlags(argv, {}, []);
@@ -258,7 +258,7 @@ describe("logs", () => {
     const areCompressed = (): boolean => aside().every((name) => name.endsWith(".gz"));
     for (let count = 0; count < 9; count++) {
       file.write(line);
-      await until(areCompressed, 30_000, () => `compressed files: ${aside()}`);
+      await waitUntil(areCompressed, () => `compressed files: ${aside()}`);
     }
     file.close();
     expect(aside()).toHaveLength(2);

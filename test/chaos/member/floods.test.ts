@@ -11,9 +11,9 @@ import { streamCalls } from "../../../core/wire/calls.ts";
 import * as ask from "../../kit/flood-calls.ts";
 import { FloodClient } from "../../kit/flood-client.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const mib = 1024 * 1024;
-const patience = { timeout: 120_000 };
 
 let cluster: RealCluster;
 let port: number;
@@ -45,109 +45,99 @@ async function served(): Promise<void> {
   await ask.put(neighbour, "neighbour", "1");
   expect(await ask.keysOf(neighbour, "neighbour", "neighbours")).toEqual(["neighbour"]);
 }
-async function eventually(condition: () => Promise<boolean>, what: string): Promise<void> {
-  const lastMs = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > lastMs) throw new Error(`not within a minute: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
 
 describe("many of what is allowed", () => {
-  beforeAll(() => begin(), patience.timeout);
+  beforeAll(() => begin());
   afterAll(end);
 
-  test(
-    "a hundred thousand leases: the short ones end but for those kept alive, the others stay",
-    patience,
-    async () => {
-      const [all, short, kept] = [100_000, 3_000, 300];
-      const client = flood();
-      const refused: string[] = [];
-      let [asked, answered] = [0, 0];
-      client.onMessage = () => {};
-      client.onEnd = (streamId, { status, text }) => {
-        answered += 1;
-        if (status !== 0) refused.push(text);
-        client.discard(streamId);
-      };
-      // The short leases come last and have ids from 1.
-      const grant = async (until: number): Promise<void> => {
-        while (answered < until) {
-          for (; asked < until && asked - answered < 2_000; asked++) {
-            const place = asked - (all - short);
-            client.call(ask.grantPath, place < 0 ? ask.grantBytes(0n, 3_600) : ask.grantBytes(BigInt(place + 1), 3));
-          }
-          const before = answered;
-          await client.until(() => answered > before);
+  test("a hundred thousand leases: the short ones end but for those kept alive, the others stay", async () => {
+    const [all, short, kept] = [100_000, 3_000, 300];
+    const client = flood();
+    const refused: string[] = [];
+    let [asked, answered] = [0, 0];
+    client.onMessage = () => {};
+    client.onEnd = (streamId, { status, text }) => {
+      answered += 1;
+      if (status !== 0) refused.push(text);
+      client.discard(streamId);
+    };
+    // The short leases come last and have ids from 1.
+    const grant = async (until: number): Promise<void> => {
+      while (answered < until) {
+        for (; asked < until && asked - answered < 2_000; asked++) {
+          const place = asked - (all - short);
+          client.call(ask.grantPath, place < 0 ? ask.grantBytes(0n, 3_600) : ask.grantBytes(BigInt(place + 1), 5));
         }
-      };
-      await grant(all - short);
-      expect(await ask.countLeases(neighbour)).toBe(all - short);
-      await grant(all);
-      expect(refused).toEqual([]);
-      const keeper = flood();
-      const stream = keeper.open(ask.keepAlivePath);
-      const { encodeRequest, decodeReply } = streamCalls.leaseKeepAlive;
-      let renewals = 0;
-      keeper.onMessage = (_stream, message) => {
-        const reply = decodeReply(message);
-        if (reply.type === "leaseKeepAlive" && reply.ttlSeconds > 0) renewals += 1;
-      };
-      const keep = async (): Promise<void> => {
-        const before = renewals;
-        for (let id = 1; id <= kept; id++)
-          keeper.send(stream, encodeRequest({ type: "leaseKeepAlive", leaseId: leaseIdOf(BigInt(id)) }));
-        await keeper.until(() => renewals >= before + kept);
-      };
+        const before = answered;
+        await client.until(() => answered > before);
+      }
+    };
+    await grant(all - short);
+    expect(await ask.countLeases(neighbour)).toBe(all - short);
+    // Renewals begin before the other short leases are granted, which can take long on a busy machine.
+    await grant(all - short + kept);
+    const keeper = flood();
+    const stream = keeper.open(ask.keepAlivePath);
+    const { encodeRequest, decodeReply } = streamCalls.leaseKeepAlive;
+    let renewals = 0;
+    keeper.onMessage = (_stream, message) => {
+      const reply = decodeReply(message);
+      if (reply.type === "leaseKeepAlive" && reply.ttlSeconds > 0) renewals += 1;
+    };
+    const keep = async (): Promise<void> => {
+      const before = renewals;
+      for (let id = 1; id <= kept; id++)
+        keeper.send(stream, encodeRequest({ type: "leaseKeepAlive", leaseId: leaseIdOf(BigInt(id)) }));
+      await keeper.until(() => renewals >= before + kept);
+    };
+    await keep();
+    while (answered < all) await Promise.all([keep(), grant(answered + kept)]);
+    expect(refused).toEqual([]);
+    await Promise.all([
+      ask.put(neighbour, "lease/kept", "1", 1n),
+      ask.put(neighbour, "lease/gone", "1", BigInt(short)),
+    ]);
+    await waitUntil(async () => {
       await keep();
-      await ask.put(neighbour, "lease/kept", "1", 1n);
-      await ask.put(neighbour, "lease/gone", "1", BigInt(short));
-      await eventually(async () => {
-        await keep();
-        await served();
-        return (await ask.metric(port, "etcd_debugging_lease_revoked_total")) >= short - kept;
-      }, "the leases end");
-      expect(await ask.countLeases(neighbour)).toBe(all - short + kept);
-      expect(await ask.keysOf(neighbour, "lease/", "lease0")).toEqual(["lease/kept"]);
-    },
-  );
-
-  test(
-    "eight thousand connections that do nothing take a file each, and nothing when they are gone",
-    patience,
-    async () => {
-      const before = ask.openFiles(pid);
-      const sockets: Socket[] = [];
-      while (sockets.length < 8_000) {
-        const batch = Array.from({ length: 250 }, () => connect({ port, host: "127.0.0.1" }));
-        sockets.push(...batch);
-        // HTTP/2 preface and settings. The response shows that the member has received them.
-        const greeting = Buffer.concat([
-          Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
-          Buffer.from("000000040000000000", "hex"),
-        ]);
-        await Promise.all(
-          batch.map((socket) => {
-            socket.on("error", () => {});
-            socket.write(greeting);
-            return new Promise((resolve) => socket.once("data", resolve));
-          }),
-        );
-      }
-      expect(ask.openFiles(pid)).toBeGreaterThanOrEqual(8_000);
-      for (let round = 0; round < 20; round++) await served();
-      for (const [position, socket] of sockets.entries()) {
-        if (position % 2 === 0) socket.end();
-        else socket.resetAndDestroy();
-      }
-      await eventually(async () => ask.openFiles(pid) <= before + 10, "the connections are gone");
-      for (const socket of sockets) socket.destroy();
       await served();
-    },
-  );
+      return (await ask.metric(port, "etcd_debugging_lease_revoked_total")) >= short - kept;
+    }, "the leases end");
+    await keep();
+    expect(await ask.countLeases(neighbour)).toBe(all - short + kept);
+    expect(await ask.keysOf(neighbour, "lease/", "lease0")).toEqual(["lease/kept"]);
+  });
 
-  test("20,000 watches on one stream get one event each, and can be cancelled one by one", patience, async () => {
+  test("eight thousand connections that do nothing take a file each, and nothing when they are gone", async () => {
+    const before = ask.openFiles(pid);
+    const sockets: Socket[] = [];
+    while (sockets.length < 8_000) {
+      const batch = Array.from({ length: 250 }, () => connect({ port, host: "127.0.0.1" }));
+      sockets.push(...batch);
+      // HTTP/2 preface and settings. The response shows that the member has received them.
+      const greeting = Buffer.concat([
+        Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+        Buffer.from("000000040000000000", "hex"),
+      ]);
+      await Promise.all(
+        batch.map((socket) => {
+          socket.on("error", () => {});
+          socket.write(greeting);
+          return new Promise((resolve) => socket.once("data", resolve));
+        }),
+      );
+    }
+    expect(ask.openFiles(pid)).toBeGreaterThanOrEqual(8_000);
+    for (let round = 0; round < 20; round++) await served();
+    for (const [position, socket] of sockets.entries()) {
+      if (position % 2 === 0) socket.end();
+      else socket.resetAndDestroy();
+    }
+    await waitUntil(async () => ask.openFiles(pid) <= before + 10, "the connections are gone");
+    for (const socket of sockets) socket.destroy();
+    await served();
+  });
+
+  test("20,000 watches on one stream get one event each, and can be cancelled one by one", async () => {
     const count = 20_000;
     const client = flood();
     const stream = client.open(ask.watchPath);
@@ -173,7 +163,7 @@ describe("many of what is allowed", () => {
     await served();
   });
 
-  test("streams of disconnected clients are removed, however the connection ended", patience, async () => {
+  test("streams of disconnected clients are removed, however the connection ended", async () => {
     const streams = (): Promise<number> => ask.metric(port, "etcd_debugging_mvcc_watch_stream_total");
     expect(await streams()).toBe(1);
     for (const go of [
@@ -189,7 +179,7 @@ describe("many of what is allowed", () => {
       await client.ping();
       expect(await streams()).toBe(751);
       go(client);
-      await eventually(async () => (await streams()) === 1, "the streams are gone");
+      await waitUntil(async () => (await streams()) === 1, "the streams are gone");
     }
     await served();
   });
@@ -205,7 +195,7 @@ describe("memory", () => {
   beforeEach(async () => {
     await begin();
     emptyBytes = ask.residentBytes(pid);
-  }, patience.timeout);
+  });
   afterEach(end);
   const expectGrowthBelow = (bytes: number): void => {
     expect(ask.residentBytes(pid) - emptyBytes).toBeLessThan(bytes + slack);
@@ -218,7 +208,7 @@ describe("memory", () => {
   ].map((each) => JSON.stringify(each));
   const value = (number: number): Buffer => Buffer.alloc(1_000_000, number);
 
-  test("unread watches share the bytes of equal events", patience, async () => {
+  test("unread watches share the bytes of equal events", async () => {
     const client = flood({ streamWindowBytes: 100 });
     for (let place = 0; place < 1_500; place++) client.send(client.open(ask.watchPath), ask.watchBytes("k"));
     await client.ping();
@@ -227,7 +217,7 @@ describe("memory", () => {
     await served();
   });
 
-  test("unread watches keep at most the common limit and one event each", patience, async () => {
+  test("unread watches keep at most the common limit and one event each", async () => {
     const count = 300;
     const client = flood({ streamWindowBytes: 100 });
     // With different ids, so that no two responses are equal.
@@ -239,29 +229,25 @@ describe("memory", () => {
     await served();
   });
 
-  test(
-    "watches of a long past that nobody reads: no turn is spent on all of them, and each holds one part",
-    patience,
-    async () => {
-      const count = 200;
-      for (let number = 0; number < 20; number++) await ask.put(neighbour, "k", value(number));
-      const client = flood({ streamWindowBytes: 100 });
-      for (let place = 0; place < count; place++) client.send(client.open(ask.watchPath), ask.watchBytes("k", 0n, 1));
-      // Each put waits for one turn. After seven seconds it would be refused.
-      for (let round = 0; round < 50; round++) await served();
-      expectGrowthBelow(count * (defaultMemberConfig.watchBytesPerReplyMax + mib));
-      // A client that reads gets all events.
-      const reader = flood();
-      let events = 0;
-      reader.onMessage = (_stream, message) => {
-        events += ask.summarizeWatchReply(message).events;
-      };
-      reader.send(reader.open(ask.watchPath), ask.watchBytes("k", 0n, 1));
-      await reader.until(() => events === 20);
-    },
-  );
+  test("watches of a long past that nobody reads: no turn is spent on all of them, and each holds one part", async () => {
+    const count = 200;
+    for (let number = 0; number < 20; number++) await ask.put(neighbour, "k", value(number));
+    const client = flood({ streamWindowBytes: 100 });
+    for (let place = 0; place < count; place++) client.send(client.open(ask.watchPath), ask.watchBytes("k", 0n, 1));
+    // Each put waits for one turn. After seven seconds it would be refused.
+    for (let round = 0; round < 50; round++) await served();
+    expectGrowthBelow(count * (defaultMemberConfig.watchBytesPerReplyMax + mib));
+    // A client that reads gets all events.
+    const reader = flood();
+    let events = 0;
+    reader.onMessage = (_stream, message) => {
+      events += ask.summarizeWatchReply(message).events;
+    };
+    reader.send(reader.open(ask.watchPath), ask.watchBytes("k", 0n, 1));
+    await reader.until(() => events === 20);
+  });
 
-  test("unread responses are refused above the limit, and other clients are served", patience, async () => {
+  test("unread responses are refused above the limit, and other clients are served", async () => {
     await ask.put(neighbour, "k", value(1));
     const client = flood({ streamWindowBytes: 0 });
     const refused: unknown[] = [];
@@ -278,40 +264,36 @@ describe("memory", () => {
     // Nothing stays counted after the client is gone.
     client.resetConnection();
     const other = flood({ streamWindowBytes: 0 });
-    await eventually(async () => {
+    await waitUntil(async () => {
       const stream = other.call(ask.rangePath, ask.rangeBytes("k"));
       await other.ping();
       return other.answerOf(stream).status === undefined;
     }, "somebody else may leave an answer");
   });
 
-  test(
-    "a burst of large reads: no more of their answers is kept than the bound, and calls between them are answered",
-    patience,
-    async () => {
-      await ask.put(neighbour, "k", value(1));
-      const client = flood({ streamWindowBytes: 0 });
-      const refused: unknown[] = [];
-      client.onEnd = (_stream, { status, text }) => refused.push([status, text]);
-      for (let place = 0; place < 700; place++) client.call(ask.rangePath, ask.rangeBytes("k"));
-      await eventually(async () => {
-        await served();
-        return refused.length >= 700 - 300;
-      }, "answers beyond the bound are refused");
-      expect(refused.filter((each) => !refusals.includes(JSON.stringify(each)))).toEqual([]);
-      expectGrowthBelow(resourceLimits.bytesMax);
-      // A client that reads gets all responses, while the other one keeps what it was given.
-      const reader = flood();
-      let messages = 0;
-      reader.onMessage = (_stream, message) => {
-        messages += Number(message.length > 1_000_000);
-      };
-      for (let place = 0; place < 100; place++) reader.call(ask.rangePath, ask.rangeBytes("k"));
-      await reader.until(() => messages === 100);
-    },
-  );
+  test("a burst of large reads: no more of their answers is kept than the bound, and calls between them are answered", async () => {
+    await ask.put(neighbour, "k", value(1));
+    const client = flood({ streamWindowBytes: 0 });
+    const refused: unknown[] = [];
+    client.onEnd = (_stream, { status, text }) => refused.push([status, text]);
+    for (let place = 0; place < 700; place++) client.call(ask.rangePath, ask.rangeBytes("k"));
+    await waitUntil(async () => {
+      await served();
+      return refused.length >= 700 - 300;
+    }, "answers beyond the bound are refused");
+    expect(refused.filter((each) => !refusals.includes(JSON.stringify(each)))).toEqual([]);
+    expectGrowthBelow(resourceLimits.bytesMax);
+    // A client that reads gets all responses, while the other one keeps what it was given.
+    const reader = flood();
+    let messages = 0;
+    reader.onMessage = (_stream, message) => {
+      messages += Number(message.length > 1_000_000);
+    };
+    for (let place = 0; place < 100; place++) reader.call(ask.rangePath, ask.rangeBytes("k"));
+    await reader.until(() => messages === 100);
+  });
 
-  test("incomplete requests are refused above the limit, and other clients are served", patience, async () => {
+  test("incomplete requests are refused above the limit, and other clients are served", async () => {
     const client = flood();
     const refused: unknown[] = [];
     client.onEnd = (_stream, { status, text }) => refused.push([status, text]);
@@ -330,7 +312,7 @@ describe("memory", () => {
     await served();
   });
 
-  test("calls without a request are refused above the limit with a code that allows a retry", patience, async () => {
+  test("calls without a request are refused above the limit with a code that allows a retry", async () => {
     const client = flood();
     const resets: (number | undefined)[] = [];
     client.onEnd = (_stream, { reset }) => resets.push(reset);
@@ -343,7 +325,7 @@ describe("memory", () => {
     expect(new Set(resets)).toEqual(new Set([7]));
     expectGrowthBelow(resourceLimits.callsMax * 2_048);
     client.resetConnection();
-    await eventually(
+    await waitUntil(
       () =>
         served().then(
           () => true,

@@ -22,7 +22,7 @@ describe("three members", () => {
   beforeAll(async () => {
     cluster = await startCluster(3);
     await cluster.ready();
-  }, 60_000);
+  });
   afterAll(() => cluster.close());
 
   async function call<Answer>(position: number, path: string, body: object): Promise<Answer> {
@@ -65,7 +65,7 @@ describe("three members", () => {
     await call(1, "kv/put", { key: btoa("k"), value: btoa("w") });
     const of = (each: Status): readonly string[] => [each.raftTerm, each.leader];
     expect((await statuses()).map(of)).toEqual(before.map(of));
-  }, 60_000);
+  });
 });
 
 test("a member accepts all terms that it can have missed, and a new member accepts any term", () => {

@@ -11,8 +11,6 @@ import * as ask from "../../kit/flood-calls.ts";
 import { FloodClient } from "../../kit/flood-client.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 
-const patience = { timeout: 120_000 };
-
 describe("a member", () => {
   let cluster: RealCluster;
   let port: number;
@@ -22,7 +20,7 @@ describe("a member", () => {
     await cluster.ready();
     port = cluster.clientPorts[0] ?? 0;
     neighbour = new FloodClient(port);
-  }, patience.timeout);
+  });
   afterAll(async () => {
     neighbour.resetConnection();
     await cluster.close();
@@ -40,17 +38,13 @@ describe("a member", () => {
     ["a window beyond 31 bits", 3, [8, 0, 0, hex("7fffffff")], "a window is too large"],
     ["a header block that is no HPACK", 9, [1, 5, 1, hex("80")], expect.any(String)],
     ["a stream with an even number", 1, [1, 5, 2, hex("838684")], "the stream id of a request must be odd"],
-  ])(
-    "%s ends the connection by code %i, and no other",
-    patience,
-    async (_what, code, [type, flags, streamId, payload], text) => {
-      const client = new FloodClient(port);
-      client.frame(type, flags, streamId, payload);
-      await client.closed();
-      expect(client.goAway).toEqual({ code, text });
-      await served();
-    },
-  );
+  ])("%s ends the connection by code %i, and no other", async (_what, code, [type, flags, streamId, payload], text) => {
+    const client = new FloodClient(port);
+    client.frame(type, flags, streamId, payload);
+    await client.closed();
+    expect(client.goAway).toEqual({ code, text });
+    await served();
+  });
 
   test.each<[string, string, Buffer, number, RegExp]>([
     ["no protobuf", ask.rangePath, hex("0a ff"), 13, /^grpc: error unmarshalling request: /],
@@ -77,20 +71,16 @@ describe("a member", () => {
       12,
       /^unknown method Nothing for service etcdserverpb.KV$/,
     ],
-  ])(
-    "a message with %s is refused in words, and the connection goes on",
-    patience,
-    async (_what, path, message, code, words) => {
-      const client = new FloodClient(port);
-      const { status, text } = await client.unary(path, message);
-      expect([status, text]).toEqual([code, expect.stringMatching(words)]);
-      await ask.put(client, "same connection", "1");
-      client.resetConnection();
-      await served();
-    },
-  );
+  ])("a message with %s is refused in words, and the connection goes on", async (_what, path, message, code, words) => {
+    const client = new FloodClient(port);
+    const { status, text } = await client.unary(path, message);
+    expect([status, text]).toEqual([code, expect.stringMatching(words)]);
+    await ask.put(client, "same connection", "1");
+    client.resetConnection();
+    await served();
+  });
 
-  test("a request one byte larger than may be replicated is refused as etcd does", patience, async () => {
+  test("a request one byte larger than may be replicated is refused as etcd does", async () => {
     const client = new FloodClient(port);
     const { path, encodeRequest } = unaryCalls.put;
     const request = { type: "put", key: new Uint8Array([1]), value: new Uint8Array(1_572_865), lease: 0n } as const;
@@ -102,7 +92,7 @@ describe("a member", () => {
     client.resetConnection();
   });
 
-  test("a client that sends too many pings is disconnected", patience, async () => {
+  test("a client that sends too many pings is disconnected", async () => {
     const client = new FloodClient(port);
     client.send(client.open(ask.watchPath), ask.watchBytes("k"));
     const pinging = async (): Promise<void> => {
@@ -113,22 +103,18 @@ describe("a member", () => {
     await served();
   });
 
-  test(
-    "connections of silent clients are closed; a client that answers pings keeps its connection",
-    patience,
-    async () => {
-      const streams = (): Promise<number> => ask.metric(port, "etcd_debugging_mvcc_watch_stream_total");
-      const before = await streams();
-      const silent = Array.from({ length: 50 }, () => new FloodClient(port, { isSilent: true }));
-      const answering = new FloodClient(port);
-      for (const client of [...silent, answering]) client.send(client.open(ask.watchPath), ask.watchBytes("k"));
-      await Promise.all(silent.map((client) => client.closed()));
-      while ((await streams()) > before + 1) await new Promise((resolve) => setTimeout(resolve, 50));
-      expect([answering.isClosed, answering.pings > 0]).toEqual([false, true]);
-      answering.resetConnection();
-      await served();
-    },
-  );
+  test("connections of silent clients are closed; a client that answers pings keeps its connection", async () => {
+    const streams = (): Promise<number> => ask.metric(port, "etcd_debugging_mvcc_watch_stream_total");
+    const before = await streams();
+    const silent = Array.from({ length: 50 }, () => new FloodClient(port, { isSilent: true }));
+    const answering = new FloodClient(port);
+    for (const client of [...silent, answering]) client.send(client.open(ask.watchPath), ask.watchBytes("k"));
+    await Promise.all(silent.map((client) => client.closed()));
+    while ((await streams()) > before + 1) await new Promise((resolve) => setTimeout(resolve, 50));
+    expect([answering.isClosed, answering.pings > 0]).toEqual([false, true]);
+    answering.resetConnection();
+    await served();
+  });
 });
 
 describe("a member that may open few files", () => {
@@ -139,61 +125,56 @@ describe("a member that may open few files", () => {
     const script = `ulimit -n ${limit} && exec "${process.execPath}" "${builtProgram}" etcd "$@"`;
     cluster = await startCluster(1, [], { shell: script });
     await cluster.ready();
-  }, patience.timeout);
+  });
   afterAll(() => cluster.close());
 
-  test(
-    "keeps those it needs: connections beyond are closed, and there is room again when others go",
-    patience,
-    async () => {
-      const port = cluster.clientPorts[0] ?? 0;
-      const member = cluster.members[0];
-      const first = new FloodClient(port);
-      await ask.put(first, "a", "1");
-      const places = limit - reservedDescriptors;
-      const greeting = Buffer.concat([
-        Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
-        Buffer.from("000000040000000000", "hex"),
-      ]);
-      const sockets = Array.from({ length: places + 100 }, () => connect({ port, host: "127.0.0.1" }));
-      const outcomes = await Promise.all(
-        sockets.map((socket) => {
-          socket.write(greeting);
-          return new Promise<string>((resolve) => {
-            socket.once("data", () => resolve("taken"));
-            socket.once("error", () => resolve("closed"));
-            socket.once("close", () => resolve("closed"));
-          });
-        }),
+  test("keeps those it needs: connections beyond are closed, and there is room again when others go", async () => {
+    const port = cluster.clientPorts[0] ?? 0;
+    const member = cluster.members[0];
+    const first = new FloodClient(port);
+    await ask.put(first, "a", "1");
+    const places = limit - reservedDescriptors;
+    const greeting = Buffer.concat([
+      Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+      Buffer.from("000000040000000000", "hex"),
+    ]);
+    const sockets = Array.from({ length: places + 100 }, () => connect({ port, host: "127.0.0.1" }));
+    const outcomes = await Promise.all(
+      sockets.map((socket) => {
+        socket.write(greeting);
+        return new Promise<string>((resolve) => {
+          socket.once("data", () => resolve("taken"));
+          socket.once("error", () => resolve("closed"));
+          socket.once("close", () => resolve("closed"));
+        });
+      }),
+    );
+    expect(outcomes.filter((outcome) => outcome === "taken")).toHaveLength(places - 1);
+    expect(member?.log).toContain("too many client connections");
+    // The next segment of the log needs one more descriptor: write until there is one.
+    for (let number = 0; number < 5; number++) await ask.put(first, "a", Buffer.alloc(1_000_000));
+    for (const socket of sockets) socket.destroy();
+    const isTaken = async (): Promise<boolean> => {
+      const client = new FloodClient(port);
+      const isServed = await client.ping().then(
+        () => true,
+        () => false,
       );
-      expect(outcomes.filter((outcome) => outcome === "taken")).toHaveLength(places - 1);
-      expect(member?.log).toContain("too many client connections");
-      // The next segment of the log needs one more descriptor: write until there is one.
-      for (let number = 0; number < 5; number++) await ask.put(first, "a", Buffer.alloc(1_000_000));
-      for (const socket of sockets) socket.destroy();
-      const isTaken = async (): Promise<boolean> => {
-        const client = new FloodClient(port);
-        const isServed = await client.ping().then(
-          () => true,
-          () => false,
-        );
-        client.resetConnection();
-        return isServed;
-      };
-      while (!(await isTaken()));
-      first.resetConnection();
-    },
-  );
+      client.resetConnection();
+      return isServed;
+    };
+    while (!(await isTaken()));
+    first.resetConnection();
+  });
 
   // With 48 descriptors not even the program's modules can be loaded.
   test.each([reservedDescriptors, 48])(
     "does not start when it may open %i files, less than it needs itself",
-    patience,
     async (files) => {
       const script = `ulimit -n ${files} && exec "${process.execPath}" "${builtProgram}" etcd "$@"`;
       const other = await startCluster(1, [], { shell: script });
       try {
-        expect(await other.members[0]?.ended(60_000)).toEqual({ exitCode: 1, signal: null });
+        expect(await other.members[0]?.ended()).toEqual({ exitCode: 1, signal: null });
         expect(other.members[0]?.log).toContain(
           `file descriptor limit of etcd process is too low; please set higher than ${reservedDescriptors} (ulimit -n), not ${files}"`,
         );

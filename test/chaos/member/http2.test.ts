@@ -38,7 +38,7 @@ describe("HTTP over HTTP/2", () => {
   };
 
   test("probes, metrics and errors are answered as over HTTP/1.1", async () => {
-    await expect.poll(async () => (await send("/version")).body, { timeout: 60_000 }).not.toContain("not_decided");
+    await expect.poll(async () => (await send("/version")).body).not.toContain("not_decided");
     for (const path of ["/version", "/health", "/readyz", "/nothing", "/v3/nothing", "//version"]) {
       const plain = await fetch(`http://127.0.0.1:${cluster.clientPorts[0]}${path}`, { redirect: "manual" });
       const { head, body } = await send(path);

@@ -8,6 +8,7 @@ import { afterEach, expect, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
 import { noLease, utf8Encode } from "../../../core/index.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 let cluster: RealCluster | undefined;
 let client: EtcdClient | undefined;
@@ -19,7 +20,7 @@ afterEach(async () => {
 async function put(key: string): Promise<string> {
   const request = { type: "put", key: utf8Encode(key), value: utf8Encode("any"), lease: noLease } as const;
   const flags = { prevKv: false, ignoreValue: false, ignoreLease: false };
-  const result = await client?.call({ ...request, ...flags }, { timeoutMs: 15_000 }).result;
+  const result = await client?.call({ ...request, ...flags }, { timeoutMs: waitMsMax }).result;
   return result?.type === "reply" ? result.reply.answer.type : JSON.stringify(result);
 }
 

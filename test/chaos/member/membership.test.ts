@@ -185,7 +185,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     expect(await member.ended()).toEqual({ exitCode: 0, signal: null });
     const again = await etcdctl(cluster.endpoints, ["member", "remove", id]);
     expect(again.stderr).toContain("etcdserver: member not found");
-  }, 150_000);
+  });
 
   test("a failed member is replaced, and a member that was removed while offline stops when it returns", async () => {
     const cluster = await start(3);
@@ -207,7 +207,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     expect(await dead.ended()).toEqual({ exitCode: 0, signal: null });
     await dead.logged(removedText);
     expect(await memberList(cluster.endpoints)).toHaveLength(3);
-  }, 150_000);
+  });
 
   test("one member grows to two; a learner catches up and is promoted", async () => {
     const cluster = await start(1);
@@ -236,7 +236,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     done(await etcdctl(`127.0.0.1:${place.clientPort}`, ["put", "k", "w"]));
     expect(await healthOf(place)).toBe("serving");
     expect((await memberList(cluster.endpoints)).map((columns) => columns[5])).toEqual(["false", "false"]);
-  }, 120_000);
+  });
 
   test("a member moves to other addresses", async () => {
     const cluster = await start(3);
@@ -268,7 +268,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     await again.logged("serving client traffic insecurely");
     done(await etcdctl(`127.0.0.1:${cluster.clientPorts[1]}`, ["put", "k", "v"]));
     expect(again.log).not.toContain("connect to different peer URLs");
-  }, 120_000);
+  });
 
   test("a leader can remove itself, and the others continue", async () => {
     const cluster = await start(3);
@@ -282,7 +282,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     // A write that a follower sent to the stopping leader may be lost, so the first one may time out.
     await newLeader({ ...cluster, endpoints: rest.join(",") });
     done(await etcdctl(rest.join(","), ["put", "k", "v"]));
-  }, 120_000);
+  });
 
   test("a write at a follower after the leader crashed waits for the next leader", async () => {
     const cluster = await start(3);
@@ -295,7 +295,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     await asked.logged("lost TCP streaming connection with remote peer");
     // Within etcdctl's default timeout and without a retry.
     done(await etcdctl(port, ["put", "k", "w"]));
-  }, 120_000);
+  });
 
   test("leadership is transferred on request and before the leader stops", async () => {
     const cluster = await start(3);
@@ -318,7 +318,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     expect(refused).toEqual([]);
     expect(longestMs).toBeLessThan(5_000);
     done(await etcdctl(rest.join(","), ["put", "k", "v"]));
-  }, 120_000);
+  });
 });
 
 describe.skipIf(whyNoEtcdctl() !== undefined)("starts that must not join", () => {
@@ -343,5 +343,5 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("starts that must not join", () =>
     const double = joinAs(cluster, { ...place, name: "m2b" }, initialCluster.replace("m2=", "m2b="));
     expect(await double.ended()).toEqual({ exitCode: 1, signal: null });
     await double.logged("has already been bootstrapped");
-  }, 120_000);
+  });
 });

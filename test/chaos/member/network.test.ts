@@ -18,7 +18,7 @@ import {
 } from "../../../core/index.ts";
 import { networkSuite } from "../../contract/network.suite.ts";
 import { answerTo, frameOf, greetingOf, uint32 } from "../../kit/peer-frames.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 import { End, quietMs, RealNetwork, sleep } from "../drill/real-network.ts";
 
 networkSuite({ name: "TCP links", open: () => new RealNetwork().open() });
@@ -122,9 +122,8 @@ describe("links", () => {
   test("a member of another cluster is refused, and both sides log it", async () => {
     const { lines, log } = recordingLog();
     const [one, two] = await pair(log, true);
-    await until(
+    await waitUntil(
       () => lines.some((line) => line.includes("request sent was ignored")),
-      5_000,
       () => lines.join("\n"),
     );
     for (let number = 1; number < 5; number++) {
@@ -163,63 +162,38 @@ describe("links", () => {
     const socket = connect(two.number, "127.0.0.1");
     socket.on("error", () => {});
     await new Promise<void>((resolve) => socket.end(half.subarray(0, half.length - 3), resolve));
-    await until(
-      () => one.connected === 1,
-      5_000,
-      () => "connection",
-    );
+    await waitUntil(() => one.connected === 1, "connection");
     one.send(heartbeat(4));
-    await until(
-      () => two.received.length > 0,
-      5_000,
-      () => "message",
-    );
+    await waitUntil(() => two.received.length > 0, "message");
     expect(two.received).toEqual([heartbeat(4)]);
   });
 
   test("a member that starts late or restarts is connected again", async () => {
     const [one, two] = await pair();
-    await until(
-      () => one.connected === 1,
-      5_000,
-      () => "connection",
-    );
+    await waitUntil(() => one.connected === 1, "connection");
     const number = two.number;
     await two.stop();
-    await until(
-      () => one.connected === 0,
-      5_000,
-      () => "loss of the connection",
-    );
+    await waitUntil(() => one.connected === 0, "loss of the connection");
     await sleep(2_000);
     const again = new End(second);
     again.number = number;
     ends.push(again);
     await again.start(new Map([[first, "127.0.0.1:1"]]));
     const from = Date.now();
-    await until(
-      () => one.connected === 1,
-      5_000,
-      () => "connection",
-    );
+    await waitUntil(() => one.connected === 1, "connection");
     expect(Date.now() - from).toBeLessThan(1_000);
     one.send(heartbeat(9));
-    await until(
-      () => again.received.length === 1,
-      5_000,
-      () => "message",
-    );
+    await waitUntil(() => again.received.length === 1, "message");
   });
 
   test("a member whose URLs changed is reached at its old address until it listens at the new one", async () => {
     const [one, two] = await pair();
     const arrives = async (to: End, number: number): Promise<void> => {
-      await until(
+      await waitUntil(
         () => {
           one.send(heartbeat(number));
           return to.received.length > 0;
         },
-        5_000,
         () => `heartbeat ${number}`,
       );
     };
@@ -235,7 +209,7 @@ describe("links", () => {
     one.send(heartbeat(2));
     await sleep(10 * quietMs);
     one.send(heartbeat(3));
-    await sleep(quietMs);
+    await waitUntil(() => two.received.length >= 2, "both heartbeats");
     expect(two.received).toEqual([heartbeat(2), heartbeat(3)]);
     await two.stop();
     await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
@@ -247,29 +221,20 @@ describe("links", () => {
     const elsewhere = new End(second);
     ends.push(elsewhere);
     await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
-    await until(
-      () => one.connected === 1,
-      5_000,
-      () => "no connection",
-    );
+    await waitUntil(() => one.connected === 1, "no connection");
     one.moved(second, `127.0.0.1:${elsewhere.number}`);
-    await until(
+    await waitUntil(
       () => {
         one.send(heartbeat(1));
         return elsewhere.received.length > 0;
       },
-      5_000,
       () => `nothing arrived, ${two.received.length} at the old place`,
     );
   });
 
   test("a large message arrives whole", async () => {
     const [one, two] = await pair();
-    await until(
-      () => one.connected === 1,
-      5_000,
-      () => "connection",
-    );
+    await waitUntil(() => one.connected === 1, "connection");
     const chunk: SnapshotChunk = {
       type: "snapshotChunk",
       from: first,
@@ -284,11 +249,7 @@ describe("links", () => {
       bytes: Uint8Array.from({ length: 3_000_000 }, (_none, position) => position % 251),
     };
     one.send(chunk);
-    await until(
-      () => two.received.length === 1,
-      10_000,
-      () => "message",
-    );
+    await waitUntil(() => two.received.length === 1, "message");
     const [received] = two.received;
     expect(received?.type === "snapshotChunk" && Buffer.compare(received.bytes, chunk.bytes)).toBe(0);
   });
@@ -309,11 +270,7 @@ describe("links", () => {
     await one.start(new Map([[second, `127.0.0.1:${port}`]]), { queuedBytesMax: 1024 * 1024 });
     one.dial();
     try {
-      await until(
-        () => one.connected === 1 && accepted.length === 1,
-        5_000,
-        () => "connection",
-      );
+      await waitUntil(() => one.connected === 1 && accepted.length === 1, "connection");
       const chunk = (number: number): PeerMessage => ({
         type: "snapshotChunk",
         from: first,
@@ -337,9 +294,8 @@ describe("links", () => {
       const socket = accepted[0] as Socket;
       socket.on("data", (piece: Buffer) => pieces.push(piece));
       socket.resume();
-      await until(
+      await waitUntil(
         () => chunksIn(Buffer.concat(pieces)).at(-1) === last,
-        10_000,
         () => `chunk ${last}`,
       );
       const chunks = chunksIn(Buffer.concat(pieces));

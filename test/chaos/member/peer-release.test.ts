@@ -10,7 +10,7 @@ import { PeerNetwork } from "../../../chaos/member/network.ts";
 import { releaseProblem } from "../../../chaos/member/peers/release.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
 import { clusterIdOf, decodePeerMessage, encodePeerMessage, memberIdOf } from "../../../core/index.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 test.each([
   ["3.6.14", "3.6.0", true],
@@ -55,9 +55,8 @@ async function member(id: bigint, release: string, peers: { readonly [id: string
     port.destroy();
   });
   const logged = (text: string): Promise<void> =>
-    until(
+    waitUntil(
       () => lines.some((line) => line.includes(text)),
-      10_000,
       () => `"${text}" in ${lines.join("\n")}`,
     );
   return { network, number, logged, lines };

@@ -19,7 +19,7 @@ import {
   type SnapshotChunk,
   termOf,
 } from "../../../core/index.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const [own, other] = [memberIdOf(1n), memberIdOf(2n)];
 const lines: { readonly text: string; readonly fields: LogFields }[] = [];
@@ -89,27 +89,18 @@ describe("a connection", () => {
       `127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`,
     );
     network?.start();
-    await until(
-      () => network?.connected === 1,
-      30_000,
-      () => "the connection",
-    );
+    await waitUntil(() => network?.connected === 1, "the connection");
     const chunk: SnapshotChunk = {
       ...{ type: "snapshotChunk", from: own, to: other, term: termOf(1), transferId: 1, snapshotIndex: indexOf(5) },
       ...{ snapshotTerm: termOf(1), configuration: { voters: [own, other], outgoing: [], learners: [] } },
       ...{ chunk: 0, last: true, bytes: new Uint8Array(16 * 1024 * 1024) },
     };
     network?.send(chunk);
-    await until(
+    await waitUntil(
       () => told("closed connection to a peer that reads nothing"),
-      30_000,
       () => JSON.stringify(lines),
     );
-    await until(
-      () => network?.connected === 0,
-      30_000,
-      () => "the end of the connection",
-    );
+    await waitUntil(() => network?.connected === 0, "the end of the connection");
   });
 });
 
@@ -123,16 +114,15 @@ test("a connection without answers is replaced at growing intervals, because a b
   const address = listening.address();
   await begin({}, `127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`);
   network?.start();
-  await until(
+  await waitUntil(
     () => acceptedMs.length === 3,
-    30_000,
     () => `three connections, not ${acceptedMs.length}`,
   );
   listening.close();
   const [first = 0, second = 0, third = 0] = acceptedMs;
   expect(second - first).toBeGreaterThan(1_900);
   expect(third - second).toBeGreaterThan(3_900);
-}, 40_000);
+});
 
 test("timeouts below five seconds are raised to five seconds with a warning, as in etcd", () => {
   const read = readFlags(["--raft-read-timeout=1s", "--raft-write-timeout=9s"], {}, []);
@@ -172,9 +162,8 @@ describe("the prober", () => {
   test("logs why the last connection attempt failed", async () => {
     await begin({}, "127.0.0.1:1");
     network?.start();
-    await until(
+    await waitUntil(
       () => told("prober detected unhealthy status"),
-      15_000,
       () => JSON.stringify(lines),
     );
     expect(lines.find(({ text }) => text === "prober detected unhealthy status")?.fields).toMatchObject({
@@ -182,5 +171,5 @@ describe("the prober", () => {
     });
     const unknown = Object.assign(new Error("something else"), { code: "EOTHER" });
     expect(dialError("h:1", unknown)).toBe("dial tcp h:1: something else");
-  }, 30_000);
+  });
 });

@@ -11,7 +11,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { type Answer, type Header, noLease, type Request } from "../../../core/index.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
-import { type RealCluster, RealMember, startCluster, until } from "../../kit/real-members.ts";
+import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const text = (value: string): Uint8Array => new Uint8Array(Buffer.from(value));
 
@@ -48,16 +49,19 @@ class PlainClient {
       );
     });
   }
-  async put(key: string, value: string): Promise<void> {
-    await this.call({
-      type: "put",
-      key: text(key),
-      value: text(value),
-      lease: noLease,
-      prevKv: false,
-      ignoreValue: false,
-      ignoreLease: false,
-    });
+  async put(key: string, value: string, metadata: { [name: string]: string } = {}): Promise<void> {
+    await this.call(
+      {
+        type: "put",
+        key: text(key),
+        value: text(value),
+        lease: noLease,
+        prevKv: false,
+        ignoreValue: false,
+        ignoreLease: false,
+      },
+      metadata,
+    );
   }
   /** Repeats a put until it is acknowledged: a write sent to a killed leader is lost without an answer. */
   async putSurely(key: string, value: string): Promise<void> {
@@ -372,18 +376,15 @@ describe("ends", () => {
         for (let number = 0; running; number++) {
           const key = `${life}/${writer}/${number}`;
           try {
-            await client.put(key, key);
+            // A call that waited for a connection to the killed member would run until its deadline.
+            await client.put(key, key, { wait: "no" });
             acknowledged.push(key);
           } catch {
             return;
           }
         }
       });
-      await until(
-        () => acknowledged.length > 300,
-        20_000,
-        () => "writes",
-      );
+      await waitUntil(() => acknowledged.length > 300, "writes");
       memberAt(0).signal("SIGKILL");
       await memberAt(0).ended();
       running = false;
@@ -392,7 +393,7 @@ describe("ends", () => {
       memberAt(0).start();
       await cluster.ready(life + 1);
       const reader = clientOf(0);
-      for (const key of acknowledged) expect(await reader.get(key, true)).toBe(key);
+      expect(await Promise.all(acknowledged.map((key) => reader.get(key, true)))).toEqual(acknowledged);
     }
   });
 
@@ -457,9 +458,8 @@ describe("ends", () => {
     await Promise.all([memberAt(1).end("SIGKILL"), memberAt(2).end("SIGKILL")]);
     // A serializable read needs no other member.
     expect(await client.get("k", true)).toBe("v");
-    await until(
+    await waitUntil(
       () => memberAt(0).log.includes("lost leader"),
-      20_000,
       () => memberAt(0).log,
     );
     await expect(client.call(rangeOf("k", false), { hasleader: "true" })).rejects.toMatchObject({
@@ -490,7 +490,7 @@ describe("ends", () => {
       "[+]serializable_read ok\n[+]data_corruption ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n",
     ]);
     await expect
-      .poll(() => get("/version"), { timeout: 60_000, interval: 50 })
+      .poll(() => get("/version"), { interval: 50 })
       .toEqual([200, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}']);
     expect(await get("/nothing")).toEqual([404, "404 page not found\n"]);
     const [, metrics] = await get("/metrics");

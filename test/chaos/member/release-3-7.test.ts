@@ -139,7 +139,7 @@ test("metrics show the duration of requests by type, and the new feature gates",
 });
 
 test("a snapshot of a cluster with version 3.7 names only 3.6", async () => {
-  await expect.poll(() => page("/version"), { timeout: 60_000 }).toContain('"etcdcluster":"3.7.0"');
+  await expect.poll(() => page("/version")).toContain('"etcdcluster":"3.7.0"');
   const path = join(cluster.directory, "backup.db");
   await ctl("snapshot", "save", path);
   const file = new SnapshotFile(path);

@@ -10,7 +10,8 @@ import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { tryLock } from "../../../chaos/member/bootstrap/lock.ts";
 import { type Log, silentLog } from "../../../chaos/member/log/log.ts";
 import { openServiceManager } from "../../../chaos/member/service-manager.ts";
-import { RealMember, until } from "../../kit/real-members.ts";
+import { RealMember } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 let directory: string;
 beforeAll(() => {
@@ -83,7 +84,7 @@ describe("systemd", () => {
         next ??= systemd.read();
         return next !== undefined;
       };
-      await until(isWatched, 30_000, () => "a message for the watchdog");
+      await waitUntil(isWatched, "a message for the watchdog");
       expect(next).toBe("WATCHDOG=1");
     } finally {
       systemd.close();

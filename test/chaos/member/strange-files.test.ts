@@ -23,6 +23,7 @@ import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { RealMember } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 const keys = Array.from({ length: 40 }, (_, position) => `key-${position}`);
 let home = "";
@@ -36,13 +37,13 @@ beforeAll(async () => {
   await served(member, async (client) => {
     for (const key of keys) expect((await client.call(putOf(key, `of ${key}`), callOptions).result).type).toBe("reply");
   });
-}, 60_000);
+});
 afterAll(async () => {
   for (const member of members) await member.close();
   rmSync(home, { recursive: true });
 });
 
-const callOptions = { timeoutMs: 10_000 };
+const callOptions = { timeoutMs: waitMsMax };
 
 function memberOn(name: string): RealMember {
   const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`) as [string, string];

@@ -13,7 +13,7 @@ import { openSignedTokens, SignedTokens, TokenChecker } from "../../../chaos/mem
 import { readTokenOptions } from "../../../chaos/member/flags/token-options.ts";
 import { StartError } from "../../../chaos/member/start-error.ts";
 import { requestIdOf } from "../../../core/index.ts";
-import { until } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const rethrow = (error: unknown): never => {
   throw error;
@@ -215,9 +215,8 @@ describe("signed tokens", () => {
     const bad: CallOptions = { requireLeader: false, credential: { type: "token", token: "x.1" } };
     const to: UnaryAnswer = { answer: () => {}, fail: () => {} };
     const heardAll = (count: number): Promise<void> =>
-      until(
+      waitUntil(
         () => heard.length >= count,
-        30_000,
         () => `${count} events: ${JSON.stringify(heard)}`,
       );
     const giveUp = checker.unary("/a", new Uint8Array(), good, to);

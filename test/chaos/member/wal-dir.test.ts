@@ -62,7 +62,7 @@ const count = async (): Promise<number> =>
   });
 
 async function refusedWith(member: RealMember): Promise<string> {
-  expect((await member.ended(50_000)).exitCode).toBe(1);
+  expect((await member.ended()).exitCode).toBe(1);
   return member.log;
 }
 

@@ -4,7 +4,8 @@
  */
 import { createHash, randomBytes } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type RealCluster, startCluster, until } from "../../kit/real-members.ts";
+import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 import { WebSocketClient } from "../../kit/web-socket-client.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -54,21 +55,12 @@ describe("a WebSocket", () => {
     }
     expect(await openStreams()).toBe(1);
     client.socket.write(client.frame(8, Buffer.from([3, 232])));
-    await until(
-      () => client.ended,
-      10_000,
-      () => "the connection to end",
-    );
+    await waitUntil(() => client.ended, "the connection to end");
     expect(await openStreams()).toBe(0);
   });
 
   const key = (): string => randomBytes(16).toString("base64");
-  const ended = (client: WebSocketClient): Promise<void> =>
-    until(
-      () => client.ended,
-      10_000,
-      () => "the connection to end",
-    );
+  const ended = (client: WebSocketClient): Promise<void> => waitUntil(() => client.ended, "the connection to end");
 
   test("accepts JSON values that span text and binary messages", async () => {
     const client = new WebSocketClient(port, "/v3/watch", key());
