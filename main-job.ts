@@ -5,7 +5,7 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
-import { drillPlans, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
+import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
 import { probeMachine } from "./chaos/drill/machine/probe-machine.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
 import { type CampaignRun, writeCampaign } from "./reports/campaign.ts";
@@ -28,8 +28,8 @@ interface Flags {
 }
 
 const drilled = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
-/** Shorter than with `faultline drill`, because `npm start` should end after about two minutes. */
-const drillMs = 12_000;
+/** Shorter than with `faultline drill`, but long enough for every seed to make and end one fault. */
+const drillMs = 14_000;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
@@ -123,7 +123,7 @@ async function drill(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Pr
     .map((scenario) => ({ ...scenario, durationMs: { ...scenario.durationMs, real: drillMs } }))
     .map((scenario) => generateDrill(scenario, flags.seed));
   process.stderr.write(`drilling real processes: ${drilled.join(", ")}\n`);
-  await drillPlans(chosen, {
+  await drillSideBySide(chosen, {
     target,
     machine: await probeMachine(target, "proxy"),
     out: flags.out,

@@ -1,6 +1,5 @@
 /*
- * Runs plans on real processes, one after the other. Each gets a run directory and a verdict from the same checks as in
- * the simulator.
+ * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 import { join } from "node:path";
 import { writeCampaign } from "../../reports/campaign.ts";
@@ -51,9 +50,34 @@ export const generateDrill = (scenario: Scenario, seed: number): Plan =>
 export async function drillPlans(plans: readonly Plan[], options: DrillOptions): Promise<void> {
   for (const plan of plans) {
     if (options.signal.aborted) return;
-    const { failure, ...done } = await drillOne(plan, options);
-    options.onRun(done);
-    if (failure !== undefined) throw failure;
+    await drillSideBySide([plan], options);
+  }
+}
+
+/**
+ * Runs the plans at the same time, each on its own cluster, and reports them in order when all have ended. Several plans
+ * need the network `proxy`.
+ *
+ * @throws as {@link drillPlans}, with the error of the first plan that has one
+ */
+export async function drillSideBySide(plans: readonly Plan[], options: DrillOptions): Promise<void> {
+  const progress = new Progress();
+  const beganMs = performance.now();
+  const [first] = plans;
+  const what = plans.length === 1 ? `${first?.scenario} seed ${first?.seed}` : `${plans.length} drills`;
+  const timer = setInterval(
+    () => progress.show(`${what}: ${Math.round((performance.now() - beganMs) / 1_000)} s`),
+    100,
+  );
+  const outcomes = await Promise.allSettled(plans.map((plan) => drillOne(plan, options)));
+  clearInterval(timer);
+  progress.clear();
+  for (const outcome of outcomes) {
+    if (outcome.status === "fulfilled") options.onRun({ run: outcome.value.run, directory: outcome.value.directory });
+  }
+  for (const outcome of outcomes) {
+    if (outcome.status === "rejected") throw outcome.reason;
+    if (outcome.value.failure !== undefined) throw outcome.value.failure;
   }
 }
 
@@ -94,8 +118,6 @@ async function drillOne(
     const made = RunDirectory.create(join(out, name), plan);
     return { directory: made, history: made.openHistory() };
   });
-  const progress = new Progress();
-  const beganMs = performance.now();
   const failing = new AbortController();
   let failure: unknown;
   const record = (body: () => void): void => {
@@ -107,10 +129,7 @@ async function drillOne(
       failing.abort();
     }
   };
-  const flush = setInterval(() => {
-    record(() => history.flush());
-    progress.show(`${plan.scenario} seed ${plan.seed}: ${Math.round((performance.now() - beganMs) / 1_000)} s`);
-  }, 100);
+  const flush = setInterval(() => record(() => history.flush()), 100);
   const repeat = repeatOf(plan, options, directory.path);
   try {
     const { failure: clusterFailure, ...checked } = await runOrFail(plan, {
@@ -136,7 +155,6 @@ async function drillOne(
     return { run, directory: directory.path, failure: clusterFailure };
   } finally {
     clearInterval(flush);
-    progress.clear();
     record(() => history.close());
   }
 }
