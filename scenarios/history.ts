@@ -50,7 +50,7 @@ export interface PutOperation {
   readonly value: string;
   readonly lease?: string;
   readonly prevKv?: boolean;
-  /** The key must exist, and keeps its value or its lease. Only programs under test send these. */
+  /** The key must exist, and keeps its value or its lease. */
   readonly ignoreValue?: true;
   readonly ignoreLease?: true;
 }

@@ -31,7 +31,7 @@ const number = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
 const leaseMax = 2n ** 63n - 1n;
 /** 1..2^63−1. With 0 the member would choose the id, but the plan has to know it. */
-const lease: Shape = (value, place) =>
+export const lease: Shape = (value, place) =>
   typeof value === "string" && /^[0-9]{1,19}$/.test(value) && BigInt(value) > 0n && BigInt(value) <= leaseMax
     ? undefined
     : { place, problem: `${describeValue(value)} is not a lease id`, remedy: "write a decimal string in 1..2^63−1" };
@@ -99,7 +99,10 @@ const compare = byTag(
 const branch = listOf(later(() => kvOperation));
 const kvShapes: { readonly [op: string]: Shape } = {
   range,
-  put: objectOf({ op, key: bytes, value: bytes }, { lease, prevKv: trueOrFalse }),
+  put: objectOf(
+    { op, key: bytes, value: bytes },
+    { lease, prevKv: trueOrFalse, ignoreValue: trueOrFalse, ignoreLease: trueOrFalse },
+  ),
   deleteRange: objectOf({ op, key: bytes }, { rangeEnd: bytes, prevKv: trueOrFalse }),
   txn: objectOf({ op, compares: listOf(compare), success: branch, failure: branch }),
 };
@@ -118,7 +121,7 @@ const change = oneOfTexts([
 const withPassword = objectOf({ op, change, user: name, password: name });
 const withRole = objectOf({ op, change, user: name, role: name });
 const right = oneOfTexts(["read", "write", "readWrite"]);
-const authShapes: { readonly [change: string]: Shape } = {
+export const authShapes: { readonly [change: string]: Shape } = {
   enable: objectOf({ op, change }),
   addUser: withPassword,
   changePassword: withPassword,
@@ -129,7 +132,8 @@ const authShapes: { readonly [change: string]: Shape } = {
   revokeRange: objectOf({ op, change, role: name, key: bytes }, { rangeEnd: bytes }),
 };
 
-const operation = byTag("op", {
+/** By the name of the operation. */
+export const operationShapes: Fields = {
   ...kvShapes,
   compact: objectOf({ op, revisionBack: revision }, { physical: trueOrFalse }),
   leaseGrant: objectOf({ op, lease, ttlSeconds: wholeNumber({ min: 1, max: 9_000_000_000 }) }),
@@ -140,7 +144,8 @@ const operation = byTag("op", {
   look: objectOf({ op, at: oneOfTexts(statusTopics) }),
   auth: byTag("change", authShapes),
   login: objectOf({ op, user: name, password: name }),
-});
+};
+const operation = byTag("op", operationShapes);
 
 // ---- faults ----------------------------------------------------------------------------------------------------
 

@@ -32,7 +32,7 @@ export interface KvState {
 export type KvResult =
   | { readonly ok: true; readonly state: KvState; readonly answer: OperationAnswer }
   | { readonly ok: false; readonly refusal: KvRefusal };
-export type KvRefusal = "compacted" | "futureRevision" | "leaseNotFound" | "leaseExists";
+export type KvRefusal = "compacted" | "futureRevision" | "leaseNotFound" | "leaseExists" | "keyNotFound";
 
 export const emptyKvState = (startRevision: number): KvState => ({
   revision: startRevision,
@@ -79,8 +79,7 @@ export function applyKv(state: KvState, operation: Operation): KvResult {
 /** Ends a lease by revoke or expiry. All its keys are deleted in one revision. */
 export function endLease(state: KvState, lease: string): KvState {
   const revision = state.revision + 1;
-  const keys = [...contents(state, state.revision).values()].filter((kv) => kv.lease === lease).map((kv) => kv.key);
-  const changes = keys.sort(byText).map((key): KvChange => ({ revision, key, kv: undefined }));
+  const changes = keysOfLease(state, lease).map((key): KvChange => ({ revision, key, kv: undefined }));
   return {
     ...state,
     leases: state.leases.filter((other) => other !== lease),
@@ -89,16 +88,30 @@ export function endLease(state: KvState, lease: string): KvState {
   };
 }
 
-/** Returns the key-values at that revision, in key order. */
-function contents(state: KvState, revision: number): ReadonlyMap<string, HistoryKeyValue> {
+type Keys = { readonly key: string; readonly rangeEnd?: string };
+export const allKeys = { key: "\0", rangeEnd: "\0" } as const;
+
+/** Returns the key-values of these keys at that revision, in key order. */
+export function contents({ changes, revision }: Pick<KvState, "changes" | "revision">, keys: Keys): HistoryKeyValue[] {
+  if (keys.rangeEnd === undefined) {
+    const kv = changes.findLast((change) => change.key === keys.key && change.revision <= revision)?.kv;
+    return kv === undefined ? [] : [kv];
+  }
   const found = new Map<string, HistoryKeyValue>();
-  for (const change of state.changes) {
+  for (const change of changes) {
     if (change.revision > revision) break;
+    if (!isInside(change.key, keys)) continue;
     if (change.kv === undefined) found.delete(change.key);
     else found.set(change.key, change.kv);
   }
-  return new Map([...found.entries()].sort(([a], [b]) => byText(a, b)));
+  return [...found.values()].sort((a, b) => byText(a.key, b.key));
 }
+
+/** Returns the keys that are attached to the lease, in key order. */
+export const keysOfLease = (state: KvState, lease: string): string[] =>
+  contents(state, allKeys)
+    .filter((kv) => kv.lease === lease)
+    .map((kv) => kv.key);
 
 const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
@@ -106,7 +119,7 @@ const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 function applyRequest(state: KvState, operation: KvOperation): KvResult {
   const work = new Execution(state);
   const plan = new Map<TxnOperation, boolean>();
-  evaluateCompares(operation, contents(state, state.revision), plan);
+  evaluateCompares(operation, state, plan);
   const refusal = refusalOf(operation, state, plan);
   if (refusal !== undefined) return { ok: false, refusal };
   const answer = work.execute(operation, plan);
@@ -114,11 +127,7 @@ function applyRequest(state: KvState, operation: KvOperation): KvResult {
 }
 
 /** Evaluates all compares, including those of inner transactions, on the state before the request. */
-function evaluateCompares(
-  operation: KvOperation,
-  before: ReadonlyMap<string, HistoryKeyValue>,
-  plan: Map<TxnOperation, boolean>,
-): void {
+function evaluateCompares(operation: KvOperation, before: KvState, plan: Map<TxnOperation, boolean>): void {
   if (operation.op !== "txn") return;
   const succeeded = operation.compares.every((compare) => holds(compare, before));
   plan.set(operation, succeeded);
@@ -138,7 +147,11 @@ function refusalOf(
     }
     case "put": {
       const lease = operation.lease ?? "0";
-      return lease === "0" || state.leases.includes(lease) ? undefined : "leaseNotFound";
+      const ofLease = lease === "0" || state.leases.includes(lease) ? undefined : "leaseNotFound";
+      const needsKey = operation.ignoreValue === true || operation.ignoreLease === true;
+      const ofKey = needsKey && contents(state, operation).length === 0 ? "keyNotFound" : undefined;
+      // Inside a transaction, etcd checks the key first.
+      return plan.size > 0 ? (ofKey ?? ofLease) : (ofLease ?? ofKey);
     }
     case "deleteRange":
       return undefined;
@@ -153,8 +166,8 @@ function refusalOf(
   }
 }
 
-function holds(compare: CompareOperation, kvs: ReadonlyMap<string, HistoryKeyValue>): boolean {
-  const inside = [...kvs.values()].filter((kv) => isInside(kv.key, compare));
+function holds(compare: CompareOperation, state: KvState): boolean {
+  const inside = contents(state, compare);
   return inside.length === 0 ? holdsFor(compare, undefined) : inside.every((kv) => holdsFor(compare, kv));
 }
 
@@ -176,7 +189,7 @@ function holdsFor(compare: CompareOperation, kv: HistoryKeyValue | undefined): b
   }[compare.result];
 }
 
-function isInside(key: string, range: { readonly key: string; readonly rangeEnd?: string }): boolean {
+export function isInside(key: string, range: Keys): boolean {
   if (range.rangeEnd === undefined || range.rangeEnd === "") return key === range.key;
   return key >= range.key && (range.rangeEnd === "\0" || key < range.rangeEnd);
 }
@@ -199,8 +212,8 @@ class Execution {
     return this.#changed ? this.#state.revision + 1 : this.#state.revision;
   }
 
-  #now(): ReadonlyMap<string, HistoryKeyValue> {
-    return contents({ ...this.#state, changes: this.#changes }, this.#revision());
+  #read(keys: Keys, revision = this.#revision()): HistoryKeyValue[] {
+    return contents({ changes: this.#changes, revision }, keys);
   }
 
   execute(operation: KvOperation, plan: ReadonlyMap<TxnOperation, boolean>): OperationAnswer {
@@ -208,15 +221,15 @@ class Execution {
       case "range":
         return this.#range(operation);
       case "put": {
-        const old = this.#now().get(operation.key);
+        const [old] = this.#read(operation);
         const revision = this.#state.revision + 1;
         this.#change(operation.key, {
           key: operation.key,
-          value: operation.value,
+          value: (operation.ignoreValue === true ? old : operation)?.value ?? "",
           createRevision: old?.createRevision ?? revision,
           modRevision: revision,
           version: (old?.version ?? 0) + 1,
-          lease: operation.lease ?? "0",
+          lease: (operation.ignoreLease === true ? old : operation)?.lease ?? "0",
         });
         return operation.prevKv === true && old !== undefined ? { op: "put", prevKv: old } : { op: "put" };
       }
@@ -242,7 +255,7 @@ class Execution {
   }
 
   #delete(operation: DeleteRangeOperation): OperationAnswer {
-    const found = [...this.#now().values()].filter((kv) => isInside(kv.key, operation));
+    const found = this.#read(operation);
     for (const kv of found) this.#change(kv.key, undefined);
     const answer = { op: "deleteRange", deleted: found.length } as const;
     return operation.prevKv === true ? { ...answer, prevKvs: found } : answer;
@@ -250,8 +263,7 @@ class Execution {
 
   #range(operation: RangeOperation): OperationAnswer {
     const past = (operation.revision ?? 0) > 0;
-    const kvs = past ? contents(this.#state, operation.revision ?? 0) : this.#now();
-    const inside = [...kvs.values()].filter((kv) => isInside(kv.key, operation));
+    const inside = this.#read(operation, past ? operation.revision : undefined);
     const count = inside.length;
     if (operation.countOnly === true) return { op: "range", kvs: [], count, more: false };
     const limit = (operation.limit ?? 0) > 0 ? (operation.limit ?? 0) : Number.POSITIVE_INFINITY;

@@ -78,7 +78,7 @@ test("other folders enter core only through its index", () => {
     file.imports
       .map((specifier) => resolveImport(file, specifier))
       .filter((target) => target.startsWith("core/") && !target.startsWith("core/wire/"))
-      .filter((target) => target !== "core/index.ts" && target !== "core/raft-only.ts")
+      .filter((target) => !["core/index.ts", "core/raft-only.ts", "core/store-only.ts"].includes(target))
       .map((target) => `${file.path} imports ${target}`),
   );
   expect(found).toEqual([]);
@@ -111,7 +111,7 @@ const modules: readonly (readonly string[])[] = [
   ["server"],
   ["member"],
   ["start"],
-  ["wire", "index", "raft-only"],
+  ["wire", "index", "raft-only", "store-only"],
 ];
 
 test("each module of core imports only earlier modules", () => {

@@ -20,11 +20,11 @@ import type { Outbox } from "../outbox.ts";
 import type { Proposals } from "../proposals.ts";
 
 export interface QuotaOptions {
-  readonly raft: RaftView;
+  readonly raft: Pick<RaftView, "id" | "leaderId">;
   readonly machine: StateMachine;
   readonly backend: Backend;
   readonly config: MemberConfig;
-  readonly proposals: Proposals;
+  readonly proposals: Pick<Proposals, "propose">;
   readonly outbox: Outbox;
 }
 

@@ -1,0 +1,122 @@
+/*
+ * Compares the answers to writes and to reads of keys with those of the model.
+ */
+import type { Answer, RefusalName } from "../../../core/index.ts";
+import type { Applied } from "../../../core/store-only.ts";
+import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scenarios/history.ts";
+import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
+import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";
+import type { Committed } from "../committed-log.ts";
+import type { MemberView } from "../context.ts";
+import { isDataCommand, type ModelState } from "../model/state.ts";
+import type { Command, FilteredRange, KeyRead } from "../operations.ts";
+import { idOfMember, recordOf } from "../requests.ts";
+import { expectSame, expectSameHash, show } from "./expect.ts";
+
+export type Result =
+  | { readonly ok: true; readonly revision: number; readonly answer: Answer }
+  | { readonly ok: false; readonly refusal: RefusalName };
+
+/** Call it when `member.state` is the state after the entry. */
+export function checkApplied(member: MemberView, { entry, command, outcome }: Committed, applied: Applied): void {
+  const { result } = applied;
+  const refusal = result?.ok === false ? result.refusal : undefined;
+  const revision = member.machine.store.currentRevision;
+  member.run.trace?.(
+    `${member.name} applies entry ${entry.index}, ${command === undefined ? `the start of term ${entry.term}` : show(command)}: ${refusal ?? `revision ${revision}`}`,
+  );
+  if (command === undefined) return;
+  const reconfigured = entry.kind === "configuration" && outcome.refusal === undefined;
+  expectSame(member, "wrong-answer", {
+    of: command,
+    expected: { refusal: outcome.refusal, revision: outcome.state.kv.revision, reconfigured },
+    actual: { refusal, revision, reconfigured: applied.reconfigured },
+  });
+  if (outcome.answer !== undefined && isDataCommand(command)) {
+    compare(member, command, { ok: true, state: outcome.state.kv, answer: outcome.answer }, result);
+  } else if (result?.ok === true) {
+    const expected = {
+      ...result.answer,
+      ...fieldsOfAnswer(command, member.cluster.log.stateAt(entry.index - 1), outcome.state),
+    };
+    expectSame(member, "wrong-answer", { of: command, expected, actual: result.answer });
+  }
+}
+
+/** The fields of an operator's answer that depend on the state. */
+function fieldsOfAnswer(command: Command, before: ModelState, after: ModelState): object {
+  switch (command.op) {
+    case "login":
+      return { user: command.user, authRevision: after.auth.revision };
+    case "alarm": {
+      const isNamed = command.action === "activate" || after.alarms.length < before.alarms.length;
+      return { alarms: isNamed ? [{ memberId: idOfMember(command.id), alarm: command.alarm }] : [] };
+    }
+    case "changeMembers":
+    case "moveMember":
+      return { members: after.cluster.members.map(recordOf) };
+    case "downgrade":
+      return { version: `3.${after.cluster.version}` };
+    default:
+      // All other answers only confirm the command.
+      return {};
+  }
+}
+
+/** @param kv the model at the time when the read began */
+export function checkRead(member: MemberView, read: KeyRead, kv: KvState, result: Result): void {
+  if (read.op === "hashKv") checkHash(member, read.revision, kv, result);
+  else if (read.op === "filteredRange")
+    compare(member, { ...read.range, ...read.filter }, readFiltered(kv, read), result);
+  else compare(member, read, applyKv(kv, read), result);
+}
+
+function compare(member: MemberView, operation: UnaryOperation, model: KvResult, result: Result | undefined): void {
+  const expected = model.ok
+    ? { revision: model.state.revision, answer: withoutUnreadLeases(operation, model.answer) }
+    : model.refusal;
+  const actual = result?.ok
+    ? {
+        revision: result.revision,
+        answer: answerOf(operation, result.answer, member.run.keyValues) ?? "responses that do not fit the request",
+      }
+    : result?.refusal;
+  member.run.trace?.(`${member.name} answers ${show(actual)}`);
+  expectSame(member, "wrong-answer", { of: operation, expected, actual });
+}
+
+/** As in etcd 3.7, a read of keys only omits their leases, unless it sorts by value. */
+function withoutUnreadLeases<Body extends OperationAnswer>(operation: Operation | undefined, answer: Body): Body {
+  if (operation?.op === "txn" && answer.op === "txn") {
+    const branch = answer.succeeded ? operation.success : operation.failure;
+    return { ...answer, responses: answer.responses.map((inner, at) => withoutUnreadLeases(branch[at], inner)) };
+  }
+  const omits = operation?.op === "range" && operation.keysOnly === true && operation.sortTarget !== "value";
+  return omits && answer.op === "range" ? { ...answer, kvs: answer.kvs.map((kv) => ({ ...kv, lease: "0" })) } : answer;
+}
+
+/** The filter applies before the limit, and does not change the count. */
+function readFiltered(kv: KvState, { range, filter }: FilteredRange): KvResult {
+  if (Object.values(filter).every((bound) => bound === 0)) return applyKv(kv, range);
+  const all = applyKv(kv, { ...range, limit: 0 });
+  if (!all.ok || all.answer.op !== "range") return all;
+  const isWithin = (revision: number, min = 0, max = 0): boolean => revision >= min && (max === 0 || revision <= max);
+  const passes = ({ modRevision, createRevision }: HistoryKeyValue): boolean =>
+    isWithin(modRevision, filter.minModRevision, filter.maxModRevision) &&
+    isWithin(createRevision, filter.minCreateRevision, filter.maxCreateRevision);
+  const kvs = all.answer.kvs.filter(passes);
+  const limit = range.limit || kvs.length;
+  return { ...all, answer: { ...all.answer, kvs: kvs.slice(0, limit), more: kvs.length > limit } };
+}
+
+function checkHash(member: MemberView, revision: number, kv: KvState, result: Result): void {
+  const readable = applyKv(kv, { op: "range", key: "\0", revision });
+  const subject = { hashRevision: revision || kv.revision, compactRevision: kv.compactRevision || -1 };
+  const hash = result.ok && result.answer.type === "hashKv" ? result.answer.hash : undefined;
+  const actual = result.ok ? result.answer : result.refusal;
+  member.run.trace?.(`${member.name} answers ${show(actual)}`);
+  const expected = readable.ok ? { type: "hashKv", hash, ...subject } : readable.refusal;
+  expectSame(member, "wrong-answer", { of: { op: "hashKv", revision }, expected, actual });
+  if (hash !== undefined)
+    expectSameHash(member, `revision ${subject.hashRevision} with compact revision ${kv.compactRevision}`, hash);
+}

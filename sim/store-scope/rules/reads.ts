@@ -1,0 +1,85 @@
+/*
+ * Runs the reads of one member in slices. However many writes and compactions happen meanwhile, the answer must show the
+ * state at which the read began.
+ */
+import { assert, clusterIdOf, memberIdOf, type Request, type RequestId, requestIdOf } from "../../../core/index.ts";
+import { LongReads, Outbox } from "../../../core/store-only.ts";
+import type { KvState } from "../../../scenarios/model/kv.ts";
+import type { MemberView } from "../context.ts";
+import type { KeyRead } from "../operations.ts";
+import { checkRead } from "./answers.ts";
+import { fail } from "./expect.ts";
+
+export const outboxOf = ({ config, machine }: MemberView): Outbox =>
+  new Outbox({ clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), term: () => machine.appliedTerm, config });
+
+export class Reads {
+  readonly #member: MemberView;
+  readonly #outbox: Outbox;
+  readonly #longReads: LongReads;
+  readonly #unanswered = new Map<RequestId, { readonly read: KeyRead; kv: KvState }>();
+  #lastId = 0;
+
+  constructor(member: MemberView) {
+    this.#member = member;
+    this.#outbox = outboxOf(member);
+    this.#longReads = new LongReads({ machine: member.machine, outbox: this.#outbox, config: member.config });
+  }
+
+  get isBusy(): boolean {
+    return this.#unanswered.size > 0;
+  }
+
+  begin(read: KeyRead, request: Request): void {
+    const { machine, state, run } = this.#member;
+    assert(
+      request.type === "range" || request.type === "txn" || request.type === "hashKv",
+      "a read of keys has such a request",
+    );
+    if (request.type === "range" && request.rangeEnd === undefined) {
+      checkRead(this.#member, read, state.kv, machine.range(request));
+      return;
+    }
+    const requestId = requestIdOf(++this.#lastId);
+    this.#unanswered.set(requestId, { read, kv: state.kv });
+    this.#longReads.serve({ requestId, request, credential: undefined, startedMs: run.nowMs });
+  }
+
+  abandonOldest(): void {
+    const [oldest] = this.#unanswered.keys();
+    if (oldest === undefined) return;
+    this.#unanswered.delete(oldest);
+    this.#longReads.clientGone(oldest);
+  }
+
+  /** Gives the reads the slices of one step, and checks the answers. */
+  advance(): void {
+    if (!this.isBusy) return;
+    this.#longReads.advance();
+    for (const ready of this.#longReads.takeReady()) {
+      // A read that had to wait begins again.
+      this.#waiting(ready.requestId).kv = this.#member.state.kv;
+      this.#longReads.serve(ready);
+    }
+    for (const output of this.#outbox.take()) {
+      if (output.type !== "reply") continue;
+      const { requestId, reply } = output;
+      const { read, kv } = this.#waiting(requestId);
+      this.#unanswered.delete(requestId);
+      checkRead(
+        this.#member,
+        read,
+        kv,
+        reply.ok ? { ok: true, revision: reply.header.revision, answer: reply.answer } : reply,
+      );
+    }
+    this.#outbox.beginStep();
+  }
+
+  #waiting(requestId: RequestId): { readonly read: KeyRead; kv: KvState } {
+    return (
+      this.#unanswered.get(requestId) ??
+      fail(this.#member, "wrong-answer", `read ${requestId} is served, but no client waits for it`)
+    );
+  }
+}

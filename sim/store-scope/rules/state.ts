@@ -1,0 +1,176 @@
+/*
+ * Compares the state of a member with the model. This finds a wrong state before a request depends on it.
+ */
+import {
+  type BackendReader,
+  compareBytes,
+  emptyBytes,
+  mainRevisionOf,
+  textOfBytes,
+  utf8Encode,
+} from "../../../core/index.ts";
+import { allKeys, contents } from "../../../scenarios/model/kv.ts";
+import { requestOf } from "../../../scenarios/session/convert.ts";
+import type { MemberView } from "../context.ts";
+import { incoming, isDowngradeOver, nextVersion } from "../model/cluster.ts";
+import type { Grant } from "../model/users.ts";
+import { idOfMember, recordOf, releaseOfMinor } from "../requests.ts";
+import { checkRead } from "./answers.ts";
+import { expectSame, expectSameHash } from "./expect.ts";
+
+export function checkState(member: MemberView): void {
+  checkKeys(member);
+  checkUsers(member);
+  checkAlarms(member);
+  checkCluster(member);
+}
+
+const readAll = requestOf({ op: "range", ...allKeys });
+
+function checkKeys(member: MemberView): void {
+  const { machine, run, state } = member;
+  const { store, lessor } = machine;
+  const { kv } = state;
+  const kvs = contents(kv, allKeys);
+  const read = readAll.type === "range" ? store.range(readAll) : undefined;
+  expectSame(member, "wrong-state", {
+    of: "the key space",
+    expected: { revision: kv.revision, compactRevision: kv.compactRevision, kvs, liveKeys: kvs.length },
+    actual: {
+      revision: store.currentRevision,
+      compactRevision: store.compactRevision,
+      kvs: read?.ok && run.keyValues.ofAll(read.answer.keyValues),
+      liveKeys: store.liveKeyCount,
+    },
+  });
+  const answer = { type: "hashKv", ...machine.runningHash() } as const;
+  checkRead(member, { op: "hashKv", revision: 0 }, kv, { ok: true, revision: kv.revision, answer });
+  for (const { revision, hash } of store.compactionHashes)
+    expectSameHash(member, `the compaction at ${revision}`, hash);
+  // A write in progress has attached or detached only some of its keys.
+  if (machine.isApplying) return;
+  const keysOf = (lease: string): string[] => kvs.filter((each) => each.lease === lease).map(({ key }) => key);
+  expectSame(member, "wrong-state", {
+    of: "the keys of each lease",
+    expected: Object.fromEntries(kv.leases.map((lease) => [lease, keysOf(lease)])),
+    actual: Object.fromEntries(lessor.leaseIds.map((id) => [id, lessor.keysOf(id).sort()])),
+  });
+}
+
+const inByteOrder = (names: Iterable<string>): string[] =>
+  [...names].sort((a, b) => compareBytes(utf8Encode(a), utf8Encode(b)));
+const byRange = (a: Grant, b: Grant): number => ((a.key === b.key ? a.rangeEnd < b.rangeEnd : a.key < b.key) ? -1 : 1);
+const grantsOfRoot: readonly Grant[] = [{ right: "readWrite", key: "", rangeEnd: "\0" }];
+
+function checkUsers(member: MemberView): void {
+  const { auth } = member.machine;
+  const { enabled, revision, users, roles } = member.state.auth;
+  const expectedUser = (name: string) => {
+    const { password, roles: own = [] } = users.get(name) ?? {};
+    return { name, passwordHash: password, noPassword: password === "", roles: inByteOrder(own) };
+  };
+  const expectedRole = (name: string) => ({
+    name,
+    grants: name === "root" ? grantsOfRoot : roles.get(name)?.toSorted(byRange),
+  });
+  const actualRole = (name: string) => ({
+    name,
+    grants: auth
+      .permissionsOf(name)
+      ?.map(({ type, key, rangeEnd = emptyBytes }) => ({
+        right: type,
+        key: textOfBytes(key),
+        rangeEnd: textOfBytes(rangeEnd),
+      })),
+  });
+  expectSame(member, "wrong-state", {
+    of: "users and roles",
+    expected: {
+      enabled,
+      revision,
+      users: inByteOrder(users.keys()).map(expectedUser),
+      roles: inByteOrder(roles.keys()).map(expectedRole),
+    },
+    actual: {
+      enabled: auth.enabled,
+      revision: auth.revision,
+      users: auth.userNames.map((name) => auth.user(name)),
+      roles: auth.roleNames.map(actualRole),
+    },
+  });
+  expectSameHash(member, `users and roles at index ${member.machine.appliedIndex}`, auth.hash());
+}
+
+function checkAlarms(member: MemberView): void {
+  const expected = member.state.alarms
+    .toSorted((a, b) => a.id - b.id || (a.alarm === "noSpace" ? -1 : 1))
+    .map(({ id, alarm }) => ({ memberId: idOfMember(id), alarm }));
+  expectSame(member, "wrong-state", { of: "the alarms", expected, actual: member.machine.alarms.records });
+}
+
+export function checkCluster(member: MemberView): void {
+  const { membership, cluster } = member.machine;
+  const model = member.state.cluster;
+  const { voters, learners, outgoing } = membership.configuration;
+  expectSame(member, "wrong-state", {
+    of: "the member list",
+    expected: {
+      ...incoming(model),
+      outgoing: model.outgoing,
+      removed: model.removed,
+      members: model.members.map(recordOf),
+    },
+    actual: {
+      voters: voters.map(Number),
+      learners: learners.map(Number),
+      outgoing: outgoing.map(Number),
+      removed: model.removed.filter((id) => membership.isRemoved(idOfMember(id))),
+      members: membership.records,
+    },
+  });
+  const ids = membership.records.map(({ memberId }) => memberId);
+  expectSame(member, "wrong-state", {
+    of: "the minor versions",
+    expected: {
+      cluster: model.version,
+      members: model.members.map(({ id }) => model.memberVersions.get(id)),
+      next: nextVersion(model),
+      downgrade: model.downgradeTo !== undefined && releaseOfMinor(model.downgradeTo),
+      isDowngradeOver: isDowngradeOver(model),
+    },
+    actual: {
+      cluster: cluster.version?.minor,
+      members: ids.map((id) => cluster.memberVersion(id)?.minor),
+      next: cluster.decide(ids)?.minor,
+      downgrade: cluster.downgrade.enabled && cluster.downgrade.targetVersion,
+      isDowngradeOver: cluster.isDowngradeOver(ids),
+    },
+  });
+}
+
+/**
+ * After a compaction has finished, a member stores only what a read or a watch can still ask for. Of the changes up to
+ * the compact revision, that is the last one of each key, unless it is a deletion before that revision.
+ */
+export function checkCompacted(member: MemberView, backend: BackendReader): void {
+  const { changes, compactRevision } = member.state.kv;
+  const last = new Map(
+    changes.filter(({ revision }) => revision <= compactRevision).map((change) => [change.key, change]),
+  );
+  const kept = changes.filter((change) => {
+    if (change.revision > compactRevision) return true;
+    return last.get(change.key) === change && (change.kv !== undefined || change.revision === compactRevision);
+  });
+  const stored: number[] = [];
+  backend.scan("key", { from: emptyBytes, to: undefined }, (key) => stored.push(mainRevisionOf(key)) > 0);
+  const { keyCount, compactedPhysically } = member.machine.store;
+  expectSame(member, "wrong-state", {
+    of: "the history after all compactions",
+    expected: {
+      compactedTo: compactRevision || -1,
+      revisions: kept.map(({ revision }) => revision),
+      keysInMemory: new Set(kept.map(({ key }) => key)).size,
+    },
+    actual: { compactedTo: compactedPhysically, revisions: stored, keysInMemory: keyCount },
+  });
+}

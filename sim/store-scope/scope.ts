@@ -1,0 +1,37 @@
+/*
+ * The store scope: keys, transactions, watches, leases, compaction and users against reference models, without Raft.
+ */
+import type { StepPlan } from "../../scenarios/step-plan.ts";
+import { runSteps } from "../steps/run-steps.ts";
+import type { SmallScope, WorldStart } from "../steps/small-scope.ts";
+import { generateSetup } from "./generate/setup.ts";
+import type { StoreSetup, StoreStep } from "./plan.ts";
+import { setupShape, stepShape } from "./plan-shape.ts";
+import { toCluster } from "./to-cluster.ts";
+import { StoreWorld } from "./world.ts";
+
+export const storeScope: SmallScope<StoreSetup, StoreStep> = {
+  name: "store",
+  setupShape,
+  stepShape,
+  generateSetup,
+  start: (options) => new StoreWorld(options),
+  toCluster: (plan, attempt) => toCluster(plan, revisionsOf(plan), attempt),
+};
+
+/** Runs the plan, and returns for each step the revision that the model has for its member before it. */
+function revisionsOf(plan: StepPlan<StoreSetup, StoreStep>): readonly number[] {
+  const revisions: number[] = [];
+  let world: StoreWorld | undefined;
+  const start = (options: WorldStart<StoreSetup>): StoreWorld => {
+    world = new StoreWorld(options);
+    return world;
+  };
+  const onStep = (): void => {
+    const step = plan.steps[revisions.length];
+    if (step !== undefined && world !== undefined)
+      revisions.push(world.revisionAt("member" in step ? step.member : "n1"));
+  };
+  runSteps({ ...storeScope, start }, plan, { onStep });
+  return revisions;
+}
