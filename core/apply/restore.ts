@@ -17,6 +17,7 @@ import type { MemberRecord } from "../request.ts";
 import { createLog, type LogIdentity } from "../storage/log-store.ts";
 import { installedAtName } from "../storage/snapshot.ts";
 import { type Command, encodeCommand } from "./command.ts";
+import { jointKey } from "./joint.ts";
 import { StateMachine } from "./state-machine.ts";
 
 /** A request in the log of another server that its backend does not contain yet. */
@@ -48,6 +49,8 @@ export const logPlaceKeys: readonly string[] = ["consistent_index", "term", "con
  */
 export function restoreState({ backend, config, logged, members, bumpRevisions }: Restoration): Revision {
   assert(members.length > 0, "a restored cluster has members");
+  // A snapshot from the middle of a membership change names outgoing voters. Without them, no leader could be elected.
+  backend.delete("cluster", jointKey);
   const machine = new StateMachine({ backend, config, bootstrapMembers: members });
   assert(machine.appliedIndex === 0, "a restored state has no place in a log yet");
   const base = baseOf(members);
