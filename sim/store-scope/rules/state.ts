@@ -75,13 +75,11 @@ function checkUsers(member: MemberView): void {
   });
   const actualRole = (name: string) => ({
     name,
-    grants: auth
-      .permissionsOf(name)
-      ?.map(({ type, key, rangeEnd = emptyBytes }) => ({
-        right: type,
-        key: textOfBytes(key),
-        rangeEnd: textOfBytes(rangeEnd),
-      })),
+    grants: auth.permissionsOf(name)?.map(({ type, key, rangeEnd = emptyBytes }) => ({
+      right: type,
+      key: textOfBytes(key),
+      rangeEnd: textOfBytes(rangeEnd),
+    })),
   });
   expectSame(member, "wrong-state", {
     of: "users and roles",
