@@ -5,7 +5,7 @@
 import type { HistoryEvent } from "../history.ts";
 import { type Decision, decideLinearizable, fitReads } from "./linearizable/linearizable.ts";
 import { compileHistory } from "./operations/compile-history.ts";
-import type { CompactHistory } from "./operations/operations.ts";
+import type { ClusterEvent, CompactHistory } from "./operations/operations.ts";
 import { buildLog, type RevisionLog } from "./revision-log.ts";
 import { checkReads, mayDependOnOrder, staleReadsOf } from "./stale-reads.ts";
 import type { CheckBudget, CheckResult, Violation } from "./verdict.ts";
@@ -56,12 +56,12 @@ export interface Compaction {
   readonly at: number;
 }
 
-function compactionsOf(events: readonly HistoryEvent[], history: CompactHistory): Compaction[] {
+function compactionsOf(history: CompactHistory): Compaction[] {
   const found: Compaction[] = [];
   for (const op of history.ops) {
     if (op.step.kind === "compact" && op.outcome !== "failed") found.push({ revision: op.step.revision, at: op.call });
   }
-  for (const [at, event] of events.entries()) {
+  for (const { at, event } of history.clusterEvents) {
     if (event.type === "autoCompaction") found.push({ revision: event.revision, at });
   }
   return found;
@@ -71,7 +71,7 @@ export class CheckContext {
   readonly events: readonly HistoryEvent[];
   readonly options: Required<CheckOptions>;
   readonly budget: CheckBudget;
-  #quiet: HistoryEvent | undefined;
+  #quiet: ClusterEvent | undefined;
   #history: CompactHistory | undefined;
   #decision: Decision | undefined;
   #log: RevisionLog | undefined;
@@ -90,10 +90,11 @@ export class CheckContext {
 
   /** The time since which nothing is broken: when everything was last healed, or the start of the final phase. */
   get quietMs(): number | undefined {
+    const { clusterEvents } = this.history;
     this.#quiet ??=
-      this.events.findLast((event) => event.type === "fault" && event.fault === "healAll") ??
-      this.events.find((event) => event.type === "phase" && event.phase === "final");
-    return this.#quiet === undefined || this.#quiet.type === "meta" ? undefined : this.#quiet.atMs;
+      clusterEvents.findLast(({ event }) => event.type === "fault" && event.fault === "healAll") ??
+      clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "final");
+    return this.#quiet?.event.atMs;
   }
 
   get decision(): Decision {
@@ -115,7 +116,7 @@ export class CheckContext {
 
   /** Every compaction that may have happened: requested by a client whose call did not fail, or started by a member. */
   get compactions(): readonly Compaction[] {
-    this.#compactions ??= compactionsOf(this.events, this.history);
+    this.#compactions ??= compactionsOf(this.history);
     return this.#compactions;
   }
 

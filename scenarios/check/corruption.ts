@@ -2,17 +2,17 @@
  * Checks the CORRUPT alarm. It must be raised for every member whose stored data was changed by a fault, and for no
  * other member. Once a member reports it, no later write may be accepted.
  */
-import type { AlarmsEvent, HistoryEvent } from "../history.ts";
+import type { AlarmsEvent } from "../history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { compareText, mayWrite } from "./operations/operations.ts";
+import { type ClusterEvent, compareText, mayWrite } from "./operations/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkCorruption(context: CheckContext): CheckResult {
   const { events, history } = context;
-  const changed = changedMembers(events);
+  const changed = changedMembers(history.clusterEvents);
   const alarmed = new Set<string>();
   let raisedAt = events.length;
-  for (const [at, event] of events.entries()) {
+  for (const { at, event } of history.clusterEvents) {
     if (event.type !== "alarms") continue;
     for (const member of corruptOf(event)) {
       alarmed.add(member);
@@ -48,9 +48,9 @@ export function checkCorruption(context: CheckContext): CheckResult {
 const corruptOf = ({ alarms }: AlarmsEvent): readonly string[] =>
   alarms.flatMap(({ member, alarm }) => (alarm === "corrupt" ? [member] : []));
 
-function changedMembers(events: readonly HistoryEvent[]): ReadonlySet<string> {
+function changedMembers(events: readonly ClusterEvent[]): ReadonlySet<string> {
   const changed = new Set<string>();
-  for (const event of events) {
+  for (const { event } of events) {
     if (event.type !== "fault" || event.result !== "done") continue;
     if (event.fault === "flipValue") for (const member of event.members) changed.add(member);
   }

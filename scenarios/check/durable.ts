@@ -1,5 +1,5 @@
 /*
- * Checks that every acknowledged write is in the final reads, unless a later write replacedWrites it. The linearizability
+ * Checks that every acknowledged write is in the final reads, unless a later write replaced it. The linearizability
  * check also detects a lost write; this one names it.
  */
 import type { HistoryKeyValue, OperationAnswer } from "../history.ts";
@@ -37,7 +37,7 @@ interface FinalRead {
 
 export function checkDurable(context: CheckContext): CheckResult {
   const { history } = context;
-  const violations: Violation[] = [...replacedWrites(history)];
+  const violations = replacedWrites(history);
   const writes = lastWrites(history);
   const reads = finalReads(history);
   let judged = 0;
@@ -78,19 +78,20 @@ function lostWrite(history: CompactHistory, key: number, write: LastWrite, read:
 }
 
 /** Finds revisions of acknowledged puts at which another change was observed. */
-function* replacedWrites(history: CompactHistory): Generator<Violation> {
+function replacedWrites(history: CompactHistory): Violation[] {
+  const violations: Violation[] = [];
   const writers: (Op | undefined)[] = [];
   for (const op of history.ops) {
     if (op.role !== "ordered" || op.answer === undefined || answerWrote(op.answer) !== true) continue;
     if (op.revision > revisionsMax) continue;
     const other = writers[op.revision];
     if (other !== undefined && op.revision > 0) {
-      yield {
+      violations.push({
         rule: "lost-write",
         text: `${opText(other)} and ${opText(op)} were both acknowledged at revision ${op.revision}, so one of the two writes is lost`,
         calls: [other.id, op.id],
         watches: [],
-      };
+      });
     }
     if (op.revision > 0) writers[op.revision] = op;
   }
@@ -114,7 +115,7 @@ function* replacedWrites(history: CompactHistory): Generator<Violation> {
     if (op.answer?.op !== "range") continue;
     for (const kv of op.answer.kvs) {
       const violation = compare(kv, op);
-      if (violation !== undefined) yield violation;
+      if (violation !== undefined) violations.push(violation);
     }
   }
   for (const watch of history.watches) {
@@ -123,10 +124,11 @@ function* replacedWrites(history: CompactHistory): Generator<Violation> {
       for (const event of reply.events) {
         if (event.type !== "put") continue;
         const violation = compare(event.kv, number);
-        if (violation !== undefined) yield violation;
+        if (violation !== undefined) violations.push(violation);
       }
     }
   }
+  return violations;
 }
 
 /** Returns for each key the acknowledged write with the highest revision, or undefined if there is none. */

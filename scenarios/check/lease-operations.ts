@@ -2,7 +2,8 @@
  * What a history contains about each lease: its operations, the revisions that attach or detach its keys, the keys that
  * answers show to be attached, and the events that may have stopped its clock. leases.ts checks the rules.
  */
-import type { HistoryEvent, OperationAnswer } from "../history.ts";
+import type { OperationAnswer } from "../history.ts";
+import type { LeaseEvent } from "../model/lease.ts";
 import type { CheckContext } from "./context.ts";
 import { answerWrote, compareText, type Op, type Step } from "./operations/operations.ts";
 import type { RevisionLog } from "./revision-log.ts";
@@ -112,25 +113,26 @@ export function ttlMsOf(op: Op): number {
   return 0;
 }
 
-export interface Restart {
-  readonly atMs: number;
-  readonly outageMs?: number;
-}
+export type Restart = Extract<LeaseEvent, { type: "restarted" }>;
 
 /**
  * Returns leader changes, faults, starts and stops. `outageMs` of a leader change is the time since the first
  * disturbance after the previous one, during which there may have been no leader. The start of a member does not stop a
  * leader.
  */
-export function restartsOf(events: readonly HistoryEvent[]): Restart[] {
+export function restartsOf(context: CheckContext): Restart[] {
   const restarts: Restart[] = [];
   let disturbedMs: number | undefined = 0;
-  for (const event of events) {
+  for (const { event } of context.history.clusterEvents) {
     if (event.type === "role" && event.role === "leader") {
-      restarts.push({ atMs: event.atMs, outageMs: disturbedMs === undefined ? 0 : event.atMs - disturbedMs });
+      restarts.push({
+        type: "restarted",
+        atMs: event.atMs,
+        outageMs: disturbedMs === undefined ? 0 : event.atMs - disturbedMs,
+      });
       disturbedMs = undefined;
     } else if (event.type === "fault" || event.type === "life") {
-      restarts.push({ atMs: event.atMs });
+      restarts.push({ type: "restarted", atMs: event.atMs });
       const isStart = event.type === "fault" ? event.fault === "restart" : event.event === "started";
       if (!isStart) disturbedMs ??= event.atMs;
     }
@@ -143,7 +145,7 @@ export function restartsOf(events: readonly HistoryEvent[]): Restart[] {
  * options allow for it.
  */
 export function clockFaultOf(context: CheckContext): number {
-  for (const event of context.events) {
+  for (const { event } of context.history.clusterEvents) {
     if (event.type !== "fault" || event.result !== "done") continue;
     if (event.fault === "clockJump") return event.atMs;
     if (event.fault === "clockDrift" && context.options.leaseEarlySlackMs === 0) return event.atMs;

@@ -72,7 +72,7 @@ class LeaseCheck {
       (revision) =>
         entries[revision] !== undefined && entries[revision]?.op?.outcome !== "ok" && facts?.has(revision) !== true,
     );
-    this.#restarts = restartsOf(context.events);
+    this.#restarts = restartsOf(context);
     this.#clockFaultMs = clockFaultOf(context);
     const latest: (Op | undefined)[] = [];
     for (const op of context.history.ops) {
@@ -83,7 +83,8 @@ class LeaseCheck {
     this.#latestCall = latest;
     const upTo: (Op | undefined)[] = [];
     for (let revision = 0; revision <= context.log.maxRevision; revision++) {
-      const [before, here] = [upTo[revision - 1], latest[revision]];
+      const before = upTo.at(-1);
+      const here = latest[revision];
       upTo[revision] =
         before !== undefined && here !== undefined && here.callMs < before.callMs ? before : (here ?? before);
     }
@@ -242,8 +243,7 @@ class LeaseCheck {
       answeredMs: op.retMs,
       ttlMs: ttlMsOf(op),
     }));
-    for (const restart of this.#restarts)
-      if (restart.atMs <= by.restartsMs) happened.push({ type: "restarted", ...restart });
+    for (const restart of this.#restarts) if (restart.atMs <= by.restartsMs) happened.push(restart);
     const { electionTimeoutMs, leaseCheckpointMs: checkpointMs } = this.#context.options;
     const window = leaseWindow(happened, { electionTimeoutMs, checkpointMs });
     return window === undefined ? undefined : { latestEndMs: window.latestEndMs, renewals };

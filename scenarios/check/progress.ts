@@ -9,7 +9,8 @@ import type { CheckResult, Violation } from "./verdict.ts";
 export function checkProgress(context: CheckContext): CheckResult {
   const name = "progress";
   const boundMs = context.options.progressBoundMs;
-  const phase = context.events.find((event) => event.type === "phase" && event.phase === "liveness");
+  const { clusterEvents } = context.history;
+  const phase = clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "liveness")?.event;
   if (phase?.type !== "phase") return resultOf(name, [], 0, "no liveness phase");
   const beganMs = phase.atMs;
   let tried = 0;

@@ -18,7 +18,7 @@ export function checkReplicas(context: CheckContext): CheckResult {
   const samples: Sample[] = [];
   const finals = new Map<string, number>();
   let final = false;
-  for (const event of context.events) {
+  for (const { event } of context.history.clusterEvents) {
     if (event.type === "phase" && event.phase === "final") final = true;
     if (event.type !== "replica") continue;
     const { revision, compactRevision, hash } = event;

@@ -12,7 +12,7 @@ export function checkRetention(context: CheckContext): CheckResult {
   const violations: Violation[] = [];
   let judged = 0;
   let clockFault = false;
-  for (const [at, event] of context.events.entries()) {
+  for (const { at, event } of context.history.clusterEvents) {
     if (event.type === "fault" && (event.fault === "clockJump" || event.fault === "clockDrift")) clockFault = true;
     if (event.type !== "autoCompaction") continue;
     if (event.retention.mode === "periodic" && clockFault) continue;

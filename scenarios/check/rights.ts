@@ -38,7 +38,7 @@ export function checkRights(context: CheckContext): CheckResult {
     model.change(source, windowOf(op));
     if (source.change === "changePassword" && op.outcome === "ok") passwords.push(op);
   }
-  const keysOfLease = attachmentsOf(history.ops);
+  let keysOfLease: ReadonlyMap<string, readonly Attachment[]> | undefined;
   const violations: Violation[] = [];
   let judged = 0;
   for (const op of history.ops) {
@@ -46,7 +46,12 @@ export function checkRights(context: CheckContext): CheckResult {
     const isKv = source.op === "range" || source.op === "put" || source.op === "deleteRange" || source.op === "txn";
     if (!isKv || op.role !== "ordered" || op.user === undefined || op.outcome === "unknown") continue;
     const window = windowOf(op);
-    const needs = [...requiredRights(source), ...leaseNeeds(source, keysOfLease, window)];
+    const leases = leasesOf(source);
+    let needs = requiredRights(source);
+    if (leases.length > 0) {
+      keysOfLease ??= attachmentsOf(history.ops);
+      needs = needs.concat(leaseNeeds(leases, keysOfLease, window));
+    }
     if (op.outcome === "ok") {
       judged += 1;
       const stale = staleLogin(op, logins, passwords);
@@ -57,7 +62,7 @@ export function checkRights(context: CheckContext): CheckResult {
     } else if (op.error === deniedText) {
       judged += 1;
       // The lease may have other keys that the history does not show, so a refused put on a lease proves nothing.
-      if (leasesOf(source).length > 0) continue;
+      if (leases.length > 0) continue;
       const isGranted = needs.every((need) => model.certainlyHas(op.user ?? "", need, window));
       if (!model.mayBeEnabled(window) || isGranted) violations.push(wrong("refused-with-right", op, "was refused"));
     }
@@ -154,11 +159,11 @@ function changesOf(op: Op): readonly KeyChange[] {
 }
 
 function leaseNeeds(
-  source: KvOperation,
+  leases: readonly string[],
   keysOfLease: ReadonlyMap<string, readonly Attachment[]>,
   { from, to }: Window,
 ): readonly RequiredRight[] {
-  return leasesOf(source).flatMap((lease) =>
+  return leases.flatMap((lease) =>
     (keysOfLease.get(lease) ?? [])
       .filter(
         ({ put, touched }) => put.ret < from && !touched.some((op) => op.call <= to && windowOf(op).to > put.call),

@@ -13,7 +13,7 @@ export function checkSerializable(context: CheckContext): CheckResult {
   const { history, log } = context;
   const reads = staleReadsOf(history);
   if (reads.length === 0) return resultOf("serializable", [], 0, "no serializable reads");
-  const violations = [...sessions(context)];
+  const violations = readsThatGoBack(context);
   if (log.past === undefined) {
     if (violations.length > 0) return resultOf("serializable", violations, reads.length, "");
     const detail = "there is no verified order of writes to compare the reads with";
@@ -39,42 +39,44 @@ export function checkSerializable(context: CheckContext): CheckResult {
  * Finds reads that go back. Requires recorded starts and stops of processes, because a restarted member may return to
  * an older state.
  */
-function* sessions(context: CheckContext): Generator<Violation> {
-  const { events, history } = context;
-  if (!events.some((event) => event.type === "life")) return;
-  const byPosition = new Map<number, Op>();
+function readsThatGoBack({ events, history }: CheckContext): Violation[] {
+  const violations: Violation[] = [];
+  if (!history.clusterEvents.some(({ event }) => event.type === "life")) return violations;
+  const byPosition = new Array<Op | undefined>(events.length).fill(undefined);
   for (const op of history.ops) {
     if (op.outcome !== "ok" || op.role === "observation" || op.revision <= 0) continue;
-    byPosition.set(op.call, op);
-    byPosition.set(op.ret, op);
+    byPosition[op.call] = op;
+    byPosition[op.ret] = op;
   }
   const floors = new Map<string, Op>();
   const incarnations = new Map<string, number>();
-  const atCall = new Map<Op, { readonly floor: Op | undefined; readonly incarnation: number }>();
+  /** By the index of the operation. */
+  const atCall: { readonly floor: Op | undefined; readonly incarnation: number }[] = [];
   for (let at = 0; at < events.length; at++) {
     const event = events[at] as HistoryEvent;
     if (event.type === "life") {
       floors.delete(event.member);
       incarnations.set(event.member, (incarnations.get(event.member) ?? 0) + 1);
     }
-    const op = byPosition.get(at);
+    const op = byPosition[at];
     if (op === undefined) continue;
     const incarnation = incarnations.get(op.member) ?? 0;
     if (at === op.call) {
-      atCall.set(op, { floor: floors.get(op.member), incarnation });
+      atCall[op.index] = { floor: floors.get(op.member), incarnation };
       continue;
     }
-    const before = atCall.get(op);
+    const before = atCall[op.index];
     if (before?.incarnation !== incarnation) continue;
     const known = floors.get(op.member);
     if (known === undefined || known.revision < op.revision) floors.set(op.member, op);
     const { floor } = before;
     if (op.role !== "read" || floor === undefined || op.revision >= floor.revision) continue;
-    yield {
+    violations.push({
       rule: "serializable-back",
       text: `${opText(op)} at ${op.member} reports revision ${op.revision}, although ${opText(floor)} had already reported ${floor.revision} at this member`,
       calls: [floor.id, op.id],
       watches: [],
-    };
+    });
   }
+  return violations;
 }

@@ -40,6 +40,8 @@ class WatchReader {
   events = 0;
   readonly #context: CheckContext;
   readonly #watch: Watch;
+  /** A copy of what the watch requested. Unlike the event, it has the same fields for all watches, and is faster to read. */
+  readonly #request: Pick<Watch["open"], "key" | "noPut" | "noDelete" | "prevKv"> & { readonly rangeEnd: string };
   readonly #log: RevisionLog;
   /** The first revision that the watch must deliver; undefined until known. */
   #start: number | undefined;
@@ -55,6 +57,8 @@ class WatchReader {
   constructor(context: CheckContext, watch: Watch, log: RevisionLog) {
     this.#context = context;
     this.#watch = watch;
+    const { key, rangeEnd = "", noPut, noDelete, prevKv } = watch.open;
+    this.#request = { key, rangeEnd, noPut, noDelete, prevKv };
     this.#log = log;
     const start = watch.open.startRevision ?? 0;
     if (start > 0) this.#begin(start);
@@ -92,7 +96,7 @@ class WatchReader {
       const revision = (events[position] as HistoryWatchEvent).kv.modRevision;
       let end = position;
       while (end < events.length && events[end]?.kv.modRevision === revision) end++;
-      const group = events.slice(position, end);
+      const group = end - position === events.length ? events : events.slice(position, end);
       this.events += group.length;
       position = end;
       if (revision < start) {
@@ -178,10 +182,10 @@ class WatchReader {
   #checkGroup(group: readonly HistoryWatchEvent[], revision: number, at: number): void {
     const entry = this.#log.entries[revision];
     for (const event of group) {
-      if (!isInside(event.kv.key, this.#watch.open)) {
+      if (!isInside(event.kv.key, this.#request)) {
         this.#wrong("watch-range", `received key ${JSON.stringify(event.kv.key)}, which is outside its range`, entry);
       }
-      const { noPut, noDelete } = this.#watch.open;
+      const { noPut, noDelete } = this.#request;
       if ((noPut && event.type === "put") || (noDelete && event.type === "delete")) {
         this.#wrong(
           "watch-filter",
@@ -234,7 +238,7 @@ class WatchReader {
       return;
     }
     if (!this.#log.exact) return;
-    if (!this.#watch.open.prevKv) {
+    if (!this.#request.prevKv) {
       if (event.prevKv !== undefined)
         this.#wrong("watch-previous", "received a previous value that it had not requested", entry);
       return;
@@ -304,8 +308,8 @@ class WatchReader {
   }
 
   #wants(change: LogChange): boolean {
-    const { open } = this.#watch;
-    return isInside(change.key, open) && !(change.kv === undefined ? open.noDelete : open.noPut);
+    const request = this.#request;
+    return isInside(change.key, request) && !(change.kv === undefined ? request.noDelete : request.noPut);
   }
 
   #wrong(rule: string, what: string, entry?: LogEntry): void {

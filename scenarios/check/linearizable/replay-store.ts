@@ -47,7 +47,7 @@ export class ReplayStore {
   revision: number;
   compactRevision = 0;
   /** Numbers of the keys that the last step changed, in order of change. */
-  readonly changed: number[] = [];
+  changed: number[] = [];
   /** The correct and the recorded answer of the last step that failed. Set only while `explaining`. */
   mismatch: { readonly expected: string; readonly actual: string } | undefined;
   explaining = false;
@@ -77,7 +77,7 @@ export class ReplayStore {
    * @returns false if it failed; the store may then contain part of its changes (see `undo`)
    */
   run(step: Step, answer: OperationAnswer | undefined): boolean {
-    this.changed.length = 0;
+    this.changed = [];
     this.#writing = this.revision + 1;
     if (!this.#execute(step, answer, true)) return false;
     if (this.changed.length > 0) this.revision = this.#writing;
@@ -88,7 +88,7 @@ export class ReplayStore {
   expire(lease: string): boolean {
     const state = this.#leases.get(lease);
     if (state === undefined || !state.alive || state.keys.size === 0) return false;
-    this.changed.length = 0;
+    this.changed = [];
     this.#writing = this.revision + 1;
     this.#endLease(lease, state);
     this.revision = this.#writing;

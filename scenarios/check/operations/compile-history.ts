@@ -13,6 +13,7 @@ import {
 } from "../../history.ts";
 import {
   answerWrote,
+  type ClusterEvent,
   type CompactHistory,
   type CompiledCompare,
   type CompiledTxn,
@@ -36,6 +37,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
   const open = new OpTable(events.length);
   const watches: Watch[] = [];
   const watchByNumber = new Map<number, Watch>();
+  const clusterEvents: ClusterEvent[] = [];
   let meta: HistoryMeta | undefined;
   let malformed: string | undefined;
   let revisioned = true;
@@ -100,6 +102,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
       case "phase":
       case "replica":
       case "alarms":
+        clusterEvents.push({ at, event });
         break;
       default:
         return unreachable(event);
@@ -108,7 +111,20 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
   const startRevision = meta?.startRevision ?? 1;
   const readsPast = compiler.readsPast;
   const numbers = columnsOf(ops);
-  return { events, meta, startRevision, ops, keys, keyNumbers, watches, ...numbers, readsPast, revisioned, malformed };
+  return {
+    events,
+    clusterEvents,
+    meta,
+    startRevision,
+    ops,
+    keys,
+    keyNumbers,
+    watches,
+    ...numbers,
+    readsPast,
+    revisioned,
+    malformed,
+  };
 }
 
 function columnsOf(ops: readonly Op[]): Pick<CompactHistory, "columns" | "orderedCount" | "writesMax"> {

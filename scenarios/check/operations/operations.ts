@@ -114,8 +114,20 @@ export interface Columns {
   readonly revision: Float64Array;
 }
 
+/** An event that belongs to no call and no watch. */
+export interface ClusterEvent {
+  /** Position in the history. */
+  readonly at: number;
+  readonly event: Extract<
+    HistoryEvent,
+    { type: "fault" | "autoCompaction" | "role" | "life" | "phase" | "replica" | "alarms" }
+  >;
+}
+
 export interface CompactHistory {
   readonly events: readonly HistoryEvent[];
+  /** In order. They are few, so checks search these instead of all events. */
+  readonly clusterEvents: readonly ClusterEvent[];
   readonly meta: HistoryMeta | undefined;
   readonly startRevision: number;
   /** Sorted by call. */
