@@ -133,12 +133,15 @@ export class ByteReader {
 
   /** Eight big-endian bytes as an unsigned 64-bit number. */
   unsignedId(): bigint {
-    return this.view().getBigUint64(0);
+    const from = this.position;
+    assert(from + 8 <= this.bytes.length, "an id runs past the end of its bytes");
+    this.position = from + 8;
+    return readId(this.bytes, from);
   }
 
   /** Eight big-endian bytes as a signed 64-bit number. */
   signedId(): bigint {
-    return this.view().getBigInt64(0);
+    return BigInt.asIntN(64, this.unsignedId());
   }
 
   byteString(): Uint8Array {
@@ -151,13 +154,6 @@ export class ByteReader {
 
   text(): string {
     return utf8Decode(this.byteString());
-  }
-
-  private view(): DataView {
-    const from = this.position;
-    assert(from + 8 <= this.bytes.length, "an id runs past the end of its bytes");
-    this.position = from + 8;
-    return new DataView(this.bytes.buffer, this.bytes.byteOffset + from, 8);
   }
 }
 
@@ -175,7 +171,16 @@ export function copyInto(bytes: Uint8Array, position: number, from: Uint8Array):
 
 /** Writes 64 bits as eight big-endian bytes. */
 export function writeId(bytes: Uint8Array, position: number, id: bigint): void {
-  new DataView(bytes.buffer, bytes.byteOffset + position, 8).setBigUint64(0, BigInt.asUintN(64, id));
+  const isSmall = id >= 0n && id <= 0xffffffffn;
+  write32(bytes, position, isSmall ? 0 : Number(BigInt.asIntN(32, id >> 32n)));
+  write32(bytes, position + 4, Number(isSmall ? id : BigInt.asIntN(32, id)));
+}
+
+/** Inverse of {@link writeId}, as an unsigned number. The eight bytes must exist. */
+export function readId(bytes: Uint8Array, position: number): bigint {
+  const high = read32(bytes, position);
+  const low = BigInt(read32(bytes, position + 4));
+  return high === 0 ? low : (BigInt(high) << 32n) | low;
 }
 
 /** Key of a 64-bit id in a bucket: eight big-endian bytes. */
@@ -194,21 +199,25 @@ export function bytesOfCount(value: number): Uint8Array {
 
 /** Writes a whole number in 0 ≤ value < 2^53 as eight big-endian bytes. */
 export function writeCount(bytes: Uint8Array, position: number, value: number): void {
-  const high = value < 0x100000000 ? 0 : Math.floor(value / 0x100000000);
-  bytes[position] = high >>> 24;
-  bytes[position + 1] = high >>> 16;
-  bytes[position + 2] = high >>> 8;
-  bytes[position + 3] = high;
-  bytes[position + 4] = value >>> 24;
-  bytes[position + 5] = value >>> 16;
-  bytes[position + 6] = value >>> 8;
-  bytes[position + 7] = value;
+  write32(bytes, position, value < 0x100000000 ? 0 : Math.floor(value / 0x100000000));
+  write32(bytes, position + 4, value);
 }
 
 /** Inverse of {@link writeCount}. */
 export function readCount(bytes: Uint8Array, position: number): number {
   assert(position + 8 <= bytes.length, "a count runs past the end of its bytes");
-  return read32(bytes, position) * 0x100000000 + read32(bytes, position + 4);
+  const high = read32(bytes, position);
+  const low = read32(bytes, position + 4);
+  // The product is a floating-point number even when it is 0. V8 would then store every index and revision that way.
+  return high === 0 ? low : high * 0x100000000 + low;
+}
+
+/** Writes the lowest 32 bits. */
+function write32(bytes: Uint8Array, position: number, value: number): void {
+  bytes[position] = value >>> 24;
+  bytes[position + 1] = value >>> 16;
+  bytes[position + 2] = value >>> 8;
+  bytes[position + 3] = value;
 }
 
 function read32(bytes: Uint8Array, position: number): number {

@@ -52,29 +52,31 @@ export function textBetween(bytes: Uint8Array, from: number, to: number): string
  * Text of up to eight bytes. Keys are short and converted very often. Separate arguments take half the time of a call
  * with a list.
  */
-function shortText(bytes: Uint8Array, from: number, length: number): string {
-  const at = (offset: number): number => bytes[from + offset] as number;
+function shortText(b: Uint8Array, at: number, length: number): string {
   switch (length) {
     case 0:
       return "";
     case 1:
-      return String.fromCharCode(at(0));
+      return textOfCodes(b[at]);
     case 2:
-      return String.fromCharCode(at(0), at(1));
+      return textOfCodes(b[at], b[at + 1]);
     case 3:
-      return String.fromCharCode(at(0), at(1), at(2));
+      return textOfCodes(b[at], b[at + 1], b[at + 2]);
     case 4:
-      return String.fromCharCode(at(0), at(1), at(2), at(3));
+      return textOfCodes(b[at], b[at + 1], b[at + 2], b[at + 3]);
     case 5:
-      return String.fromCharCode(at(0), at(1), at(2), at(3), at(4));
+      return textOfCodes(b[at], b[at + 1], b[at + 2], b[at + 3], b[at + 4]);
     case 6:
-      return String.fromCharCode(at(0), at(1), at(2), at(3), at(4), at(5));
+      return textOfCodes(b[at], b[at + 1], b[at + 2], b[at + 3], b[at + 4], b[at + 5]);
     case 7:
-      return String.fromCharCode(at(0), at(1), at(2), at(3), at(4), at(5), at(6));
+      return textOfCodes(b[at], b[at + 1], b[at + 2], b[at + 3], b[at + 4], b[at + 5], b[at + 6]);
     default:
-      return String.fromCharCode(at(0), at(1), at(2), at(3), at(4), at(5), at(6), at(7));
+      return textOfCodes(b[at], b[at + 1], b[at + 2], b[at + 3], b[at + 4], b[at + 5], b[at + 6], b[at + 7]);
   }
 }
+
+/** The callers read only positions that exist. */
+const textOfCodes = String.fromCharCode as (...codes: (number | undefined)[]) => string;
 
 /**
  * Text of 9 to 18 bytes: most keys, and revisions. Built in one call, because V8 stores a concatenation as a tree that
@@ -133,7 +135,7 @@ export function utf8Encode(text: string): Uint8Array {
       bytes.push(0xf0 | (point >> 18), 0x80 | ((point >> 12) & 63), 0x80 | ((point >> 6) & 63), 0x80 | (point & 63));
     }
   }
-  return Uint8Array.from(bytes);
+  return new Uint8Array(bytes);
 }
 
 /** String of UTF-8 bytes. Malformed sequences become U+FFFD. */

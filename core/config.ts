@@ -456,15 +456,18 @@ export const memberConfigFields = {
   },
 } as const satisfies { readonly [Name in keyof MemberConfig]: NumberField | SwitchField };
 
+const configFields = Object.entries(memberConfigFields) as [keyof MemberConfig, NumberField | SwitchField][];
+
 export const defaultMemberConfig: MemberConfig = Object.fromEntries(
-  Object.entries(memberConfigFields).map(([name, field]) => [name, field.default]),
+  // One default is above 2^31, so V8 stores all as floating-point numbers. `Math.trunc` returns the others as integers.
+  configFields.map(([name, field]) => [name, field.kind === "number" ? Math.trunc(field.default) : field.default]),
 ) as unknown as MemberConfig;
 
 /**
  * Returns a sentence about the first setting that is out of range or has the wrong type; undefined when all are valid.
  */
 export function checkMemberConfig(config: MemberConfig): string | undefined {
-  for (const [name, field] of Object.entries(memberConfigFields) as [keyof MemberConfig, NumberField | SwitchField][]) {
+  for (const [name, field] of configFields) {
     const value = config[name];
     if (field.kind === "switch") {
       if (typeof value !== "boolean") return `${name} must be true or false, not ${String(value)}`;

@@ -26,7 +26,7 @@ export type Input =
       /** Metadata `hasleader`: fail at once when no leader is known, instead of waiting. */
       readonly requireLeader: boolean;
       /** What the client presented to identify itself; absent: nothing. */
-      readonly credential?: Credential;
+      readonly credential?: Credential | undefined;
     }
   /** The client no longer waits for the answer. The request may still take effect. */
   | { readonly type: "clientGone"; readonly nowMs: number; readonly requestId: RequestId }
@@ -36,7 +36,7 @@ export type Input =
       readonly streamId: StreamId;
       readonly kind: StreamKind;
       readonly requireLeader: boolean;
-      readonly credential?: Credential;
+      readonly credential?: Credential | undefined;
     }
   | {
       readonly type: "streamRequest";

@@ -3,7 +3,7 @@
  * that cannot be right sets `failed` and answers with nothing, so that a decoder checks once, at the end. The forms are
  * those of core/byte-io.ts.
  */
-import { copyInto } from "./byte-io.ts";
+import { copyInto, readId } from "./byte-io.ts";
 import type { ByteSlab } from "./byte-slab.ts";
 import { emptyBytes } from "./bytes.ts";
 
@@ -88,8 +88,8 @@ export class UntrustedReader {
       this.#fail();
       return 0n;
     }
-    const high = this.fixed32();
-    return (BigInt(high) << 32n) | BigInt(this.fixed32());
+    this.position += 8;
+    return readId(this.#bytes, this.position - 8);
   }
 
   /** Goes on behind such a number. */

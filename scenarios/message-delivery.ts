@@ -53,7 +53,7 @@ function mix(bits: number): number {
   let mixed = bits;
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
-  return (mixed ^ (mixed >>> 16)) >>> 0;
+  return mixed ^ (mixed >>> 16);
 }
 
 /**
@@ -61,5 +61,5 @@ function mix(bits: number): number {
  * below 2^21.
  */
 function below(bits: number, bound: number): number {
-  return Math.floor((bits * bound) / 0x1_0000_0000);
+  return Math.floor(((bits >>> 0) * bound) / 0x1_0000_0000);
 }

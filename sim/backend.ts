@@ -9,12 +9,12 @@ import {
   type BackendInstall,
   type BackendView,
   type Bucket,
-  ByteSlab,
   buckets,
   compareBytes,
   type Random,
   type Visit,
 } from "../core/index.ts";
+import { Lender } from "./machine/lender.ts";
 
 const keyBytesMax = 511;
 const entryOverheadBytes = 16;
@@ -28,6 +28,8 @@ class SortedBucket {
   /** A view or a scan uses these arrays, so the next write must copy them. */
   shared = false;
   usedBytes = 0;
+  /** Position of the last write. Each applied entry writes its index under the same key. */
+  #lastSet = 0;
 
   /** Position of the first key ≥ the given one. */
   lowerBound(key: Uint8Array): number {
@@ -59,9 +61,10 @@ class SortedBucket {
   /** @returns the value before, undefined when there was none */
   set(key: Uint8Array, value: Uint8Array | undefined): Uint8Array | undefined {
     if (this.shared) this.#unshare();
-    const position = this.lowerBound(key);
+    const position = this.keys[this.#lastSet] === key ? this.#lastSet : this.lowerBound(key);
+    this.#lastSet = position;
     const present = this.keys[position];
-    if (present === undefined || compareBytes(present, key) !== 0) {
+    if (present !== key && (present === undefined || compareBytes(present, key) !== 0)) {
       if (value === undefined) return undefined;
       if (position === this.keys.length) {
         this.keys.push(key);
@@ -160,6 +163,7 @@ export class SimBackend implements Backend {
   #install: SimInstall | undefined;
   #usedBytes = 0;
   #allocatedPages = 4;
+  readonly #lender = new Lender();
 
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     return this.#contents[bucket].get(key);
@@ -174,7 +178,7 @@ export class SimBackend implements Backend {
     range: { readonly from: Uint8Array; readonly to: Uint8Array | undefined },
     visit: Visit,
   ): void {
-    this.scan(bucket, range, lending(visit));
+    this.scan(bucket, range, this.#lender.lendTo(visit));
   }
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
@@ -263,7 +267,7 @@ export class SimBackend implements Backend {
     if (commits <= 0) return;
     this.#durableCommits += commits;
     const length = this.#commits[commits - 1] as number;
-    if (length === this.#undo.length) this.#undo.length = 0;
+    if (length === this.#undo.length) this.#undo = [];
     else this.#undo.splice(0, length);
     this.#commits = this.#commits.slice(commits).map((position) => position - length);
   }
@@ -326,21 +330,8 @@ export class SimBackend implements Backend {
   }
 }
 
-/** Overwrites lent bytes when the visitor returns, so that code which keeps them fails in tests. */
-function lending(visit: Visit): Visit {
-  const slab = new ByteSlab();
-  return (key, value) => {
-    const lentKey = key.slice();
-    const lentValue = slab.take(value.length);
-    lentValue.set(value);
-    const goesOn = visit(lentKey, lentValue);
-    lentKey.fill(0xff);
-    lentValue.fill(0xff);
-    return goesOn;
-  };
-}
-
 class SimView implements BackendView {
+  readonly #lender = new Lender();
   #contents: Contents | undefined;
 
   constructor(contents: Contents) {
@@ -362,7 +353,7 @@ class SimView implements BackendView {
     range: { readonly from: Uint8Array; readonly to: Uint8Array | undefined },
     visit: Visit,
   ): void {
-    this.scan(bucket, range, lending(visit));
+    this.scan(bucket, range, this.#lender.lendTo(visit));
   }
 
   close(): void {

@@ -66,6 +66,7 @@ export class SimClock {
 
   #localUs(timeUs: number): number {
     const elapsedUs = timeUs - this.#originUs;
-    return this.#originLocalUs + elapsedUs + Math.floor((elapsedUs * this.#driftPpm) / million);
+    const driftUs = this.#driftPpm === 0 ? 0 : Math.floor((elapsedUs * this.#driftPpm) / million);
+    return this.#originLocalUs + elapsedUs + driftUs;
   }
 }

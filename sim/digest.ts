@@ -18,6 +18,7 @@ import {
 import { hashName } from "./random.ts";
 
 const twoTo32 = 4_294_967_296;
+const tagHashes = new Map<string, number>();
 
 export class Digest implements FieldVisitor {
   #low = 0x243f6a88;
@@ -49,9 +50,20 @@ export class Digest implements FieldVisitor {
     this.#mix(text.length);
   }
 
+  /** Like {@link addText} for one of a few constant texts, such as the type of a message. */
+  addTag(tag: string): void {
+    let hash = tagHashes.get(tag);
+    if (hash === undefined) {
+      hash = hashName(tag) | 0;
+      tagHashes.set(tag, hash);
+    }
+    this.#mix(hash);
+    this.#mix(tag.length);
+  }
+
   /** Adds every field of a message. Sender and receiver are not included: the caller adds them. */
   addMessage(message: PeerMessage): void {
-    this.addText(message.type);
+    this.addTag(message.type);
     visitFields(this, message);
   }
 
@@ -73,8 +85,9 @@ export class Digest implements FieldVisitor {
   }
 
   id(_name: string, value: bigint): void {
-    this.#mix(Number(BigInt.asIntN(32, value)));
-    this.#mix(Number(BigInt.asIntN(32, value >> 32n)));
+    const isSmall = value >= 0n && value <= 0x7fffffffn;
+    this.#mix(Number(isSmall ? value : BigInt.asIntN(32, value)));
+    this.#mix(isSmall ? 0 : Number(BigInt.asIntN(32, value >> 32n)));
   }
 
   text(_name: string, value: string): void {

@@ -77,7 +77,7 @@ export class SimDisk {
     for (let position = 0; position < operations; position++) {
       applyTo(this.#durable, this.#unsynced[position] as LogOperation);
     }
-    if (operations === this.#unsynced.length) this.#unsynced.length = 0;
+    if (operations === this.#unsynced.length) this.#unsynced = [];
     else this.#unsynced.splice(0, operations);
   }
 

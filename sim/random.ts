@@ -19,6 +19,12 @@ function mix32(value: number): number {
 /** Combines an ordered pair into one 32-bit number, to hash counters and names into seeds. Unsigned. */
 export const combine32 = (a: number, b: number): number => mix32(Math.imul(a, 0x9e3779b1) ^ mix32(b + 0x7f4a7c15));
 
+/**
+ * `bits % bound` for unsigned 32 bits. From 2^31 on, `%` returns a floating-point number. V8 would store each time that
+ * is derived from it in an allocation of its own.
+ */
+export const remainder = (bits: number, bound: number): number => (bits % bound) >>> 0;
+
 /** 32-bit hash of a name: order and length matter, any UTF-16 text. */
 export function hashName(name: string): number {
   let hash = 0x811c9dc5;
@@ -61,7 +67,7 @@ export class SimRandom implements Random {
     const limit = twoTo32 - (twoTo32 % bound);
     let draw = this.nextUint32();
     while (draw >= limit) draw = this.nextUint32();
-    return draw % bound;
+    return remainder(draw, bound);
   }
 
   fork(name: string): Random {

@@ -76,7 +76,7 @@ export class RunningHash {
     const last = this.#checkpoint;
     const goesOn = last !== undefined && last.anyLive === anyLive;
     const start = goesOn ? { crc: last.crc, from: last.revision + 1 } : { crc: crc32c(bucketName), from: 0 };
-    const crc = finish(extendHash(state, { ...start, anyLive }));
+    const crc = finish(extendHash(state, { crc: start.crc, from: start.from, anyLive }));
     this.#checkpoint = { revision: state.revision, crc, anyLive };
     return crc;
   }

@@ -13,7 +13,7 @@ const cachedBytesMax = 1_024;
 
 export class RecentReads {
   readonly #keyValues: (KeyValue | undefined)[] = new Array(slots).fill(undefined);
-  readonly #subRevisions = new Int32Array(slots);
+  readonly #subRevisions: number[] = new Array(slots).fill(0);
 
   /** The key-value put at that revision, if it is in the cache. */
   find(mainRevision: number, subRevision: number): KeyValue | undefined {

@@ -228,7 +228,7 @@ export class Store implements HistorySource {
 
   /** Visits the live key-values of the range at a revision, like {@link rangeAt}, until the visitor returns false. */
   *forEachAt(range: KeyRange, at: number, visit: (keyValue: KeyValue) => boolean): Sliced<void> {
-    const scan = this.#index.scan(intervalOf(range));
+    const scan = this.#index.scanRange(range);
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
       if (!key.isLiveAt(at)) {
         yield 1 / keysPerUnit;
@@ -426,7 +426,7 @@ export class Store implements HistorySource {
    */
   *deleteRange(range: KeyRange, removed: KeyValue[] | undefined, onDeleted: (text: string) => void): Sliced<number> {
     let deleted = 0;
-    const scan = this.#index.scan(intervalOf(range));
+    const scan = this.#index.scanRange(range);
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
       if (!key.isLive) {
         yield 1 / keysPerUnit;

@@ -118,6 +118,11 @@ export class TreeIndex {
     return new KeyScan(this.#blocks, this.#changes, interval);
   }
 
+  /** Like {@link scan} for the range of a request. A single key needs only a look-up. */
+  scanRange(range: KeyRange): Pick<KeyScan, "next"> {
+    return isSingleKey(range) ? new SingleKeyScan(this.get(textOfBytes(range.key))) : this.scan(intervalOf(range));
+  }
+
   #blockFor(text: string): number {
     return blockFor(this.#blocks, text);
   }
@@ -133,6 +138,20 @@ function blockFor(blocks: readonly (readonly KeyIndex[])[], text: string): numbe
     else high = middle;
   }
   return low - 1;
+}
+
+class SingleKeyScan {
+  #key: KeyIndex | undefined;
+
+  constructor(key: KeyIndex | undefined) {
+    this.#key = key;
+  }
+
+  next(): KeyIndex | undefined {
+    const key = this.#key;
+    this.#key = undefined;
+    return key;
+  }
 }
 
 /** An iterator over keys in byte order. */

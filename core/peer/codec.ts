@@ -74,8 +74,10 @@ const kindBytes: { readonly [Kind in PeerMessage["type"]]: number } = Object.fro
   kinds.map((kind, position) => [kind, position]),
 ) as { [Kind in ListedKind]: number };
 
-export function encodePeerMessage(message: PeerMessage): Uint8Array {
-  const writer = new MessageWriter(new Uint8Array(sizeGuess(message)));
+/** A slab, kept by the caller for all its messages, saves an allocation for each of them. */
+export function encodePeerMessage(message: PeerMessage, slab?: ByteSlab): Uint8Array {
+  const sizeBytes = sizeGuess(message);
+  const writer = new MessageWriter(slab?.take(sizeBytes) ?? new Uint8Array(sizeBytes));
   writer.byte(peerCodecVersion);
   writer.byte(kindBytes[message.type]);
   writer.id("from", message.from);

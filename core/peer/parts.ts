@@ -68,7 +68,7 @@ export function readRegistrations(reader: UntrustedReader): readonly Registratio
   const registrations: Registration[] = [];
   for (let left = count; left > 0 && !reader.failed; left--) {
     const registration = { memberId: readMember(reader), incarnation: reader.varint() };
-    const before = registrations[registrations.length - 1];
+    const before = registrations.at(-1);
     if (before !== undefined && before.memberId >= registration.memberId) reader.reject();
     registrations.push(registration);
   }
@@ -90,7 +90,7 @@ function readIds(reader: UntrustedReader): MemberId[] {
   const ids: MemberId[] = [];
   for (let left = reader.count(); left > 0 && !reader.failed; left--) {
     const id = readMember(reader);
-    const before = ids[ids.length - 1];
+    const before = ids.at(-1);
     if (before !== undefined && before >= id) reader.reject();
     ids.push(id);
   }

@@ -42,12 +42,12 @@ export class ClusterConfiguration {
 
 /** All members of a configuration, each once, in id order. */
 export function membersOf(configuration: Configuration): readonly MemberId[] {
-  return mergeIds([configuration.voters, configuration.outgoing, configuration.learners]);
+  return uniqueIds(configuration.voters.concat(configuration.outgoing, configuration.learners));
 }
 
 /** All voters of either half, each once, in id order. */
 export function votersOf(configuration: Configuration): readonly MemberId[] {
-  return mergeIds([configuration.voters, configuration.outgoing]);
+  return uniqueIds(configuration.voters.concat(configuration.outgoing));
 }
 
 export function isSameConfiguration(one: Configuration, other: Configuration): boolean {
@@ -75,7 +75,7 @@ function assertAscending(ids: readonly MemberId[]): void {
   }
 }
 
-function mergeIds(lists: readonly (readonly MemberId[])[]): readonly MemberId[] {
-  const merged = lists.flat().sort(compareIds);
-  return merged.filter((id, position) => position === 0 || id !== merged[position - 1]);
+/** Sorts the list in place, and returns it without duplicates. */
+function uniqueIds(ids: MemberId[]): readonly MemberId[] {
+  return ids.sort(compareIds).filter((id, position) => position === 0 || id !== ids[position - 1]);
 }

@@ -228,7 +228,7 @@ export function addRead(state: RaftState, leadership: Leadership, read: WaitingR
   const { readLease } = leadership;
   if (readLease?.holds(state.nowMs) === true) {
     reached("read/served-by-lease");
-    answerRead(state, { ...waiting, readIndex: state.log.commitIndex });
+    answerRead(state, { readIndex: state.log.commitIndex, ...waiting });
     return;
   }
   leadership.reads.add(waiting, state.log.commitIndex);

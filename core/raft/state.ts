@@ -137,7 +137,11 @@ export class RaftState {
       this.term,
     );
     this.cluster = new ClusterConfiguration(options.id, options.configuration);
-    this.recovery = new Recovery(this, { ...options, registrations: hardState.registrations });
+    this.recovery = new Recovery(this, {
+      registrations: hardState.registrations,
+      hasServed: options.hasServed,
+      wasVoter: options.wasVoter,
+    });
     this.recovery.configure([]);
   }
 
@@ -245,7 +249,7 @@ export class RaftState {
   /** The last message that {@link sendOnTerm} would follow. */
   get lastOnTerm(): RaftMessage | undefined {
     const queue: readonly RaftMessage[] = this.durableTerm >= this.term ? this.messages : this.messagesAfterPersist;
-    return queue[queue.length - 1];
+    return queue.at(-1);
   }
 
   /** Tells the leader that the logs match up to `matchIndex`. Leaves once these entries are durable. */

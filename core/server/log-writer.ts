@@ -62,12 +62,12 @@ export class LogWriter {
     if (mustSync) {
       const operations = this.#log.append({ hardState: hardState ?? this.#unwritten, entries });
       this.#unwritten = undefined;
-      this.#begin(operations, entries[entries.length - 1] ?? noPlace, messagesAfterPersist.slice());
+      this.#begin(operations, entries.at(-1) ?? noPlace, messagesAfterPersist.slice());
       return;
     }
     if (hardState !== undefined) this.#unwritten = hardState;
     // Nothing to sync. These messages depend on the newest write in progress, if there is one.
-    const newest = this.#pending[this.#pending.length - 1];
+    const newest = this.#pending.at(-1);
     for (const message of messagesAfterPersist) {
       reached("disk/message-waited-for-earlier-write", newest !== undefined);
       if (newest === undefined) this.#outbox.send(message);

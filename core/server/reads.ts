@@ -174,6 +174,7 @@ export class Reads {
   }
 
   #takeExpiredPostponed(startedBeforeMs: number): readonly Read[] {
+    if (!this.hasPostponed) return noReads;
     const expiredPostponed: Read[] = [];
     for (const [requestId, { read, startedMs }] of this.#postponed) {
       if (startedMs > startedBeforeMs) break;

@@ -12,10 +12,8 @@ import { eventWithPrevious, plainEvent, type Watcher } from "./watcher.ts";
 export class Collector<Stream> {
   readonly #source: HistorySource;
   readonly #watchers: RangeIndex<Watcher<Stream>>;
-  /** Reused by `add`; empty between calls. */
-  readonly #found: (readonly Watcher<Stream>[])[] = [];
   /** The watches with collected events. */
-  readonly #notified: Watcher<Stream>[] = [];
+  #notified: Watcher<Stream>[] = [];
 
   constructor(source: HistorySource, watchers: RangeIndex<Watcher<Stream>>) {
     this.#source = source;
@@ -28,7 +26,7 @@ export class Collector<Stream> {
    * @returns the cost; see costOf
    */
   add(change: Change): number {
-    const found = this.#found;
+    const found: (readonly Watcher<Stream>[])[] = [];
     const { key, modRevision } = change.keyValue;
     this.#watchers.find(textOfBytes(key), found);
     let plain: WatchEvent | undefined;
@@ -52,7 +50,6 @@ export class Collector<Stream> {
         } else watcher.collected.push(event);
       }
     }
-    found.length = 0;
     return costOf(1 + visited / keysPerUnit, withPrevious?.prevKv?.value.length ?? 0);
   }
 
@@ -65,14 +62,15 @@ export class Collector<Stream> {
       watcher.collected = undefined;
       if (events !== undefined && watcher.state !== "gone") deliver(watcher, events);
     }
-    notified.length = 0;
+    this.#notified = [];
   }
 }
 
 function ascends(watchers: readonly { readonly serial: number }[]): boolean {
-  for (let position = 1; position < watchers.length; position++) {
-    const [before, after] = [watchers[position - 1], watchers[position]];
-    if (before !== undefined && after !== undefined && before.serial >= after.serial) return false;
+  let previous = -1;
+  for (const { serial } of watchers) {
+    if (serial <= previous) return false;
+    previous = serial;
   }
   return true;
 }

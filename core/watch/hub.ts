@@ -374,7 +374,7 @@ export class WatchHub {
       const watcher = at(behind, (first + step) % behind.length);
       if (this.#replies.hasRoom(watcher.stream)) round.push(watcher);
     }
-    this.#lastServed = round[round.length - 1]?.serial ?? 0;
+    this.#lastServed = round.at(-1)?.serial ?? 0;
     return round.sort(byNeed);
   }
 

@@ -138,7 +138,7 @@ export function positionBySerial(members: readonly { readonly serial: number }[]
 }
 
 export function insertBySerial<Member extends { readonly serial: number }>(members: Member[], member: Member): void {
-  const last = members[members.length - 1];
+  const last = members.at(-1);
   if (last === undefined || last.serial < member.serial) members.push(member);
   else members.splice(positionBySerial(members, member.serial), 0, member);
 }

@@ -70,12 +70,26 @@ export class WatchReplies {
     this.#heldBytes -= stream.heldBytes;
   }
 
-  /** @param said fields that differ from {@link plainReply} */
+  /** Sends a reply without events. Absent fields are false, 0 or empty. */
   answer(
     stream: StreamBuffer,
-    fields: Partial<WatchReplyBody> & { readonly headerRevision: number; readonly watchId: WatchId },
+    fields: Partial<Omit<WatchReplyBody, "fragment" | "events">> & {
+      readonly headerRevision: number;
+      readonly watchId: WatchId;
+    },
   ): void {
-    this.#send(stream, { ...plainReply, ...fields }, 0);
+    const reply: WatchReplyBody = {
+      type: "watch",
+      headerRevision: fields.headerRevision,
+      watchId: fields.watchId,
+      created: fields.created ?? false,
+      canceled: fields.canceled ?? false,
+      compactRevision: fields.compactRevision ?? 0,
+      cancelReason: fields.cancelReason ?? "",
+      fragment: false,
+      events: [],
+    };
+    this.#send(stream, reply, 0);
   }
 
   /** @returns the size of the keys and values sent */
@@ -109,17 +123,6 @@ export class WatchReplies {
     this.#emit(stream.id, reply);
   }
 }
-
-/** Default values of a reply. */
-const plainReply = {
-  type: "watch",
-  created: false,
-  canceled: false,
-  compactRevision: 0,
-  cancelReason: "",
-  fragment: false,
-  events: [],
-} as const;
 
 /** Events that {@link sizeOf} measures. A pass over 300,000 would delay heartbeats. */
 const samplesMax = 4_096;

@@ -42,6 +42,7 @@ export class AlarmDisarmer {
   }
 
   wake(nowMs: number): readonly AlarmOutput[] {
+    if (this.isIdle(nowMs)) return [];
     const outputs: AlarmOutput[] = [];
     const abandoned = this.#call.expire(nowMs);
     if (abandoned !== undefined) outputs.push(abandoned);

@@ -44,7 +44,7 @@ export type ClientOutput =
       readonly callId: number;
       readonly member: number;
       readonly request: Request;
-      readonly credential?: Credential;
+      readonly credential: Credential | undefined;
     }
   /** Open a keep-alive stream, send this request, pass its first reply to the session and close the stream. */
   | {
@@ -52,7 +52,7 @@ export type ClientOutput =
       readonly callId: number;
       readonly member: number;
       readonly leaseId: LeaseId;
-      readonly credential?: Credential;
+      readonly credential: Credential | undefined;
     }
   /** The call has timed out: cancel it and discard a late reply. */
   | { readonly type: "abandon"; readonly callId: number; readonly member: number }
@@ -74,10 +74,9 @@ export function callOutputOf(call: {
   readonly credential?: Credential | undefined;
 }): ClientOutput {
   const { callId, member, operation, credential } = call;
-  const shown = credential === undefined ? {} : { credential };
   return operation.op === "leaseKeepAlive"
-    ? { type: "keepAlive", callId, member, leaseId: leaseIdOf(BigInt(operation.lease)), ...shown }
-    : { type: "call", callId, member, request: requestOf(operation), ...shown };
+    ? { type: "keepAlive", callId, member, leaseId: leaseIdOf(BigInt(operation.lease)), credential }
+    : { type: "call", callId, member, request: requestOf(operation), credential };
 }
 
 /** Returns the certificate of a user, or undefined if there is no user. */

@@ -293,7 +293,7 @@ function txnAnswerOf(
     if (inner === undefined || response === undefined || inner.op !== response.answer.type) return undefined;
     const body = kvAnswerOf(inner, response.answer, keyValues);
     if (body === undefined) return undefined;
-    responses.push({ ...body, revision: response.revision });
+    responses.push(Object.assign(body, { revision: response.revision }));
   }
   return { op: "txn", succeeded: answer.succeeded, responses };
 }

@@ -59,7 +59,7 @@ export class ObservedState {
       case "range": {
         if (!("revisionBack" in planned)) return planned;
         const { revisionBack, ...range } = planned;
-        return { ...range, revision: this.#back(revisionBack) };
+        return Object.assign(range, { revision: this.#back(revisionBack) });
       }
       case "txn":
         return {

@@ -183,9 +183,11 @@ export class WatchSession {
 
   #createRequest(): WatchCreateRequest {
     const { prevKv, noPut, noDelete, progressNotify } = this.#planned;
+    const { key, rangeEnd } = keyRangeOf(this.#planned);
     return {
       type: "watchCreate",
-      ...keyRangeOf(this.#planned),
+      key,
+      rangeEnd,
       startRevision: this.#nextRevision ?? 0,
       progressNotify,
       noPut,
@@ -224,7 +226,7 @@ export class WatchSession {
       if (reply.compactRevision > 0) this.#nextRevision = reply.compactRevision;
       return;
     }
-    const last = reply.events[reply.events.length - 1];
+    const last = reply.events.at(-1);
     if (last !== undefined) this.#nextRevision = last.keyValue.modRevision + 1;
     // The `created` reply of a watch without a start revision, and a progress notification: all revisions up to this
     // one were seen.

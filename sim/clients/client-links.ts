@@ -21,7 +21,7 @@ import {
 import type { Plan } from "../../scenarios/plan.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";
 import type { MemberHost } from "../machine/member-host.ts";
-import { combine32 } from "../random.ts";
+import { combine32, remainder } from "../random.ts";
 import type { Schedule, ScheduledEvent } from "../schedule.ts";
 import { type Arrival, type Call, type CallerId, newStream, type Result, type Stream } from "./client-traffic.ts";
 
@@ -305,14 +305,14 @@ export class ClientLinks {
     call.processNumber = host.processNumber;
     call.requestId = host.lastRequestId;
     this.#requests[host.slot]?.set(call.requestId, call);
-    const { request, requireLeader } = call;
+    const { request, requireLeader, credential } = call;
     const requestId = requestIdOf(call.requestId);
     const { nowMs } = host;
-    host.step({ type: "clientRequest", nowMs, requestId, request, requireLeader, ...credentialOf(call) });
+    host.step({ type: "clientRequest", nowMs, requestId, request, requireLeader, credential });
   }
 
   #open(host: MemberHost, stream: Stream, request: StreamRequest): void {
-    const { caller, number, kind, requireLeader } = stream;
+    const { caller, number, kind, requireLeader, credential } = stream;
     if (!host.isUp) {
       if (kind === "watch") this.#toCaller(caller, { type: "ended", watch: number, reason: "connection refused" });
       else this.#toCaller(caller, { type: "connectionRefused", callId: number });
@@ -324,7 +324,7 @@ export class ClientLinks {
     this.#streams[host.slot]?.set(stream.streamId, stream);
     const streamId = streamIdOf(stream.streamId);
     const { nowMs } = host;
-    host.step({ type: "streamOpened", nowMs, streamId, kind, requireLeader, ...credentialOf(stream) });
+    host.step({ type: "streamOpened", nowMs, streamId, kind, requireLeader, credential });
     if (!stream.ended && host.isUp && host.processNumber === stream.processNumber) {
       host.step({ type: "streamRequest", nowMs: host.nowMs, streamId, request });
     }
@@ -354,12 +354,9 @@ export class ClientLinks {
     const carried = (this.#carried[caller] ?? 0) + 1;
     this.#carried[caller] = carried;
     const link = this.#callers[caller]?.link ?? 0;
-    return this.#minUs + (combine32(combine32(this.#seed, link), carried) % this.#spreadUs);
+    return this.#minUs + remainder(combine32(combine32(this.#seed, link), carried), this.#spreadUs);
   }
 }
-
-const credentialOf = ({ credential }: Call | Stream): { readonly credential?: Credential } =>
-  credential === undefined ? {} : { credential };
 
 /**
  * A receiver reports read replies once half of the window is read, as HTTP/2 stacks do. The member sends the whole window

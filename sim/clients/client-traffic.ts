@@ -73,7 +73,11 @@ export type Result =
 export const newStream = (
   stream: Pick<Stream, "caller" | "number" | "kind" | "credential" | "requireLeader">,
 ): Stream => ({
-  ...stream,
+  caller: stream.caller,
+  number: stream.number,
+  kind: stream.kind,
+  credential: stream.credential,
+  requireLeader: stream.requireLeader,
   processNumber: 0,
   streamId: 0,
   ended: false,

@@ -8,7 +8,7 @@ import { type LogOperation, type Random, type WriteId, writeIdOf } from "../../c
 import { SimBackend } from "../backend.ts";
 import { type SegmentContent, SimDisk } from "../disk.ts";
 import { kinds } from "../event-kinds.ts";
-import { combine32 } from "../random.ts";
+import { combine32, remainder } from "../random.ts";
 
 /** A copy of a machine's disk. */
 export interface DiskCopy {
@@ -279,6 +279,6 @@ export class HostDisk {
     const maxUs = Math.max(minUs, Math.round(max * 1_000));
     this.#syncs += 1;
     const randomValue = combine32(combine32(this.#options.seed ^ 0x5d15c, this.#options.slot), this.#syncs);
-    return minUs + (randomValue % (maxUs - minUs + 1)) + this.#slowByUs;
+    return minUs + remainder(randomValue, maxUs - minUs + 1) + this.#slowByUs;
   }
 }

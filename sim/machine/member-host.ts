@@ -18,7 +18,7 @@ import {
 } from "../../core/index.ts";
 import { SimClock } from "../clock.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";
-import { combine32 } from "../random.ts";
+import { combine32, remainder } from "../random.ts";
 import type { ScheduledEvent } from "../schedule.ts";
 import { HostDisk } from "./host-disk.ts";
 import type { HostOptions, HostWorld, SimMember } from "./host-world.ts";
@@ -82,7 +82,7 @@ export class MemberHost {
     this.#belongs = isInitialMember ? "member" : "notYet";
     const gathering = combine32(options.seed, gatherSalt);
     this.#gatherUs =
-      gathering % gatheringSeedEvery === 0 ? combine32(gathering, options.slot) % gatherUsMax : undefined;
+      gathering % gatheringSeedEvery === 0 ? remainder(combine32(gathering, options.slot), gatherUsMax) : undefined;
     this.clock = new SimClock({ timeUs: 0, offsetMs: options.clockOffsetMs, driftPpm: options.clockDriftPpm });
     this.#disk = new HostDisk({
       slot: options.slot,
@@ -157,17 +157,9 @@ export class MemberHost {
     }
     this.member = started.member;
     this.#world.processStarted(this);
-    const phaseUs =
-      combine32(combine32(options.seed, this.slot), this.processNumber) % this.clock.durationUs(options.config.tickMs);
-    this.#world.schedule.add(
-      this.#world.timeUs + 1 + phaseUs,
-      kindOrders[kinds.tick] ?? 0,
-      kinds.tick,
-      this.slot,
-      this.processNumber,
-      0,
-      undefined,
-    );
+    const randomValue = combine32(combine32(options.seed, this.slot), this.processNumber);
+    const phaseUs = remainder(randomValue, this.clock.durationUs(options.config.tickMs));
+    this.#schedule(1 + phaseUs, kinds.tick, 0, undefined);
     this.#world.stepped(this, [], started.outputs);
     this.#carryOut(started.outputs);
   }

@@ -3,7 +3,7 @@
  * only on the seed and the number of earlier requests, so a run can be repeated. They protect nothing.
  */
 import type { Input } from "../../core/index.ts";
-import { combine32 } from "../random.ts";
+import { combine32, remainder } from "../random.ts";
 import type { PasswordWork } from "./host-world.ts";
 
 /** The member's input without the time. */
@@ -26,7 +26,7 @@ export class SimPasswords {
   work(work: PasswordWork): { readonly afterUs: number; readonly result: PasswordResult } {
     this.#done += 1;
     const randomValue = combine32(this.#seed, this.#done);
-    const afterUs = workUs.least + (randomValue % workUs.spread);
+    const afterUs = workUs.least + remainder(randomValue, workUs.spread);
     const { requestId, password } = work;
     if (work.type === "hashPassword") {
       const hash = hashOf(password, randomValue.toString(16));

@@ -198,7 +198,8 @@ export class Recovery implements RecoveryState {
       const one = evidence[position] as PeerEvidence;
       if (one.id === id) return one;
     }
-    return this.unknownPeers.find((one) => one.id === id);
+    for (const one of this.unknownPeers) if (one.id === id) return one;
+    return undefined;
   }
 
   /** As {@link evidenceOf}, but begins to keep evidence of an unknown member. */

@@ -238,12 +238,12 @@ export class CorruptionCheck {
       compactions: store.compactionHashes.slice(),
     };
     const begun = revision === 0 ? undefined : machine.beginRead({ type: "hashKv", revision });
-    if (begun?.ok !== true) return onSample({ ...state, hash: undefined });
+    if (begun?.ok !== true) return onSample({ hash: undefined, ...state });
     while (begun.read.isCurrent) {
       const { cost, outcome } = begun.read.advance(1);
       if (outcome !== undefined) {
         assert(outcome.ok && outcome.answer.type === "hashKv", "a hash that has begun is not refused");
-        return onSample({ ...state, hash: outcome.answer.hash });
+        return onSample({ hash: outcome.answer.hash, ...state });
       }
       yield cost;
     }

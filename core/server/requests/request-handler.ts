@@ -69,7 +69,7 @@ export interface RequestHandlerOptions {
 interface Call {
   readonly requireLeader: boolean;
   readonly nowMs: number;
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
 }
 
 /** A request whose caller is identified. */

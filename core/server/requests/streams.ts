@@ -10,7 +10,7 @@ import type { StreamKind } from "../../input.ts";
 interface OpenStream {
   readonly kind: StreamKind;
   readonly requireLeader: boolean;
-  readonly credential?: Credential;
+  readonly credential?: Credential | undefined;
 }
 
 /** The member checks for a leader once per election timeout. After this many checks without one it ends the streams. */
