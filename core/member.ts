@@ -1,6 +1,6 @@
 /*
- * One cluster member: step(input) → outputs. It connects the modules. Its own task is the order in which data becomes
- * durable and messages leave:
+ * One cluster member: step(input) → outputs. It passes each input to its module (member/modules.ts). Its own task is the
+ * order in which data becomes durable and messages leave:
  *
  *     raft ready ─▶ messages leave ─▶ log written under a writeId ─▶ writeDone ─▶ votes and append replies leave
  *                                                             └─▶ committed and durable ─▶ applied ─▶ replies leave
@@ -9,65 +9,46 @@
  * that are in its own log.
  */
 
-import { releaseText } from "./apply/cluster-version.ts";
-import { encodeCommand } from "./apply/command.ts";
 import type { Applied, StateMachine } from "./apply/state-machine.ts";
 import { unreachable } from "./assert.ts";
-import { refusalOfRoot } from "./auth/access.ts";
-import type { Credential } from "./auth/identity.ts";
 import type { MemberConfig } from "./config.ts";
-import type { MemberCounts } from "./counts.ts";
 import { reached } from "./coverage/reached.ts";
-import type { RefusalName } from "./errors.ts";
-import type { LogIndex, MemberId, Revision, WriteId } from "./ids.ts";
+import type { WriteId } from "./ids.ts";
 import type { Input } from "./input.ts";
+import { createModules, type MemberOptions } from "./member/modules.ts";
+import { MemberView } from "./member/view.ts";
 import type { Output, StopCause } from "./output.ts";
 import type { PeerMessage } from "./peer/message.ts";
-import type { Backend, Random } from "./ports.ts";
 import type { Entry } from "./raft/message.ts";
-import { Raft } from "./raft/raft.ts";
-import type { RaftView, Ready } from "./raft/ready.ts";
-import type { AlarmRecord, MemberRecord } from "./request.ts";
-import { Applier } from "./server/applier.ts";
-import { AttributePublisher } from "./server/attribute-publisher.ts";
-import { ForwardedProposals } from "./server/forwarded-proposals.ts";
-import { CorruptionCheck } from "./server/leader/corruption.ts";
-import { LeaderTasks } from "./server/leader/leader-tasks.ts";
-import { LeadershipTransfers } from "./server/leadership-transfers.ts";
-import { LogWriter } from "./server/log-writer.ts";
-import { type MemberIdentity, versionOf } from "./server/member-identity.ts";
-import { MemberRemoval } from "./server/member-removal.ts";
-import { Outbox } from "./server/outbox.ts";
-import { PeerLinks } from "./server/peer-links.ts";
-import { Proposals, type Settled } from "./server/proposals.ts";
-import { type Read, Reads } from "./server/reads.ts";
+import type { Raft } from "./raft/raft.ts";
+import type { Ready } from "./raft/ready.ts";
+import type { Applier } from "./server/applier.ts";
+import type { AttributePublisher } from "./server/attribute-publisher.ts";
+import type { ForwardedProposals } from "./server/forwarded-proposals.ts";
+import type { CorruptionCheck } from "./server/leader/corruption.ts";
+import type { LeaderTasks } from "./server/leader/leader-tasks.ts";
+import type { LeadershipTransfers } from "./server/leadership-transfers.ts";
+import type { LogWriter } from "./server/log-writer.ts";
+import type { MemberIdentity } from "./server/member-identity.ts";
+import type { MemberRemoval } from "./server/member-removal.ts";
+import type { Outbox } from "./server/outbox.ts";
+import type { PeerLinks } from "./server/peer-links.ts";
+import type { Proposals, Settled } from "./server/proposals.ts";
+import type { Read, Reads } from "./server/reads.ts";
 import { divergenceText } from "./server/recovery-status.ts";
-import { AuthRequestHandler } from "./server/requests/auth-request-handler.ts";
-import { Authenticator } from "./server/requests/authentication.ts";
-import { LeaseCalls } from "./server/requests/lease-calls.ts";
-import { Quota } from "./server/requests/quota.ts";
-import { RequestHandler } from "./server/requests/request-handler.ts";
-import { StreamRequestHandler } from "./server/requests/stream-request-handler.ts";
-import { Snapshots } from "./server/snapshots.ts";
-import { StatusEvents } from "./server/status-events.ts";
+import type { AuthRequestHandler } from "./server/requests/auth-request-handler.ts";
+import type { Authenticator } from "./server/requests/authentication.ts";
+import type { LeaseCalls } from "./server/requests/lease-calls.ts";
+import type { Quota } from "./server/requests/quota.ts";
+import type { RequestHandler } from "./server/requests/request-handler.ts";
+import type { StreamRequestHandler } from "./server/requests/stream-request-handler.ts";
+import type { Snapshots } from "./server/snapshots.ts";
+import type { StatusEvents } from "./server/status-events.ts";
 import type { OpenedLog } from "./storage/open-log.ts";
-import { WatchHub } from "./watch/hub.ts";
-
-/** What a world provides when it starts a member. */
-export interface MemberOptions {
-  readonly identity: MemberIdentity;
-  readonly config: MemberConfig;
-  readonly backend: Backend;
-  readonly random: Random;
-  /** Number of this incarnation, from {@link nextIncarnation}. Higher than that of every earlier start. */
-  readonly incarnation: number;
-  readonly nowMs: number;
-  /** Called after each applied operation on keys, leases, alarms or users, so that the world can measure it. */
-  readonly onApplied?: (operation: string, ok: boolean) => void;
-}
+import type { WatchHub } from "./watch/hub.ts";
 
 /** One member. A world passes inputs to `step` one after another and carries out the returned outputs. */
-export class Member {
+export class Member extends MemberView {
   readonly #identity: MemberIdentity;
   readonly #incarnation: number;
   readonly #config: MemberConfig;
@@ -80,7 +61,7 @@ export class Member {
   readonly #hub: WatchHub;
   readonly #applier: Applier;
   readonly #leadershipTransfers: LeadershipTransfers;
-  readonly #links = new PeerLinks();
+  readonly #links: PeerLinks;
   readonly #authenticator: Authenticator;
   readonly #streamHandler: StreamRequestHandler;
   readonly #authHandler: AuthRequestHandler;
@@ -98,134 +79,36 @@ export class Member {
   #nowMs: number;
 
   private constructor(start: MemberOptions, machine: StateMachine, log: OpenedLog) {
+    const modules = createModules(start, machine, log, (entry, applied) => this.#noteApplied(entry, applied));
+    super(start.identity, modules);
     this.#identity = start.identity;
     this.#incarnation = start.incarnation;
     this.#config = start.config;
     this.#machine = machine;
     this.#onApplied = start.onApplied;
     this.#nowMs = start.nowMs;
-    const { memberId, clusterId } = start.identity;
-    const { config, incarnation } = start;
-    const raft = new Raft({
-      id: memberId,
-      configuration: machine.membership.configuration,
-      config,
-      hardState: log.hardState,
-      snapshotIndex: log.base.index,
-      snapshotTerm: log.base.term,
-      entries: log.entries,
-      appliedIndex: machine.appliedIndex,
-      random: start.random.fork("election"),
-      incarnation,
-      recoveryStatus: "checking",
-      stateLoss: log.isDamaged ? "damaged entries" : undefined,
-      leaveJoint: () =>
-        encodeCommand({ id: { origin: memberId, incarnation, sequence: 0 }, request: { type: "leaveJoint" } }),
-      wasVoter: (id) => machine.membership.get(id)?.wasVoter === true || machine.membership.isRemoved(id),
-      hasServed: (id) => machine.membership.records.some((record) => record.memberId === id && record.name !== ""),
-    });
-    this.#raft = raft;
-    const outbox = new Outbox({ clusterId, memberId, term: () => raft.term, config });
-    this.#outbox = outbox;
-    this.#proposals = new Proposals({ raft, links: this.#links, config, origin: memberId, incarnation });
-    this.#reads = new Reads({ raft, config });
-    this.#leaseCalls = new LeaseCalls({
-      raft,
-      reads: this.#reads,
-      config,
-      outbox,
-      proposals: this.#proposals,
-      incarnation,
-      state: machine,
-    });
-    this.#hub = new WatchHub({
-      source: machine.store,
-      config,
-      emit: (streamId, body) => outbox.watchReply(streamId, body),
-    });
-    this.#applier = new Applier({
-      machine,
-      hub: this.#hub,
-      config,
-      onApplied: (entry, applied) => this.#noteApplied(entry, applied),
-    });
-    this.#leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
-    this.#authenticator = new Authenticator({ machine, config });
-    this.#streamHandler = new StreamRequestHandler({
-      raft,
-      authenticator: this.#authenticator,
-      machine,
-      hub: this.#hub,
-      leaseCalls: this.#leaseCalls,
-      outbox,
-      config,
-    });
-    this.#authHandler = new AuthRequestHandler({
-      machine,
-      config,
-      outbox,
-      proposals: this.#proposals,
-      random: start.random.fork("token"),
-    });
-    const { backend } = start;
-    this.#quota = new Quota({ raft, machine, backend, config, proposals: this.#proposals, outbox });
-    this.#requestHandler = new RequestHandler({
-      raft,
-      machine,
-      backend: start.backend,
-      config,
-      outbox,
-      proposals: this.#proposals,
-      reads: this.#reads,
-      leaseCalls: this.#leaseCalls,
-      authenticator: this.#authenticator,
-      authHandler: this.#authHandler,
-      transfers: this.#leadershipTransfers,
-      links: this.#links,
-      quota: this.#quota,
-      random: start.random.fork("lease-id"),
-    });
-    this.#corruption = new CorruptionCheck({
-      raft,
-      machine,
-      config,
-      outbox,
-      proposals: this.#proposals,
-      incarnation,
-      nowMs: start.nowMs,
-    });
-    this.#leaderTasks = new LeaderTasks({
-      raft,
-      links: this.#links,
-      machine,
-      config,
-      proposals: this.#proposals,
-      outbox,
-      nowMs: start.nowMs,
-      version: versionOf(start.identity),
-    });
-    this.#logWriter = new LogWriter({ raft, log: log.store, outbox });
-    this.#snapshots = new Snapshots({
-      id: memberId,
-      raft,
-      machine,
-      backend: start.backend,
-      config,
-      outbox,
-      writer: this.#logWriter,
-      applier: this.#applier,
-      hub: this.#hub,
-    });
-    this.#forwardedProposals = new ForwardedProposals({ memberId, raft, links: this.#links, machine, config, outbox });
-    this.#statusEvents = new StatusEvents({ raft, outbox, alarms: machine.alarms.records });
-    this.#attributePublisher = new AttributePublisher({
-      raft,
-      config,
-      proposals: this.#proposals,
-      outbox,
-      identity: start.identity,
-    });
-    this.#memberRemoval = new MemberRemoval({ outbox, electionTicks: config.electionTicks });
+    this.#raft = modules.raft;
+    this.#outbox = modules.outbox;
+    this.#proposals = modules.proposals;
+    this.#reads = modules.reads;
+    this.#leaseCalls = modules.leaseCalls;
+    this.#hub = modules.hub;
+    this.#applier = modules.applier;
+    this.#leadershipTransfers = modules.leadershipTransfers;
+    this.#authenticator = modules.authenticator;
+    this.#streamHandler = modules.streamHandler;
+    this.#authHandler = modules.authHandler;
+    this.#quota = modules.quota;
+    this.#requestHandler = modules.requestHandler;
+    this.#corruption = modules.corruption;
+    this.#leaderTasks = modules.leaderTasks;
+    this.#logWriter = modules.logWriter;
+    this.#snapshots = modules.snapshots;
+    this.#forwardedProposals = modules.forwardedProposals;
+    this.#statusEvents = modules.statusEvents;
+    this.#attributePublisher = modules.attributePublisher;
+    this.#memberRemoval = modules.memberRemoval;
+    this.#links = modules.links;
   }
 
   /** Called only by startMember. */
@@ -242,36 +125,6 @@ export class Member {
     return { member, outputs: member.#outbox.take() };
   }
 
-  get raft(): RaftView {
-    return this.#raft;
-  }
-  get identity(): MemberIdentity {
-    return this.#identity;
-  }
-  /** The cluster version, such as 3.6.0; undefined until it is decided. */
-  get clusterVersion(): string | undefined {
-    const { version } = this.#machine.cluster;
-    return version === undefined ? undefined : releaseText(version);
-  }
-  get appliedIndex(): LogIndex {
-    return this.#machine.appliedIndex;
-  }
-  get currentRevision(): Revision {
-    return this.#machine.store.currentRevision;
-  }
-  get compactRevision(): Revision {
-    return this.#machine.store.compactRevision;
-  }
-  /** Highest revision up to which this member's backend has removed old entries; −1 when never. */
-  get compactedPhysically(): number {
-    return this.#machine.store.compactedPhysically;
-  }
-  get members(): readonly MemberRecord[] {
-    return this.#machine.membership.records;
-  }
-  get alarms(): readonly AlarmRecord[] {
-    return this.#machine.alarms.records;
-  }
   /** True when work did not fit into the last step. A step without inputs continues it. */
   get hasPostponed(): boolean {
     return (
@@ -280,64 +133,6 @@ export class Member {
       this.#applier.isBusy ||
       this.#hub.work.size + this.#leaseCalls.work.size + this.#corruption.work.size > 0
     );
-  }
-  /** True between two slices of one entry. */
-  get isApplying(): boolean {
-    return this.#machine.isApplying;
-  }
-  /** The part of {@link counts} that is cheap to read. */
-  get readCounts(): MemberCounts["reads"] {
-    return this.#reads.counts;
-  }
-  /** Counters of this incarnation. */
-  get counts(): MemberCounts {
-    const { store, counts: keys, lessor, auth } = this.#machine;
-    const { pieces, entries, isPending } = store.compactionCounts;
-    return {
-      keys,
-      liveKeys: store.liveKeyCount,
-      compactedEntries: entries,
-      compactionPieces: pieces,
-      isCompacting: isPending,
-      leases: lessor.counts,
-      watches: this.#hub.counts,
-      authRevision: auth.revision,
-      writes: { waiting: this.#proposals.count, failed: this.#proposals.failed },
-      reads: this.#reads.counts,
-      snapshotsSent: this.#snapshots.sent,
-      snapshotsReceived: this.#snapshots.received,
-      snapshotFrom: this.#snapshots.arrivingFrom,
-      isInstalling: this.#snapshots.isInstalling,
-    };
-  }
-  /** True when that member was removed. It can never be added again. */
-  isRemoved(memberId: MemberId): boolean {
-    return this.#machine.membership.isRemoved(memberId);
-  }
-  /** Hash of the key space at a revision, to compare members; 0: the current revision. */
-  hashKv(revision: number): ReturnType<StateMachine["hashKv"]> {
-    return this.#machine.hashKv(revision);
-  }
-
-  /** Hash of users, roles and the authentication switch, to compare members. */
-  authHash(): number {
-    return this.#machine.auth.hash();
-  }
-
-  /** Returns why the caller may not make a call that needs the root role. For calls that the world answers itself. */
-  refusalOfOperator(credential: Credential | undefined, nowMs: number): RefusalName | undefined {
-    const caller = this.#authenticator.identify(credential, nowMs);
-    if (caller.type === "refused") return caller.refusal;
-    if (caller.type === "later") return "invalidAuthToken";
-    return refusalOfRoot(this.#machine.auth, caller.identity);
-  }
-
-  /**
-   * Like {@link hashKv} for the current revision, but reads only what was added since the last call. For frequent
-   * comparisons.
-   */
-  runningHash(): ReturnType<StateMachine["runningHash"]> {
-    return this.#machine.runningHash();
   }
 
   /** Advances the member by one input. Carry out the outputs in order before the next step. */
