@@ -18,7 +18,6 @@ import {
 import { hashName } from "./random.ts";
 
 const twoTo32 = 4_294_967_296;
-const tagHashes = new Map<string, number>();
 
 export class Digest implements FieldVisitor {
   #low = 0x243f6a88;
@@ -50,20 +49,9 @@ export class Digest implements FieldVisitor {
     this.#mix(text.length);
   }
 
-  /** Like {@link addText} for one of a few constant texts, such as the type of a message. */
-  addTag(tag: string): void {
-    let hash = tagHashes.get(tag);
-    if (hash === undefined) {
-      hash = hashName(tag) | 0;
-      tagHashes.set(tag, hash);
-    }
-    this.#mix(hash);
-    this.#mix(tag.length);
-  }
-
   /** Adds every field of a message. Sender and receiver are not included: the caller adds them. */
   addMessage(message: PeerMessage): void {
-    this.addTag(message.type);
+    this.addText(message.type);
     visitFields(this, message);
   }
 

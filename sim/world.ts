@@ -416,7 +416,7 @@ export class World implements HostWorld<MemberHost> {
 
   #noteHistory(event: HistoryEvent): void {
     const { digest } = this;
-    digest.addTag(event.type);
+    digest.addText(event.type);
     switch (event.type) {
       case "call":
         this.operations += 1;
@@ -424,7 +424,7 @@ export class World implements HostWorld<MemberHost> {
         return;
       case "return":
         digest.add(event.id);
-        digest.addTag(event.outcome);
+        digest.addText(event.outcome);
         if (event.outcome === "ok") digest.add(event.revision);
         return;
       case "watchReply":
