@@ -97,7 +97,10 @@ export class Loop {
     clearInterval(this.#commitTimer);
   }
 
-  /** Adds an input. The step runs at the end of the current turn, after all readable sockets have been read. */
+  /**
+   * Takes over an input, and later adds the time to it. The step runs at the end of the current turn, after all readable
+   * sockets have been read.
+   */
   step(input: UntimedInput): void {
     if (this.#stopped) return;
     this.#waiting.push(input);
@@ -122,7 +125,7 @@ export class Loop {
       this.#waiting = [];
       const atMs = nowMs();
       this.#options.onStep?.(atMs);
-      const outputs = this.#member.stepAll(inputs.map((input) => ({ ...input, nowMs: atMs }) as Input));
+      const outputs = this.#member.stepAll(inputs.map((input) => Object.assign(input, { nowMs: atMs })));
       if (inputs.some(({ type }) => type === "tick")) this.#options.onTicked?.(atMs, nowMs() - atMs);
       this.#carryOut(outputs);
       if (this.#options.backend.pendingWrites >= this.#options.commitWrites) this.#commit();

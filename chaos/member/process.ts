@@ -3,7 +3,7 @@
  * first, and serves clients only when the member has published itself to the cluster. It stops in the opposite order.
  */
 import { join } from "node:path";
-import { decodePeerMessage, encodePeerMessage, type Member, type MemberEvent } from "../../core/index.ts";
+import { ByteSlab, decodePeerMessage, encodePeerMessage, type Member, type MemberEvent } from "../../core/index.ts";
 import { watchHeap } from "./backend/heap-limit.ts";
 import { type StartedCore, startCore } from "./bootstrap/core-start.ts";
 import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
@@ -186,6 +186,8 @@ export class MemberProcess {
   #createNetwork(): PeerNetwork {
     const { flags, directory, dialler, log } = this.#start;
     const { memberId, clusterId } = directory.identity;
+    // Received entries stay in the log, and would keep sent messages of the same slab in memory.
+    const [sent, received] = [new ByteSlab(), new ByteSlab()];
     return new PeerNetwork({
       memberId,
       clusterId,
@@ -197,8 +199,8 @@ export class MemberProcess {
       onRemoved: (by) =>
         this.#loop.step({ type: "peerMessage", message: { type: "memberRemoved", from: by, to: memberId } }),
       onLink: (id, connected) => this.#loop.step({ type: "peerLink", memberId: id, connected }),
-      encode: encodePeerMessage,
-      decode: decodePeerMessage,
+      encode: (message) => encodePeerMessage(message, sent),
+      decode: (bytes) => decodePeerMessage(bytes, received),
       problemOf: (message) => termProblem(message, this.#member.raft.term),
       onMessage: (message) => this.#loop.step({ type: "peerMessage", message }),
       log,

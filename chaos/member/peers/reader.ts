@@ -22,6 +22,7 @@ import {
 } from "./stream.ts";
 
 export interface PeerReaderOptions extends PeerSelf {
+  /** Must copy byte strings: a message is kept long after its frame, and must not keep the whole frame in memory. */
   readonly decode: (bytes: Uint8Array) => PeerMessage | { readonly malformed: string };
   readonly onMessage: (message: PeerMessage) => void;
   readonly log: Log;
@@ -183,8 +184,7 @@ export class PeerReader {
       const length = position + 4 <= frame.length ? frame.readUInt32LE(position) : Number.POSITIVE_INFINITY;
       if (position + 4 + length > frame.length) return "a message exceeds its frame";
       const start = frame.byteOffset + position + 4;
-      // Copied, because a message is kept long after its frame and must not keep the whole frame in memory.
-      const message = this.#options.decode(new Uint8Array(frame.buffer.slice(start, start + length)));
+      const message = this.#options.decode(new Uint8Array(frame.buffer, start, length));
       position += 4 + length;
       if ("malformed" in message) return `a message is malformed: ${message.malformed}`;
       if (message.from !== this.#from || message.to !== this.#options.memberId) {
