@@ -48,7 +48,7 @@ export class LongReads {
   #begunInStep = 0;
   /** Oldest first. */
   readonly #waiting = new Map<RequestId, LongReadRequest>();
-  /** True when a place has become free since the waiting reads were last tried. */
+  /** True when a place may have become free since the waiting reads were last tried. */
   #mayBegin = false;
 
   constructor(options: { readonly machine: StateMachine; readonly outbox: Outbox; readonly config: MemberConfig }) {
@@ -111,7 +111,6 @@ export class LongReads {
   /** Removes and returns the waiting reads that may begin now. The caller serves them again. */
   takeReady(): readonly LongReadRequest[] {
     if (!this.#mayBegin) return none;
-    this.#mayBegin = false;
     const running = this.#running.filter(({ hash }) => hash === undefined).length;
     const isHashing = this.#running.length > running;
     const ready: LongReadRequest[] = [];
@@ -123,6 +122,8 @@ export class LongReads {
       ready.push(request);
     }
     for (const { requestId } of ready) this.#waiting.delete(requestId);
+    // A read that is complete after its first slice takes no place, so the next ones must be tried too.
+    this.#mayBegin = ready.length > 0;
     return ready;
   }
 
