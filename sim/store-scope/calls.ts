@@ -4,7 +4,6 @@
  */
 import { bytesOfText, type RefusalName } from "../../core/index.ts";
 import {
-  anonymous,
   type Identity,
   memberItself,
   refusalOfCall,
@@ -13,7 +12,7 @@ import {
   refusalOfShownKeys,
   refusalOfWatch,
 } from "../../core/store-only.ts";
-import type { PutOperation, TxnOperation } from "../../scenarios/history.ts";
+import type { LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history.ts";
 import { keysOfLease } from "../../scenarios/model/kv.ts";
 import { keyRangeOf } from "../../scenarios/session/convert.ts";
 import type { StoreMember } from "./member.ts";
@@ -26,7 +25,11 @@ import { expectSame } from "./rules/expect.ts";
 /** @param leader serves the calls about the time of a lease */
 export function call(member: StoreMember, step: CallStep, leader: StoreMember): void {
   const operation = resolve(member, step.operation);
-  const caller = operation.op === "login" ? anonymous : member.tokens.identify(step);
+  if (operation.op === "login") {
+    member.logins.begin(operation);
+    return;
+  }
+  const caller = member.tokens.identify(step);
   if (caller === undefined) return;
   const { auth, lessor } = member.machine;
   switch (operation.op) {
@@ -48,7 +51,8 @@ export function call(member: StoreMember, step: CallStep, leader: StoreMember): 
     case "leaseTimeToLive":
       if (operation.keys === true) {
         const keys = keysOfLease(member.state.kv, operation.lease).map(bytesOfText);
-        isAllowed(member, caller, operation, refusalOfShownKeys(auth, caller, keys));
+        if (isAllowed(member, caller, operation, refusalOfShownKeys(auth, caller, keys)))
+          leader.reads.beginLeaseKeys(operation.lease);
       }
       if (isAllowed(member, caller, operation, refusalOfCall(auth, lessor, caller, readRequestOf(operation))))
         leader.leaseTimers?.checkTimeToLive(operation.lease);
@@ -86,14 +90,13 @@ export function mayWatch(member: StoreMember, step: WatchOptions & Caller): bool
 }
 
 /** Fills in the parts of an operation that depend on the state. */
-function resolve({ cluster, machine }: StoreMember, planned: StepOperation): Command | KeyRead | Query {
+function resolve(
+  { cluster }: StoreMember,
+  planned: StepOperation,
+): Exclude<Command, { op: "login" }> | LoginOperation | KeyRead | Query {
   if (planned.op === "fill") return txnOfFill(planned);
   const isRelative = planned.op === "txn" || "revisionBack" in planned;
-  const operation = isRelative ? cluster.log.observed.resolve(planned) : planned;
-  // Checking a password is a task of the world, not of core. Here every password counts as correct.
-  return operation.op === "login"
-    ? { op: "login", user: operation.user, checkedRevision: machine.auth.revision }
-    : operation;
+  return isRelative ? cluster.log.observed.resolve(planned) : planned;
 }
 
 /** The numbers have different lengths, so the keys are not written in key order. */
@@ -161,6 +164,9 @@ function isAllowed(
   operation: Command | KeyRead | Query,
   refusal: RefusalName | undefined,
 ): boolean {
+  // During a write, the permission for a lease depends on how many keys the write has attached or detached so far.
+  const isOfLease = "lease" in operation || (operation.op === "look" && operation.at === "leases");
+  if (isOfLease && member.machine.isApplying) return passes(member, refusal);
   const expected = refusalOfAccess(member.state, caller, operation) ?? "allowed";
   expectSame(member, "wrong-permission", { of: { caller, operation }, expected, actual: refusal ?? "allowed" });
   return passes(member, refusal);

@@ -12,9 +12,10 @@ import { initialRecords } from "./requests.ts";
 import { checkApplied } from "./rules/answers.ts";
 import { expectSame, fail } from "./rules/expect.ts";
 import { LeaseTimers } from "./rules/lease-timers.ts";
+import { Logins } from "./rules/logins.ts";
 import { Reads } from "./rules/reads.ts";
 import { Space } from "./rules/space.ts";
-import { checkCluster, checkState } from "./rules/state.ts";
+import { checkCluster, checkRights, checkState } from "./rules/state.ts";
 import { Tokens } from "./rules/tokens.ts";
 import { WatchStreams } from "./rules/watch-streams.ts";
 
@@ -37,6 +38,7 @@ export class StoreMember implements MemberView {
   readonly machine: StateMachine;
   readonly streams: WatchStreams;
   readonly reads: Reads;
+  readonly logins: Logins;
   readonly tokens: Tokens;
   readonly space: Space;
   state: ModelState;
@@ -58,6 +60,7 @@ export class StoreMember implements MemberView {
     this.#receivedIndex = durableIndex;
     this.streams = new WatchStreams(this);
     this.reads = new Reads(this);
+    this.logins = new Logins(this);
     this.tokens = new Tokens(this);
     this.space = new Space(this, backend);
     this.#applier = new Applier({
@@ -75,11 +78,15 @@ export class StoreMember implements MemberView {
   }
 
   get isBusy(): boolean {
-    return this.#hasNewEntries || this.#applier.isBusy || this.reads.isBusy || this.streams.isBusy;
+    return this.#hasNewEntries || this.#applier.isBusy || this.#isReading || this.streams.isBusy;
   }
 
   get acceptsSnapshot(): boolean {
     return !this.#applier.isBusy && !this.streams.hub.isNotifying;
+  }
+
+  get #isReading(): boolean {
+    return this.host.pace !== "holdsReads" && (this.reads.isBusy || this.logins.isBusy);
   }
 
   get #hasNewEntries(): boolean {
@@ -119,14 +126,14 @@ export class StoreMember implements MemberView {
 
   /** Does the work that follows one step of the plan. */
   work(): void {
-    if (this.host.pace === "fast") this.finishWork();
+    if (this.host.pace === "fast" || this.host.pace === "holdsReads") this.finishWork();
     else if (this.isBusy) this.#slice();
   }
 
   finishWork(): void {
     for (let slices = 0; this.isBusy; slices++) {
       if (slices > 1_000 && slices > this.slicesMax) {
-        const what = this.reads.isBusy ? "a read" : this.streams.isBusy ? "a watch" : "an entry";
+        const what = this.#isReading ? "a read" : this.streams.isBusy ? "a watch" : "an entry";
         fail(this, "work-never-ends", `${what} is not complete after ${slices} slices`);
       }
       this.#slice();
@@ -149,7 +156,10 @@ export class StoreMember implements MemberView {
     this.#applier.beginStep();
     this.#applier.advance(this.run.nowMs);
     if (this.machine.appliedTerm === this.#leadsTerm) this.leaseTimers ??= new LeaseTimers(this);
-    this.reads.advance();
+    if (this.#isReading) {
+      this.reads.advance();
+      this.logins.advance();
+    }
     this.streams.hub.work.endStep();
     this.run.count(this.machine.store.currentRevision);
   }
@@ -162,6 +172,8 @@ export class StoreMember implements MemberView {
     this.run.digest.add(entry.data.length);
     checkApplied(this, committed, applied);
     if (this.state.cluster !== before.cluster) checkCluster(this);
+    if (this.state.auth !== before.auth) checkRights(this);
+    this.logins.applied(entry.index, applied);
     this.tokens.applied(committed, applied);
     if (outcome.refusal === undefined && (command?.op === "leaseGrant" || command?.op === "leaseRevoke"))
       this.leaseTimers?.restart(command.lease);

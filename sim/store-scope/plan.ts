@@ -85,9 +85,10 @@ export interface Caller {
 
 /**
  * After each step of the plan, a `fast` member does all its work and a `slow` member does one slice of it. A `cutOff`
- * member works like a slow one, but receives no entries.
+ * member works like a slow one, but receives no entries. With `holdsReads` a member is fast, but its long reads and
+ * password checks do not advance.
  */
-export const paces = ["fast", "slow", "cutOff"] as const;
+export const paces = ["fast", "slow", "cutOff", "holdsReads"] as const;
 export type Pace = (typeof paces)[number];
 
 export interface WatchOptions {

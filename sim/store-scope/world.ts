@@ -170,7 +170,10 @@ export class StoreWorld implements StepWorld<StoreStep> {
   }
 
   #work(): void {
+    const { lastIndex } = this.#cluster.log;
     for (const member of this.#members) member.work();
+    // The work of one member, such as a login, can add an entry for the other.
+    if (this.#cluster.log.lastIndex > lastIndex) this.#work();
   }
 
   #tick(ms: number, areProposalsRefused = false): void {

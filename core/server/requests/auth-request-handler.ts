@@ -51,7 +51,7 @@ interface AuthRequestHandlerOptions {
   readonly machine: { readonly auth: AuthStore; readonly store: { readonly currentRevision: Revision } };
   readonly config: MemberConfig;
   readonly outbox: Outbox;
-  readonly proposals: Proposals;
+  readonly proposals: Pick<Proposals, "propose">;
   /** Generates the secret part of tokens. */
   readonly random: Random;
 }

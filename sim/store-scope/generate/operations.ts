@@ -123,8 +123,8 @@ export function grantRange(choose: Choices, role: string): UserChange {
   return { op: "auth", change: "grantRange", role, right, ...choose.range(40) };
 }
 
-export function userChange(choose: Choices): UserChange {
-  const [op, user, role] = ["auth", choose.user(), choose.role()] as const;
+export function userChange(choose: Choices, user = choose.user()): UserChange {
+  const [op, role] = ["auth", choose.role()] as const;
   const { enabled, users, roles } = choose.state.auth;
   const password = `p${choose.random.below(10)}`;
   if (choose.percent(enabled ? 2 : 40)) return { op, change: "enable" };
@@ -135,6 +135,7 @@ export function userChange(choose: Choices): UserChange {
       : { op, change: "addUserWithoutPassword", user };
   }
   if (choose.percent(roles.has(role) ? 2 : 40)) return { op, change: "addRole", role };
+  if (choose.percent(15)) return { op, change: "changePassword", user, password };
   if (choose.percent(25)) return grantRange(choose, role);
   if (choose.percent(25)) {
     const { key, rangeEnd } =
@@ -142,14 +143,14 @@ export function userChange(choose: Choices): UserChange {
     return { op, change: "revokeRange", role, key, ...(rangeEnd ? { rangeEnd } : {}) };
   }
   if (choose.percent(55)) return { op, change: choose.percent(60) ? "grantRole" : "revokeRole", user, role };
-  if (choose.percent(40)) return { op, change: "changePassword", user, password };
+
   return choose.percent(50) ? { op, change: "deleteUser", user } : { op, change: "deleteRole", role };
 }
 
 export const login = (choose: Choices, user = choose.user()): StepOperation => ({
   op: "login",
   user,
-  password: choose.state.auth.users.get(user)?.password || "p0",
+  password: (choose.percent(90) && choose.state.auth.users.get(user)?.password) || "p0",
 });
 
 export function query(choose: Choices): Query {

@@ -19,7 +19,7 @@ interface Feature {
   readonly needsTwoMembers?: true;
 }
 
-const stepCounts = { short: { min: 12, max: 50 }, long: { min: 80, max: 200 }, large: { min: 8, max: 20 } };
+const stepCounts = { short: { min: 12, max: 44 }, long: { min: 80, max: 200 }, large: { min: 8, max: 20 } };
 
 export function* generateSteps(random: Random, world: WorldView): Iterable<StoreStep> {
   const choose = new Choices(random, world);
@@ -63,15 +63,15 @@ const atMember =
   (step: (typeof memberSteps)[number]): Action =>
   (choose) => [{ step, member: choose.member() }];
 
-const shortTick: Action = () => [{ step: "tick", ms: 100 }];
+const tick: StoreStep = { step: "tick", ms: 100 };
+const shortTick: Action = () => [tick];
 
 const longTick: Action = (choose) => {
   const ms = oneOf(choose.random, [500, 999, 1_000, 1_000, 2_000, 3_000]);
   return [choose.percent(10) ? { step: "tick", ms, refuseProposals: true } : { step: "tick", ms }];
 };
 
-function* watches(choose: Choices): Iterable<StoreStep> {
-  const member = choose.member();
+function* watches(choose: Choices, member = choose.member()): Iterable<StoreStep> {
   // Watches that start together share parts of history.
   const revisionBack = choose.percent(10) ? -1 - choose.random.below(3) : choose.revisionBack();
   do {
@@ -123,21 +123,50 @@ function* catchUpBySnapshot(choose: Choices, other: () => Iterable<StoreStep>): 
   yield { step: "pace", member, pace: "fast" };
 }
 
-/** Begins work that takes several slices, so that other steps happen in the middle of it. */
+/** Begins a write or a catch-up that takes several slices, so that other steps happen in the middle of it. */
 function* interruptedWork(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
   const member = choose.member();
-  const work = oneOf(choose.random, [operations.read, operations.read, operations.deleteRange, someKeys]);
   yield { step: "pace", member, pace: "slow" };
-  const calls = work === operations.read ? oneOf(choose.random, [1, 2, 4, 12]) : 1;
-  for (let left = calls; left > 0; left--) yield callOf(choose, work(choose), 50, member);
-  for (let left = 1 + choose.random.below(4); left > 0; left--) yield* other();
-  if (choose.percent(20)) yield { step: "abandonRead", member };
-  if (choose.percent(50)) yield { step: "pace", member, pace: "fast" };
+  if (choose.percent(25)) {
+    yield* watches(choose, member);
+    yield tick;
+  } else yield callOf(choose, oneOf(choose.random, [operations.deleteRange, someKeys])(choose), 50, member);
+  if (choose.percent(30)) yield* oneOf(choose.random, [crash, compaction])(choose);
+  for (let left = 1 + choose.random.below(3); left > 0; left--) yield* other();
+  if (choose.percent(70)) yield { step: "pace", member, pace: "fast" };
+}
+
+/** Begins reads, and changes the keys and their history before the reads continue. */
+function* overtakenReads(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
+  const member = choose.member();
+  if (choose.state.kv.changes.length < 4) yield callOf(choose, someKeys(choose), 100);
+  yield { step: "pace", member, pace: "holdsReads" };
+  let read = operations.read(choose);
+  for (let left = oneOf(choose.random, [1, 2, 2, 3, 3, 10]); left > 0; left--) {
+    yield callOf(choose, read, 70, member);
+    if (choose.percent(40)) read = operations.read(choose);
+  }
+  yield callOf(choose, oneOf(choose.random, [operations.deleteRange, operations.put, someKeys])(choose), 70);
+  yield* other();
+  if (choose.percent(70)) yield* compaction(choose);
+  if (choose.percent(15)) yield { step: "abandonRead", member };
+  yield { step: "pace", member, pace: "fast" };
+}
+
+/** Changes a user between the begin of a login and the use of its token. */
+function* overtakenLogin(choose: Choices): Iterable<StoreStep> {
+  const [member, user] = [choose.member(), choose.user()];
+  yield { step: "pace", member, pace: oneOf(choose.random, paces) };
+  yield { step: "call", member, operation: operations.login(choose, user) };
+  yield callOf(choose, operations.userChange(choose, user), 100);
+  if (choose.percent(50)) yield { step: "snapshot", member };
+  yield { step: "pace", member, pace: "fast" };
+  yield { step: "call", member, operation: operations.put(choose), user, token: "simple" };
 }
 
 function* compaction(choose: Choices): Iterable<StoreStep> {
   yield callOf(choose, operations.compact(choose), 85);
-  if (choose.percent(50)) yield { step: "tick", ms: 100 };
+  if (choose.percent(60)) yield tick;
 }
 
 const restore: Action = (choose) => {
@@ -161,7 +190,7 @@ function* manyKeys(choose: Choices): Iterable<StoreStep> {
   for (let changes = 0; changes <= 1_000; changes += keys) yield callOf(choose, operations.fill(choose, keys, prefix));
   for (let left = 3; left > 0; left--) yield callOf(choose, operations.put(choose));
   yield* watches(choose);
-  yield { step: "tick", ms: 100 };
+  yield tick;
 }
 
 function* enableAuthentication(choose: Choices): Iterable<StoreStep> {
@@ -194,17 +223,21 @@ const features: readonly Feature[] = [
   { percent: 55, actions: [[5, byClient(operations.read)]] },
   { percent: 15, actions: [[1, atMember("inspect")]] },
   { percent: 50, actions: [[2, compaction]] },
-  { percent: 50, actions: [[3, watches], [4, streamStep], [2, shortTick]] },
+  { percent: 50, actions: [[3, (choose) => watches(choose)], [4, streamStep], [2, shortTick]] },
   { percent: 40, actions: [[6, byClient(operations.leaseCall)], [4, longTick], [1, atMember("lead")]] },
   {
     percent: 25,
-    actions: [[5, byOperator(operations.userChange)], [2, byClient(operations.login)], [2, byClient(operations.query)], [1, longTick]],
+    actions: [
+      [5, byOperator(operations.userChange)], [1, byClient(operations.login)], [2, overtakenLogin],
+      [2, byClient(operations.query)], [1, longTick],
+    ],
     prepare: enableAuthentication,
   },
   { percent: 8, actions: [[3, byOperator(operations.alarmChange)], [1, changeSpace], [2, longTick]] },
   { percent: 8, actions: [[8, byOperator(operations.memberListChange)]] },
   { percent: 8, actions: [[10, byOperator(operations.versionChange)]] },
-  { percent: 40, actions: [[2, interruptedWork]] },
+  { percent: 30, actions: [[2, interruptedWork]] },
+  { percent: 25, actions: [[2, overtakenReads]] },
   { percent: 25, actions: [[2, changePace], [1, atMember("snapshot")]] },
   { percent: 40, actions: [[1, crash], [1, atMember("commit")]] },
   { percent: 55, actions: [[2, catchUpBySnapshot]], needsTwoMembers: true },

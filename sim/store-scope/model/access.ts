@@ -10,6 +10,7 @@ import {
   type Access,
   intervalOf,
   isCovered,
+  type KeyInterval,
   type RequiredRight,
   requiredRights,
 } from "../../../scenarios/model/rights.ts";
@@ -33,14 +34,18 @@ export function refusalOfAccess(state: State, caller: Identity, call: Call): Ref
   if (roles === undefined) return required === "root" ? "userNotFound" : "permissionDenied";
   if (roles.includes("root")) return undefined;
   if (required === "root") return "permissionDenied";
-  const grants = roles.flatMap((role) => auth.roles.get(role) ?? []);
-  const isGranted = (need: RequiredRight): boolean =>
-    isCovered(
-      // An empty range requires the right for its first key.
-      need.to !== undefined && need.to <= need.from ? intervalOf({ key: need.from }) : need,
-      grants.filter(({ right }) => right === need.bit || right === "readWrite").map(intervalOf),
-    );
-  return required.every(isGranted) ? undefined : "permissionDenied";
+  return required.every((need) => hasRight(auth, caller.name, need)) ? undefined : "permissionDenied";
+}
+
+export function hasRight({ users, roles }: UsersState, user: string, need: RequiredRight): boolean {
+  const granted: KeyInterval[] = [];
+  for (const role of users.get(user)?.roles ?? []) {
+    if (role === "root") return true;
+    for (const grant of roles.get(role) ?? [])
+      if (grant.right === need.bit || grant.right === "readWrite") granted.push(intervalOf(grant));
+  }
+  // An empty range requires the right for its first key.
+  return isCovered(need.to !== undefined && need.to <= need.from ? intervalOf({ key: need.from }) : need, granted);
 }
 
 /** @param user empty for an anonymous caller */

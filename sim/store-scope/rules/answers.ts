@@ -1,7 +1,7 @@
 /*
  * Compares the answers to writes and to reads of keys with those of the model.
  */
-import type { Answer, RefusalName } from "../../../core/index.ts";
+import { type Answer, type RefusalName, textOfBytes } from "../../../core/index.ts";
 import type { Applied } from "../../../core/store-only.ts";
 import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scenarios/history.ts";
 import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
@@ -32,12 +32,18 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
     expected: { refusal: outcome.refusal, revision: outcome.state.kv.revision, reconfigured },
     actual: { refusal, revision, reconfigured: applied.reconfigured },
   });
+  const before = member.cluster.log.stateAt(entry.index - 1);
+  expectSame(member, "wrong-event", {
+    of: command,
+    expected: { changedKeys: outcome.state.kv.changes.slice(before.kv.changes.length).map(({ key }) => key) },
+    actual: { changedKeys: applied.changes.map(({ keyValue }) => textOfBytes(keyValue.key)) },
+  });
   if (outcome.answer !== undefined && isDataCommand(command)) {
     compare(member, command, { ok: true, state: outcome.state.kv, answer: outcome.answer }, result);
   } else if (result?.ok === true) {
     const expected = {
       ...result.answer,
-      ...fieldsOfAnswer(command, member.cluster.log.stateAt(entry.index - 1), outcome.state),
+      ...fieldsOfAnswer(command, before, outcome.state),
     };
     expectSame(member, "wrong-answer", { of: command, expected, actual: result.answer });
   }

@@ -2,13 +2,22 @@
  * Runs the reads of one member in slices. However many writes and compactions happen meanwhile, the answer must show the
  * state at which the read began.
  */
-import { assert, clusterIdOf, memberIdOf, type Request, type RequestId, requestIdOf } from "../../../core/index.ts";
-import { LongReads, Outbox } from "../../../core/store-only.ts";
-import type { KvState } from "../../../scenarios/model/kv.ts";
+import {
+  assert,
+  clusterIdOf,
+  memberIdOf,
+  type Request,
+  type RequestId,
+  requestIdOf,
+  textOfBytes,
+} from "../../../core/index.ts";
+import { LeaseQueries, LongReads, Outbox } from "../../../core/store-only.ts";
+import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";
 import type { KeyRead } from "../operations.ts";
+import { idOfLease } from "../requests.ts";
 import { checkRead } from "./answers.ts";
-import { fail } from "./expect.ts";
+import { expectSame, fail, firstDifference } from "./expect.ts";
 
 export const outboxOf = ({ config, machine }: MemberView): Outbox =>
   new Outbox({ clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), term: () => machine.appliedTerm, config });
@@ -17,17 +26,19 @@ export class Reads {
   readonly #member: MemberView;
   readonly #outbox: Outbox;
   readonly #longReads: LongReads;
+  readonly #leaseQueries: LeaseQueries;
   readonly #unanswered = new Map<RequestId, { readonly read: KeyRead; kv: KvState }>();
   #lastId = 0;
 
   constructor(member: MemberView) {
     this.#member = member;
     this.#outbox = outboxOf(member);
+    this.#leaseQueries = new LeaseQueries(member.machine, member.config);
     this.#longReads = new LongReads({ machine: member.machine, outbox: this.#outbox, config: member.config });
   }
 
   get isBusy(): boolean {
-    return this.#unanswered.size > 0;
+    return this.#unanswered.size + this.#leaseQueries.work.size > 0;
   }
 
   begin(read: KeyRead, request: Request): void {
@@ -43,6 +54,21 @@ export class Reads {
     const requestId = requestIdOf(++this.#lastId);
     this.#unanswered.set(requestId, { read, kv: state.kv });
     this.#longReads.serve({ requestId, request, credential: undefined, startedMs: run.nowMs });
+    this.#checkAnswers();
+  }
+
+  /** The answer must list the keys that the lease had after one of the entries between the call and the answer. */
+  beginLeaseKeys(lease: string): void {
+    const { machine, cluster, run } = this.#member;
+    const firstIndex = machine.appliedIndex;
+    const keysAt = (index: number): string[] => keysOfLease(cluster.log.stateAt(index).kv, lease);
+    this.#leaseQueries.read({ leaseId: idOfLease(lease), keys: true }, run.nowMs, (answer) => {
+      if (answer === undefined) return;
+      const actual = answer.keys.map(textOfBytes);
+      let index: number = machine.appliedIndex;
+      while (index > firstIndex && firstDifference(keysAt(index), actual) !== undefined) index -= 1;
+      expectSame(this.#member, "wrong-answer", { of: `the keys of lease ${lease}`, expected: keysAt(index), actual });
+    });
   }
 
   abandonOldest(): void {
@@ -54,13 +80,18 @@ export class Reads {
 
   /** Gives the reads the slices of one step, and checks the answers. */
   advance(): void {
-    if (!this.isBusy) return;
+    this.#leaseQueries.work.endStep();
     this.#longReads.advance();
     for (const ready of this.#longReads.takeReady()) {
       // A read that had to wait begins again.
       this.#waiting(ready.requestId).kv = this.#member.state.kv;
       this.#longReads.serve(ready);
     }
+    this.#checkAnswers();
+    this.#outbox.beginStep();
+  }
+
+  #checkAnswers(): void {
     for (const output of this.#outbox.take()) {
       if (output.type !== "reply") continue;
       const { requestId, reply } = output;
@@ -73,7 +104,6 @@ export class Reads {
         reply.ok ? { ok: true, revision: reply.header.revision, answer: reply.answer } : reply,
       );
     }
-    this.#outbox.beginStep();
   }
 
   #waiting(requestId: RequestId): { readonly read: KeyRead; kv: KvState } {

@@ -10,8 +10,10 @@ import {
   utf8Encode,
 } from "../../../core/index.ts";
 import { allKeys, contents } from "../../../scenarios/model/kv.ts";
+import { intervalOf } from "../../../scenarios/model/rights.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import type { MemberView } from "../context.ts";
+import { hasRight } from "../model/access.ts";
 import { incoming, isDowngradeOver, nextVersion } from "../model/cluster.ts";
 import type { Grant } from "../model/users.ts";
 import { idOfMember, recordOf, releaseOfMinor } from "../requests.ts";
@@ -21,6 +23,7 @@ import { expectSame, expectSameHash } from "./expect.ts";
 export function checkState(member: MemberView): void {
   checkKeys(member);
   checkUsers(member);
+  checkRights(member);
   checkAlarms(member);
   checkCluster(member);
 }
@@ -97,6 +100,24 @@ function checkUsers(member: MemberView): void {
     },
   });
   expectSameHash(member, `users and roles at index ${member.machine.appliedIndex}`, auth.hash());
+}
+
+/** Compares the rights of each user for the keys at which any grant begins or ends. Rights cannot change elsewhere. */
+export function checkRights(member: MemberView): void {
+  const { auth } = member.state;
+  if (!auth.enabled) return;
+  const intervals = [...auth.roles.values()].flat().map(intervalOf);
+  const borders = [...new Set(intervals.flatMap(({ from, to = "\0" }) => [from, to]))];
+  for (const user of auth.users.keys()) {
+    const rights = member.machine.auth.rightsOf(user);
+    for (const bit of ["read", "write"] as const) {
+      expectSame(member, "wrong-permission", {
+        of: `the keys that ${user} may ${bit}`,
+        expected: borders.filter((key) => hasRight(auth, user, { bit, from: key, to: `${key}\0` })),
+        actual: borders.filter((key) => rights?.[bit].coversKey(key)),
+      });
+    }
+  }
 }
 
 function checkAlarms(member: MemberView): void {
