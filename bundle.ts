@@ -8,6 +8,7 @@ import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { build, type Plugin } from "esbuild";
 import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/start/bundles.ts";
+import { recordingPlugin } from "./sim/search/recording-plugin.ts";
 
 const dist = import.meta.dirname;
 
@@ -75,7 +76,7 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     banner: { js: '(function (module, require, __dirname) { "use strict";' },
     footer: { js: "return module.exports; })" },
     external,
-    plugins: [projectRules(bundledPackages, "__dirname")],
+    plugins: [...(module.startsWith("sim/") ? [recordingPlugin] : []), projectRules(bundledPackages, "__dirname")],
     metafile: true,
   });
   writeFileSync(bytecodePath(name), bytecodeOf(bundlePath(name)));

@@ -12,13 +12,15 @@ import { type CampaignRun, writeCampaign } from "./reports/campaign.ts";
 import { Progress, runVerb, wholeNumber } from "./reports/command.ts";
 import { exitCodes } from "./reports/exit-code.ts";
 import { countText, durationText } from "./reports/html.ts";
-import { summaryOf } from "./reports/run-directory.ts";
+import { runNameOf, summaryOf } from "./reports/run-directory.ts";
 import { exitCodeOfRuns, linesOfRun } from "./reports/verdict.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
 import { scenarioNamed, scenarios } from "./scenarios/index.ts";
-import type { Scenario } from "./scenarios/scenario.ts";
-import { runTasks } from "./sim/campaign/pool.ts";
+import { defaultMode } from "./sim/campaign/any-scope.ts";
+import { Pool, runsPerSecond } from "./sim/campaign/pool.ts";
+import { chooseRuns } from "./sim/campaign/selection.ts";
+import type { RunTask } from "./sim/campaign/worker.ts";
 import { writeRun } from "./sim/commands/write-run-command.ts";
 
 interface Flags {
@@ -83,35 +85,33 @@ async function mainJob(flags: Flags): Promise<number> {
 
 async function simulate(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Promise<void> {
   const chosen = scenarios.filter(({ worlds }) => worlds.includes("sim"));
-  const tasks = Array.from({ length: flags.seeds }, (_none, position) => {
-    const seed = flags.seed + position;
-    return {
-      scenario: (chosen[seed % chosen.length] as Scenario).name,
-      seed,
-      verify: false,
-      invariants: true,
-      keep: false,
-    };
-  });
+  const seeds = { from: flags.seed, to: flags.seed + flags.seeds - 1 };
+  const tasks = chooseRuns({ scenarios: chosen, seeds, shard: undefined }).map(
+    ({ scenario, seed }): RunTask => ({ scope: "cluster", scenario: scenario.name, seed, variations: [] }),
+  );
   const different = Math.min(tasks.length, chosen.length);
   process.stderr.write(
     `simulating ${countText(tasks.length)} runs of ${different === chosen.length ? "all" : `${different} of`} ${chosen.length} scenarios\n`,
   );
   const progress = new Progress();
-  await runTasks(tasks, {
-    jobs: availableParallelism(),
-    signal,
-    onResult: (result) => {
-      const directory = result.verdict === "holds" ? undefined : writeRun(result, flags.out);
+  const jobs = availableParallelism();
+  const pool = new Pool({ jobs, mode: defaultMode, expectedS: tasks.length / runsPerSecond.cluster / jobs, signal });
+  try {
+    for await (const { result } of pool.run(tasks.map((task) => [task]))) {
+      const { plan } = result;
+      const directory = plan && join(flags.out, runNameOf(result));
       rows.push({ summary: summaryOf(result), directory });
       const failed = rows.filter(({ summary }) => summary.verdict !== "holds").length;
       progress.show(`${rows.length}/${tasks.length} runs simulated, ${failed} failed`);
-      if (directory === undefined) return;
+      if (plan === undefined || directory === undefined) continue;
+      await writeRun(directory, { ...result, plan });
       progress.clear();
       process.stderr.write(`${linesOfRun(result, directory).join("\n")}\n`);
-    },
-  });
-  progress.clear();
+    }
+  } finally {
+    progress.clear();
+    await pool.close();
+  }
 }
 
 async function drill(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Promise<void> {

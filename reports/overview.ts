@@ -6,7 +6,8 @@ import { type VerdictWord, worstVerdict } from "../scenarios/check/verdict.ts";
 import type { RunSummary } from "../scenarios/run.ts";
 import { style } from "./assets/style.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "./html.ts";
-import { type OtherRuns, type RunTotals, runsIn } from "./shards/totals.ts";
+import { type Coverage, missedPoints, mixText, rarestFirst } from "./shards/coverage.ts";
+import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "./shards/totals.ts";
 import { findingOf, repeatLine, worstFirst } from "./verdict.ts";
 
 export interface OverviewRow {
@@ -25,7 +26,8 @@ const order = { violated: 0, unknown: 1, holds: 2 } as const;
  * @returns a complete HTML document
  */
 export function overviewOf(rows: readonly OverviewRow[], requested?: number, others: OtherRuns = {}): string {
-  const { unlisted = [], missingShards } = others;
+  const { unlisted = [], missingShards, coverage } = others;
+  const missed = coverage === undefined ? [] : missedPoints(coverage);
   const done = rows.length + runsIn(unlisted);
   const planned = requested ?? done;
   const sorted = [...rows].sort(
@@ -37,7 +39,11 @@ export function overviewOf(rows: readonly OverviewRow[], requested?: number, oth
   const holding = rows.filter(({ summary }) => summary.verdict === "holds").length + runsIn(unlisted);
   const missing = planned - done;
   const worst = worstVerdict([
-    ...rows.map(({ summary }) => summary.verdict),
+    ...verdictsOf(
+      rows.map(({ summary }) => summary),
+      unlisted,
+    ),
+    ...missed.map(() => "violated" as const),
     ...(missing > 0 || missingShards !== undefined ? ["unknown" as const] : []),
   ]);
   return [
@@ -49,7 +55,9 @@ export function overviewOf(rows: readonly OverviewRow[], requested?: number, oth
     missingShards === undefined
       ? ""
       : `<p>Incomplete: ${missingShards}. A missing shard has neither passed nor failed.</p>`,
+    ...missed.map((text) => `<p class="finding">${escapeHtml(text)}</p>`),
     scenarioTable(rows, unlisted),
+    coverage === undefined ? "" : coverageSection(coverage),
     runTable(sorted, done),
     "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main></body></html>",
     "",
@@ -82,7 +90,17 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
   return `<h2>Scenarios</h2>${htmlTable(columns, cells)}`;
 }
 
+function coverageSection(coverage: Coverage): string {
+  const { points } = coverage;
+  if (points.length === 0) return "";
+  const columns = [{ title: "runs", look: "number" }, { title: "point", look: "name" }, { title: "meaning" }] as const;
+  const rows = rarestFirst(coverage).map(({ runs, name, meaning }) => [countText(runs), name, meaning].map(escapeHtml));
+  const reached = `${points.filter(({ runs }) => runs > 0).length} of ${points.length} points reached`;
+  return `<h2>Coverage</h2><p>Scopes: ${escapeHtml(mixText(coverage))}.</p><details><summary>${reached}</summary>${htmlTable(columns, rows)}</details>`;
+}
+
 function runTable(sorted: readonly OverviewRow[], done: number): string {
+  if (sorted.length === 0) return "";
   const columns = [
     { title: "verdict" },
     { title: "scenario" },

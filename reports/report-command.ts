@@ -1,8 +1,11 @@
 /*
  * faultline report writes the report of one run again.
  */
+
+import type { RunResult } from "../scenarios/run.ts";
 import { runVerb } from "./command.ts";
 import { RunDirectory, readRunDirectory } from "./run-directory.ts";
+import { isStepDirectory, rewriteStepReport } from "./steps/step-directory.ts";
 import { exitCodeOfVerdict, linesOfRun } from "./verdict.ts";
 
 /** @param argv after the command @returns the exit code of the process */
@@ -13,10 +16,15 @@ export function runReport(argv: readonly string[]): Promise<number> {
       .argument("<RUN>", "directory of the run")
       .addHelpText("after", "\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n")
       .action((path: string) => {
-        const run = readRunDirectory(path);
-        new RunDirectory(path).writeVerdict(run);
+        const run = isStepDirectory(path) ? { ...rewriteStepReport(path), history: [] } : rewriteReport(path);
         process.stdout.write(`${linesOfRun(run, path).join("\n")}\n`);
         setExit(exitCodeOfVerdict(run.verdict));
       });
   });
+}
+
+function rewriteReport(path: string): RunResult {
+  const run = readRunDirectory(path);
+  new RunDirectory(path).writeVerdict(run);
+  return run;
 }

@@ -91,7 +91,7 @@ export class HistoryWriter {
 }
 
 /** The content of verdict.json: the result without plan and history, which have their own files. */
-export function summaryOf(run: RunResult): RunSummary {
+export function summaryOf(run: RunResult<unknown>): RunSummary {
   const { plan: _plan, history: _history, ...rest } = run;
   return { ...rest, tool: toolVersion };
 }
@@ -124,7 +124,7 @@ function readHistoryFile(path: string): HistoryEvent[] {
   return history;
 }
 
-function readJson<Shape>(path: string): Shape {
+export function readJson<Shape>(path: string): Shape {
   try {
     return JSON.parse(readText(path)) as Shape;
   } catch (error) {
@@ -143,5 +143,10 @@ export const fileNameOf = (name: string): string =>
   name.replace(/[^A-Za-z0-9.-]+/g, "-").replace(/^\.+/, "") || "unnamed";
 
 /** The name of the directory of a simulated run. */
-export const runNameOf = ({ scenario, seed, known }: Pick<RunResult, "scenario" | "seed" | "known">): string =>
-  fileNameOf(known === undefined ? `${scenario}-${seed}` : `known-${known}`);
+export const runNameOf = ({
+  scenario,
+  seed,
+  known,
+  varied,
+}: Pick<RunResult, "scenario" | "seed" | "known" | "varied">): string =>
+  fileNameOf(known === undefined ? `${scenario}-${seed}${varied ? "-varied" : ""}` : `known-${known}`);

@@ -71,10 +71,15 @@ export function worstFirst(checks: readonly CheckResult[]): CheckResult[] {
  *
  * @param runDirectory undefined if the run was not kept
  */
-export function jsonOfRun(run: RunResult, runDirectory: string | undefined): { readonly [field: string]: unknown } {
+export function jsonOfRun(
+  run: Omit<RunResult, "plan">,
+  runDirectory: string | undefined,
+): { readonly [field: string]: unknown } {
   return {
     scenario: run.scenario,
     seed: run.seed,
+    ...(run.scope === undefined ? {} : { scope: run.scope }),
+    ...(run.varied === undefined ? {} : { varied: run.varied }),
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
@@ -92,17 +97,18 @@ export function jsonOfRun(run: RunResult, runDirectory: string | undefined): { r
 }
 
 /** A run in a few lines: verdict, failed checks with their first violations, and the command that repeats it. */
-export function linesOfRun(run: RunResult, runDirectory: string | undefined): string[] {
+export function linesOfRun(run: Omit<RunResult, "plan">, runDirectory: string | undefined): string[] {
   const skipped = faultRows(run.history).filter(({ result }) => result === "skipped");
+  const size = run.scope === undefined ? `operations, ${run.checks.length} checks` : "steps";
   const lines = [
-    `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed} on ${run.target}: ${countText(run.operations)} operations, ${run.checks.length} checks, ${durationText(run.wallMs)}${
+    `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${
       run.unavailableMs === undefined
         ? ""
         : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`
     }`,
   ];
   for (const check of worstFirst(run.checks).filter(({ verdict }) => verdict !== "holds")) {
-    lines.push(`  ${check.verdict} ${check.name}: ${check.detail}`);
+    if (run.scope === undefined) lines.push(`  ${check.verdict} ${check.name}: ${check.detail}`);
     for (const violation of check.violations.slice(0, 3)) lines.push(`    ${violation.rule}: ${violation.text}`);
     if (check.violations.length > 3) lines.push(`    … and ${check.violations.length - 3} more`);
   }

@@ -7,9 +7,10 @@ import type { Fault, LinkParameters } from "./faults.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "./shape.ts";
+import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
 
-export type PlanReading =
-  | { readonly ok: true; readonly plan: Plan }
+export type PlanReading<Kind = Plan> =
+  | { readonly ok: true; readonly plan: Kind }
   /** One sentence: place, problem, remedy. */
   | { readonly ok: false; readonly error: string };
 
@@ -31,7 +32,7 @@ export function checkPlan(value: unknown): PlanReading {
 
 type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly issue: ValidationIssue };
 
-function parseJson(text: string): Parsed {
+export function parseJson(text: string): Parsed {
   try {
     return { ok: true, value: JSON.parse(text) };
   } catch (error) {
@@ -60,7 +61,11 @@ function originIssue(value: unknown): ValidationIssue | undefined {
   if (!isRecord(value)) return undefined;
   if (value["format"] !== planFormat) {
     const problem = `${describeValue(value["format"])} is not ${describeValue(planFormat)}`;
-    return { place: "plan.format", problem, remedy: "give the plan.json of a run" };
+    const remedy =
+      value["format"] === stepPlanFormat
+        ? "run the plan of a small scope with faultline replay"
+        : "give the plan.json of a run";
+    return { place: "plan.format", problem, remedy };
   }
   const version = value["version"];
   if (typeof version === "number" && version !== planVersion) {
@@ -310,7 +315,7 @@ const lineMax = 160;
  * Returns the text of a plan file. Small parts take one line, larger ones a line for each of their parts, in the order
  * of plan.ts.
  */
-export function serialisePlan(plan: Plan): string {
+export function serialisePlan(plan: Plan | StepPlan): string {
   return `${pretty(plan, "")}\n`;
 }
 

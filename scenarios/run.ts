@@ -4,19 +4,22 @@
 import type { CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { HistoryEvent } from "./history.ts";
 import type { Plan } from "./plan.ts";
+import type { SmallScopeName } from "./step-plan.ts";
 
-export interface RunResult {
+export interface RunResult<Kind = Plan> {
+  /** Absent: a whole cluster. The run of a small scope has no history, and its operations are its steps. */
+  readonly scope?: SmallScopeName;
   readonly scenario: string;
   readonly seed: number;
   readonly world: "sim" | "real";
   readonly target: string;
   /** Absent: a drill's links went through a proxy. */
   readonly network?: "netns";
-  readonly plan: Plan;
+  readonly plan: Kind;
   readonly history: readonly HistoryEvent[];
   readonly checks: readonly CheckResult[];
   readonly verdict: VerdictWord;
-  /** 64-bit hash of all events of a simulated run, 16 hex digits. */
+  /** Hash of all events of a simulated run: 16 hex digits, or 8 in a small scope. */
   readonly digest?: string;
   readonly events?: number;
   readonly simulatedMs?: number;
@@ -27,6 +30,8 @@ export interface RunResult {
   readonly repeat?: string;
   /** The name of the known failure whose plan this run used. Absent: the plan was not taken from `--known`. */
   readonly known?: string;
+  /** A guided search has changed the plan of the seed. */
+  readonly varied?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
   /** Longest time without an acknowledged write; drills only. */

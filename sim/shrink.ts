@@ -2,24 +2,29 @@
  * Makes a failing plan smaller while it keeps failing in the same way. It removes faults, clients, calls, watches and
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
  */
+
 import type { Plan } from "../scenarios/plan.ts";
 import { checkPlan } from "../scenarios/plan-format.ts";
+import type { StepPlan } from "../scenarios/step-plan.ts";
+import { type AnyPlan, isStepPlan } from "../scenarios/steps/any-plan.ts";
 import { shrinkItems } from "./shrink-items.ts";
 
-export interface ShrinkOptions {
+export interface ShrinkOptions<Kind = Plan> {
   /** True when the plan still fails in the same way. */
-  readonly fails: (plan: Plan) => boolean | Promise<boolean>;
+  readonly fails: (plan: Kind) => boolean | Promise<boolean>;
   /** False ends the search. */
   readonly mayGoOn: () => boolean;
-  readonly onSmaller?: (plan: Plan) => void;
+  readonly onSmaller?: (plan: Kind) => void;
 }
 
 /** Number of parts that shrinking can remove. */
-export const sizeOf = (plan: Plan): number =>
-  plan.faults.length +
-  plan.watches.length +
-  plan.clients.length +
-  plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
+export const sizeOf = (plan: AnyPlan): number =>
+  isStepPlan(plan)
+    ? plan.steps.length
+    : plan.faults.length +
+      plan.watches.length +
+      plan.clients.length +
+      plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
 
 /** Returns the smallest plan found that still fails; the given plan when nothing can be removed. */
 export async function shrinkPlan(plan: Plan, options: ShrinkOptions): Promise<Plan> {
@@ -30,6 +35,12 @@ export async function shrinkPlan(plan: Plan, options: ShrinkOptions): Promise<Pl
     if (!options.mayGoOn() || JSON.stringify(smallest).length === before) break;
   }
   return smallest;
+}
+
+/** As {@link shrinkPlan}, for the plan of a small scope. */
+export async function shrinkSteps(plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
+  const smaller = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
+  return smaller === plan ? plan : shrinkSteps(smaller, options);
 }
 
 type Pass = (plan: Plan, options: ShrinkOptions) => Promise<Plan>;
@@ -51,12 +62,12 @@ function shrinkFaults(plan: Plan, options: ShrinkOptions): Promise<Plan> {
 }
 
 /** Removes items of one list as long as the plan still fails. */
-async function shrinkList<Item>(
-  plan: Plan,
-  options: ShrinkOptions,
+async function shrinkList<Kind, Item>(
+  plan: Kind,
+  options: ShrinkOptions<Kind>,
   items: readonly Item[],
-  rebuild: (items: readonly Item[]) => Plan,
-): Promise<Plan> {
+  rebuild: (items: readonly Item[]) => Kind,
+): Promise<Kind> {
   let smallest = plan;
   const fails = async (fewer: readonly Item[]): Promise<boolean> => {
     const candidate = rebuild(fewer);

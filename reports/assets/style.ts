@@ -44,6 +44,7 @@ td { padding: 5px 12px 5px 0; border-bottom: 1px solid var(--line); vertical-ali
 td.number, th.number { text-align: right; font-variant-numeric: tabular-nums; white-space: nowrap; overflow-wrap: normal; }
 td.name { white-space: nowrap; }
 td.mono { min-width: 220px; }
+.steps td, .steps .violation { white-space: pre-wrap; overflow-wrap: anywhere; } .steps td:first-child { width: 38%; }
 .scroll { overflow-x: auto; }
 .violation { border: 1px solid var(--line); border-left: 4px solid var(--violated); border-radius: 6px; padding: 10px 14px; margin: 10px 0; background: var(--panel); }
 .violation.unknown { border-left-color: var(--uncertain); }

@@ -9,6 +9,7 @@ import type { CampaignRun } from "../campaign.ts";
 import { UsageError } from "../exit-code.ts";
 import { runNameOf } from "../run-directory.ts";
 import { readTextFile, replaceTextFile } from "../text-file.ts";
+import { type Coverage, mergeCoverage } from "./coverage.ts";
 import type { RunTotals } from "./totals.ts";
 
 export interface ShardBlob {
@@ -26,12 +27,14 @@ export interface ShardBlob {
   readonly runs: readonly RunSummary[];
   /** Passed runs that are not in `runs`. */
   readonly unlisted?: readonly RunTotals[];
+  readonly coverage?: Coverage;
 }
 
 export interface MergedShards {
   /** In order of scenario and seed. */
   readonly runs: readonly CampaignRun[];
   readonly unlisted: readonly RunTotals[];
+  readonly coverage: Coverage;
   /** Numbers of the shards without a result, out of `count`. */
   readonly missing: readonly number[];
   readonly count: number;
@@ -96,7 +99,8 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   const runs = [...unique.values()].sort(({ summary: a }, { summary: b }) =>
     a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed,
   );
-  return { runs, unlisted: blobs.flatMap(({ blob }) => blob.unlisted ?? []), missing, count };
+  const coverage = mergeCoverage(blobs.flatMap(({ blob }) => blob.coverage ?? []));
+  return { runs, coverage, unlisted: blobs.flatMap(({ blob }) => blob.unlisted ?? []), missing, count };
 }
 
 /** Finds the directory of a failed run beside the result file of its shard. */

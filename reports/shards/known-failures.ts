@@ -7,9 +7,10 @@
 import { createHash } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { Plan } from "../../scenarios/plan.ts";
-import { parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
+import { serialisePlan } from "../../scenarios/plan-format.ts";
+import { type AnyPlan, parseAnyPlan } from "../../scenarios/steps/any-plan.ts";
 import { UsageError } from "../exit-code.ts";
+import { isStepDirectory } from "../steps/step-directory.ts";
 import { readTextFile, replaceTextFile } from "../text-file.ts";
 
 export interface SettledFailure {
@@ -32,7 +33,9 @@ export class KnownFailures {
       throw new UsageError(`--known ${path}: ${String(cause)}; give a directory that can be written`, { cause });
     }
     // `settle` would replace the plan of a run by its shrunk.json.
-    const run = this.names().find((name) => existsSync(join(path, name, "history.jsonl")));
+    const run = this.names().find(
+      (name) => existsSync(join(path, name, "history.jsonl")) || isStepDirectory(join(path, name)),
+    );
     if (run !== undefined) {
       throw new UsageError(
         `--known ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
@@ -52,16 +55,16 @@ export class KnownFailures {
     return join(this.#path, name);
   }
 
-  /** The smallest plan that any shard has stored. @throws UsageError when it is damaged */
-  smallest(name: string): { readonly file: string; readonly plan: Plan } {
+  /** The file of the smallest plan that any shard has stored. @throws UsageError when it is damaged */
+  smallest(name: string): string {
     const file = this.#filesOf(name)[0]?.file ?? join(this.directoryOf(name), "plan.json");
-    const reading = parsePlan(readTextFile(file));
-    if (reading.ok) return { file, plan: reading.plan };
+    const reading = parseAnyPlan(readTextFile(file));
+    if (reading.ok) return file;
     throw new UsageError(`${file}: ${reading.error}; or delete this file`);
   }
 
   /** Stores the plan, unless the failure already has one that is at least as small. */
-  offer(name: string, plan: Plan): void {
+  offer(name: string, plan: AnyPlan): void {
     mkdirSync(this.directoryOf(name), { recursive: true });
     const text = serialisePlan(plan);
     if (this.#filesOf(name).some(({ bytes }) => bytes <= Buffer.byteLength(text))) return;
@@ -76,7 +79,7 @@ export class KnownFailures {
       const kept = join(directory, "plan.json");
       const files = this.#filesOf(name).map(({ file }) => file);
       // `smallest` validates the plan, so a truncated file never replaces a complete one.
-      renameSync(this.smallest(name).file, kept);
+      renameSync(this.smallest(name), kept);
       for (const file of files) if (file !== kept) rmSync(file, { force: true });
       return { directory, isNew: !files.includes(kept) };
     });

@@ -12,8 +12,9 @@ import { exitCodes, UsageError } from "../exit-code.ts";
 import { countText } from "../html.ts";
 import { exitCodeOfVerdict, repeatLine } from "../verdict.ts";
 import { mergeBlobs, readBlob } from "./blob.ts";
+import { linesOfCoverage, missedPoints } from "./coverage.ts";
 import { KnownFailures, lineOfFailure } from "./known-failures.ts";
-import { runsIn } from "./totals.ts";
+import { runsIn, verdictsOf } from "./totals.ts";
 
 interface Flags {
   readonly out: string;
@@ -50,15 +51,17 @@ function merge(paths: readonly string[], flags: Flags): number {
   if (files.length === 0) {
     throw new UsageError(`no file shard-I-of-N.json is in ${paths.join(", ")}; no shard has finished there`);
   }
-  const { runs, unlisted, missing, count } = mergeBlobs(files.map((path) => ({ path, blob: readBlob(path) })));
+  const { runs, unlisted, coverage, missing, count } = mergeBlobs(
+    files.map((path) => ({ path, blob: readBlob(path) })),
+  );
   const summaries = runs.map(({ summary }) => summary);
-  const unseen = missingViolations(summaries);
+  const unseen = [...missingViolations(summaries), ...missedPoints(coverage)];
   const failed = summaries.filter((run) => run.verdict !== "holds");
   const gap = missingText(missing, count);
   // Shards without any run have proved nothing: worstVerdict returns "unknown" for an empty list.
-  const ofRuns = unseen.length > 0 ? "violated" : worstVerdict(summaries.map((run) => run.verdict));
+  const ofRuns = unseen.length > 0 ? "violated" : worstVerdict(verdictsOf(summaries, unlisted));
   const verdict = gap === undefined ? ofRuns : worstVerdict([ofRuns, "unknown"]);
-  const page = writeCampaign(flags.out, runs, { unlisted, missingShards: gap });
+  const page = writeCampaign(flags.out, runs, { unlisted, coverage, missingShards: gap });
   const total = runs.length + runsIn(unlisted);
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
   const lines = flags.json
@@ -68,6 +71,7 @@ function merge(paths: readonly string[], flags: Flags): number {
         ...failed.slice(0, failuresShownMax).map((run) => `  ${run.verdict} ${repeatLine(run)}`),
         ...(failed.length > failuresShownMax ? [`  … and ${failed.length - failuresShownMax} more`] : []),
         ...unseen.map((text) => `  violated ${text}`),
+        ...linesOfCoverage(coverage).map((line) => `  ${line}`),
         ...known.map((failure) => `  ${lineOfFailure(failure)}`),
         `  report ${page}`,
       ];

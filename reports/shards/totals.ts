@@ -3,6 +3,7 @@
  * more than a gigabyte, in memory and in each result file.
  */
 import type { RunSummary } from "../../scenarios/run.ts";
+import type { Coverage } from "./coverage.ts";
 
 /** Passed runs that all shards of a campaign list together. Failed runs are always listed. */
 export const listedRunsMax = 10_000;
@@ -20,9 +21,15 @@ export interface OtherRuns {
   readonly unlisted?: readonly RunTotals[];
   /** A clause that names the shards without a result. */
   readonly missingShards?: string | undefined;
+  readonly coverage?: Coverage;
 }
 
 export const runsIn = (totals: readonly RunTotals[]): number => totals.reduce((sum, { runs }) => sum + runs, 0);
+
+export const verdictsOf = (listed: readonly RunSummary[], unlisted: readonly RunTotals[]): RunSummary["verdict"][] => [
+  ...listed.map(({ verdict }) => verdict),
+  ...unlisted.map(() => "holds" as const),
+];
 
 /** Decides for each run of a campaign whether it is listed or only counted. */
 export class RunCounter {
@@ -42,11 +49,16 @@ export class RunCounter {
   absorbs(run: RunSummary): boolean {
     if (run.verdict !== "holds" || run.known !== undefined) return false;
     if (this.#decidesExpectation(run) || this.#left-- > 0) return false;
+    this.count(run);
+    return true;
+  }
+
+  /** Counts a passed run without listing it. */
+  count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs">): void {
     const { scenario } = run;
     const { runs = 0, operations = 0, wallMs = 0 } = this.#totals.get(scenario) ?? {};
     const sums = { runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs };
     this.#totals.set(scenario, { scenario, ...sums });
-    return true;
   }
 
   /** `missingViolations` needs one run that shows an expected violation, or `withinSeeds` runs that do not. */

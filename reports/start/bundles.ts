@@ -16,6 +16,7 @@ export const bundledModules = {
   etcdutl: "chaos/ctl/etcdutl.js",
   drill: "chaos/drill/drill-command.js",
   sim: "sim/cli.js",
+  simWorker: "sim/campaign/worker.js",
   reports: "reports/cli.js",
 } as const;
 export type BundleName = keyof typeof bundledModules;

@@ -1,20 +1,25 @@
 /*
  * The results of `faultline bugs` as a Markdown table, headed by what a reader needs to repeat and compare them.
  */
+import type { ScopeName } from "../../scenarios/step-plan.ts";
 
 export interface BugReport {
   readonly bug: string;
   readonly found: boolean;
-  /** Seeds simulated, including the one that found the bug; 0 when no seeds were asked for. */
+  readonly isHeldOut: boolean;
+  /** Runs simulated, including the one that found the bug; 0 when no seeds were asked for. */
   readonly seeds: number;
   readonly wallMs: number;
-  /** CPU time of the simulations; null where it cannot be read. */
+  /** CPU time of the runs, after the program was loaded; null when no seeds were asked for. */
   readonly cpuMs: number | null;
   /** The simulation that found the bug; null when no seed found it. */
-  readonly scope: "raft" | "cluster" | null;
-  /** The first violated check and its text; null when no seed found the bug. */
+  readonly scope: ScopeName | null;
+  /** The first violated check, its rule and its text; null when no seed found the bug. */
   readonly check: string | null;
+  readonly rule: string | null;
   readonly detail: string | null;
+  /** Steps of the shrunk plan; for a cluster its faults, clients, calls and watches. */
+  readonly planSize: number | null;
   /** Null when the bug names no small scenario, or no exhaustive search was asked for. */
   readonly exhaustive: ExhaustiveResult | null;
 }
@@ -38,40 +43,54 @@ export interface Measurement {
 }
 
 export function markdownOf(reports: readonly BugReport[], { commit, command, hardware }: Measurement): string {
-  const found = reports.filter((report) => report.found).length;
-  const rows = reports.map((report) => {
-    const cpuSeconds = report.cpuMs === null ? "–" : (report.cpuMs / 1_000).toFixed(1);
-    const cells = [
-      `\`${report.bug}\``,
-      report.scope ?? "–",
-      report.check ?? "–",
-      report.seeds,
-      cpuSeconds,
-      exhaustiveCell(report),
-    ];
-    return `| ${cells.join(" | ")} |`;
-  });
+  const groups = [reports, reports.filter(({ isHeldOut }) => isHeldOut)];
+  const figure = (title: string, of: (group: readonly BugReport[]) => string): string =>
+    rowOf([title, ...groups.map(of)]);
   return `# Planted bugs found
+
+| | all bugs | held-out bugs |
+|---|--:|--:|
+${figure("median CPU seconds", (group) => quantileOf(group, 0.5))}
+${figure("not found", (group) => `${group.filter(({ found }) => !found).length} of ${group.length}`)}
+${figure("CPU seconds for 95 %", (group) => quantileOf(group, 0.95))}
 
 | | |
 |---|---|
-| found | ${found} of ${reports.length} |
-| median CPU seconds | ${medianOf(reports)} |
 | commit | ${commit} |
-| method | \`${command}\`: random seeds until a check is violated, for bugs of Raft first in Raft alone; CPU time includes the start of the program |
+| method | \`${command}\`: the same search for every bug, on one thread, until a check is violated. CPU time starts when the program is loaded. The plan must pass that check without the bug. |
 | hardware | ${hardware} |
 
-| bug | scope | violated check | seeds | CPU seconds | exhaustive search |
-|---|---|---|--:|--:|---|
-${rows.join("\n")}
+The search was built without knowing the held-out bugs (\\*), and was tuned on the others.
+
+| bug | scope | violated check | runs | CPU seconds | shrunk plan | exhaustive search |
+|---|---|---|--:|--:|--:|---|
+${reports.map(rowOfBug).join("\n")}
 `;
 }
 
-/** A bug that no seed found counts as slower than all others. */
-function medianOf(reports: readonly BugReport[]): string {
+const rowOf = (cells: readonly (string | number | null)[]): string =>
+  `| ${cells.map((cell) => cell ?? "–").join(" | ")} |`;
+
+const secondsOf = (ms: number | null = null): string => (ms === null ? "–" : (ms / 1_000).toFixed(2));
+
+function rowOfBug(report: BugReport): string {
+  const { bug, isHeldOut, scope, check, rule, seeds, cpuMs, planSize } = report;
+  const failure = scope === "cluster" ? `${check}: ${rule}` : rule;
+  return rowOf([
+    `\`${bug}\`${isHeldOut ? " \\*" : ""}`,
+    scope,
+    failure,
+    seeds,
+    secondsOf(cpuMs),
+    planSize,
+    exhaustiveCell(report),
+  ]);
+}
+
+/** The time within which this share of the bugs was found. A bug that no seed found counts as slower than all others. */
+function quantileOf(reports: readonly BugReport[], share: number): string {
   const found = reports.flatMap(({ check, cpuMs }) => (check === null || cpuMs === null ? [] : [cpuMs]));
-  const medianMs = found.sort((a, b) => a - b)[Math.floor(reports.length / 2)];
-  return medianMs === undefined ? "–" : (medianMs / 1_000).toFixed(1);
+  return secondsOf(found.sort((a, b) => a - b)[Math.ceil(reports.length * share) - 1]);
 }
 
 function exhaustiveCell({ exhaustive }: BugReport): string {

@@ -4,14 +4,21 @@
  */
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
 import { applyCodeChange } from "./code-change.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
 /** @param entry path from the checkout */
-export async function bundle(entry: string, outfile: string, bug?: PlantedBug): Promise<void> {
+export async function bundle(
+  entry: string,
+  outfile: string,
+  bug?: PlantedBug,
+  plugins: readonly Plugin[] = [],
+): Promise<void> {
   const read = (path: string): string => readFileSync(join(checkout, path), "utf8");
   const changed = bug === undefined ? new Map<string, string>() : applyCodeChange(bug.change, read);
+  // Each file that matches costs a round trip to esbuild's process.
+  const filter = new RegExp(`/(?:${[...changed.keys()].join("|")})$`);
   await build({
     entryPoints: [join(checkout, entry)],
     bundle: true,
@@ -22,10 +29,11 @@ export async function bundle(entry: string, outfile: string, bug?: PlantedBug): 
     outfile,
     logLevel: "error",
     plugins: [
+      ...plugins,
       {
         name: "planted-bug",
         setup: ({ onLoad }) =>
-          onLoad({ filter: /\.ts$/ }, ({ path }) => {
+          onLoad({ filter }, ({ path }) => {
             const contents = changed.get(relative(checkout, path));
             return contents === undefined ? undefined : { contents, loader: "ts" };
           }),

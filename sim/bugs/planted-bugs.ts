@@ -26,6 +26,8 @@ export interface PlantedBug {
   readonly smallScenario: string | undefined;
   /** False when the bug is in `chaos/`, which no simulation runs. */
   readonly isSimulated: boolean;
+  /** The search was built without knowing this bug. */
+  readonly isHeldOut: boolean;
   readonly change: CodeChange;
 }
 
@@ -48,6 +50,7 @@ function readBug(folder: string, name: string): PlantedBug {
     reproduction: /^Reproduction: (\S+)$/m.exec(about)?.[1],
     smallScenario: /^Small scenario: (\S+)$/m.exec(about)?.[1],
     isSimulated: replacements.some(({ path }) => !path.startsWith("chaos/")),
+    isHeldOut: /^Held out: yes$/m.test(about),
     change,
   };
 }

@@ -8,41 +8,41 @@
 import { setImmediate } from "node:timers/promises";
 import { fileNameOf } from "../../reports/run-directory.ts";
 import type { KnownFailures } from "../../reports/shards/known-failures.ts";
-import type { Plan } from "../../scenarios/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { shrinkPlan } from "../shrink.ts";
-import { failureOf } from "./failure.ts";
+import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./any-scope.ts";
+import { readPlan } from "./read-plan.ts";
 
 export class FailureExchange {
   readonly #known: KnownFailures;
-  readonly #run: (plan: Plan) => RunResult;
+  readonly #mode: RunMode;
   /** The failures that were known at the start. */
   readonly knownNames: readonly string[];
   /** Directory name by signature, for failures that occur with this code. */
   readonly #names = new Map<string, string>();
 
-  constructor(known: KnownFailures, run: (plan: Plan) => RunResult) {
+  constructor(known: KnownFailures, mode: RunMode) {
     this.#known = known;
-    this.#run = run;
+    this.#mode = mode;
     this.knownNames = known.names();
   }
 
   /** Runs the smallest plan of each known failure. Call it before `add`. */
-  async runKnown(signal: AbortSignal, onResult: (result: RunResult, name: string) => void): Promise<void> {
+  async *runKnown(signal: AbortSignal): AsyncGenerator<RunResult<AnyPlan> & { readonly known: string }> {
     for (const name of this.knownNames) {
       if (signal.aborted) return;
-      const result = await this.#runLater(this.#known.smallest(name).plan);
+      const result = await this.#runSmallest(name);
       const signature = signatureOf(result);
       // A plan that now breaks another rule must not be replaced by plans of that rule.
       if (signature !== undefined && name.startsWith(signature)) this.#names.set(signature, name);
-      onResult(result, name);
+      yield { ...result, known: name };
     }
   }
 
   /** Stores the plan of a run that violates a check; ignores other runs. */
-  add(result: RunResult): void {
+  add(result: RunResult<AnyPlan | undefined>): void {
     const signature = signatureOf(result);
-    if (signature === undefined) return;
+    if (signature === undefined || result.plan === undefined) return;
     const name = this.#names.get(signature) ?? this.#unusedName(signature);
     this.#names.set(signature, name);
     this.#known.offer(name, result.plan);
@@ -57,8 +57,9 @@ export class FailureExchange {
       const mayGoOn = (): boolean => !signal.aborted && performance.now() < untilMs;
       if (!mayGoOn()) return;
       onStart(name);
-      const fails = async (plan: Plan) => signatureOf(await this.#runLater(plan)) === signature;
-      this.#known.offer(name, await shrinkPlan(this.#known.smallest(name).plan, { fails, mayGoOn }));
+      const failed = await this.#runSmallest(name);
+      if (signatureOf(failed) !== signature) continue;
+      this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn })).plan);
     }
   }
 
@@ -69,13 +70,13 @@ export class FailureExchange {
   }
 
   /** Lets the process handle signals before the run. */
-  async #runLater(plan: Plan): Promise<RunResult> {
+  async #runSmallest(name: string): Promise<RunResult<AnyPlan>> {
     await setImmediate();
-    return this.#run(plan);
+    return runAnyPlan(readPlan(this.#known.smallest(name)), this.#mode);
   }
 }
 
-function signatureOf(result: RunResult): string | undefined {
+function signatureOf(result: RunResult<unknown>): string | undefined {
   const failure = failureOf(result);
   return failure === undefined ? undefined : fileNameOf(`${result.scenario}.${failure.replace(": ", ".")}`);
 }

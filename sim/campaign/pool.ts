@@ -1,74 +1,99 @@
 /*
- * Runs many simulations on the cores of this machine. Results are reported in the order of the tasks, so the output
- * does not depend on which thread finishes first.
+ * Runs batches of simulations on the cores of this machine. The order in which it requests batches and returns results
+ * is fixed. So neither the output nor a guided search depends on the number of threads, or on which one finishes first.
  */
+import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
+import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import runTask, { type RunTask, type TaskOutcome } from "./worker.ts";
+import type { RunMode } from "./any-scope.ts";
+import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 
 export interface PoolOptions {
   /** Number of threads; 1 runs everything on the current thread. */
   readonly jobs: number;
-  readonly onResult: (result: RunResult) => void;
-  /** When it is aborted, no task starts, and running tasks are abandoned. */
+  readonly mode: RunMode;
+  /** An estimate of the time that each thread will work. */
+  readonly expectedS: number;
+  /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
 }
 
-/** Inlining makes V8's optimizing compiler much slower. It pays only after about this many runs on a thread. */
-const inliningRunsMin = 30;
-
-/** Resolves when every task has a result, or when the signal ends the work early. */
-export async function runTasks(tasks: readonly RunTask[], options: PoolOptions): Promise<void> {
-  if (tasks.length < inliningRunsMin * options.jobs) setFlagsFromString("--no-turbo-inlining");
-  if (options.jobs === 1 || tasks.length === 1) await runHere(tasks, options);
-  else await runOnThreads(tasks, options);
+export interface FinishedTask extends TaskOutcome {
+  readonly task: RunTask;
 }
 
-async function runHere(tasks: readonly RunTask[], { onResult, signal }: PoolOptions): Promise<void> {
-  for (const task of tasks) {
-    // Lets the process handle signals between two runs.
-    await new Promise((resolve) => setImmediate(resolve));
-    if (signal.aborted) return;
-    onResult(resultOf(runTask(task)));
+/** The rough speed of one thread, to estimate `expectedS`. */
+export const runsPerSecond = { raft: 500, store: 500, cluster: 10 } as const;
+
+/** Inlining makes V8's optimizing compiler much slower. It pays only after about this time. */
+const inliningSMin = 30;
+
+/** Batches that are requested before their results are needed. Few let a search react soon; many keep all threads busy. */
+const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2), 512);
+
+/** The threads live until `close`, so that their code stays optimized. */
+export class Pool {
+  readonly #options: PoolOptions;
+  #threads: Piscina<Batch, BatchOutcome> | undefined;
+
+  constructor(options: PoolOptions) {
+    this.#options = options;
+    if (options.expectedS < inliningSMin) setFlagsFromString("--no-turbo-inlining");
   }
-}
 
-async function runOnThreads(tasks: readonly RunTask[], { jobs, onResult, signal }: PoolOptions): Promise<void> {
-  const { Piscina } = await import("piscina");
-  const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  const pool = new Piscina<RunTask, TaskOutcome>({
-    filename: new URL(`./worker.${extension}`, import.meta.url).href,
-    minThreads: jobs,
-    maxThreads: jobs,
-    ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),
-  });
-  const waiting = new Map<number, TaskOutcome>();
-  let nextOut = 0;
-  let nextIn = 0;
-  const runOne = async (): Promise<void> => {
-    while (nextIn < tasks.length && !signal.aborted) {
-      const position = nextIn++;
-      const task = tasks[position];
-      if (task === undefined) return;
-      waiting.set(position, await pool.run(task, { signal }));
-      for (let result = waiting.get(nextOut); result !== undefined; result = waiting.get(nextOut)) {
-        waiting.delete(nextOut);
-        onResult(resultOf(result));
-        nextOut += 1;
+  /** Yields the runs in the order of the batches. A batch ends at its first failed run. */
+  async *run(batches: Iterable<readonly RunTask[]>): AsyncGenerator<FinishedTask> {
+    const { jobs, mode, signal } = this.#options;
+    if (jobs > 1) this.#threads ??= await startThreads(jobs, signal);
+    const source = batches[Symbol.iterator]();
+    const queue: { readonly tasks: readonly RunTask[]; readonly outcome: () => Promise<BatchOutcome> }[] = [];
+    for (let finished = 0; !signal.aborted; finished++) {
+      while (queue.length < batchesAhead(finished)) {
+        const next = source.next();
+        if (next.done === true) break;
+        queue.push({ tasks: next.value, outcome: this.#submit({ tasks: next.value, mode }) });
+      }
+      const first = queue.shift();
+      if (first === undefined) return;
+      const outcomes = await first.outcome();
+      if ("usageError" in outcomes) throw new UsageError(outcomes.usageError);
+      for (const [position, task] of first.tasks.entries()) {
+        const outcome = outcomes[position];
+        if (outcome !== undefined) yield { task, result: outcome.result, reached: outcome.reached };
       }
     }
-  };
-  try {
-    await Promise.all(Array.from({ length: jobs }, runOne));
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  } finally {
-    await pool.destroy();
+  }
+
+  async close(): Promise<void> {
+    await this.#threads?.destroy();
+  }
+
+  /** @returns a function that waits for the outcome. An error is thrown there, so abandoned batches report none. */
+  #submit(batch: Batch): () => Promise<BatchOutcome> {
+    // The pause lets the process handle signals between two batches.
+    if (this.#threads === undefined) return () => setImmediate(batch).then(runBatch);
+    const settled = Promise.allSettled([this.#threads.run(batch)]);
+    return async () => {
+      const [outcome] = await settled;
+      if (outcome.status === "fulfilled") return outcome.value;
+      if (this.#options.signal.aborted) return [];
+      throw outcome.reason;
+    };
   }
 }
 
-function resultOf(outcome: TaskOutcome): RunResult {
-  if ("usageError" in outcome) throw new UsageError(outcome.usageError);
-  return outcome;
+async function startThreads(jobs: number, signal: AbortSignal): Promise<Piscina<Batch, BatchOutcome>> {
+  const { Piscina } = await import("piscina");
+  const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
+  const threads = new Piscina<Batch, BatchOutcome>({
+    filename: new URL(`./thread.${extension}`, import.meta.url).href,
+    minThreads: jobs,
+    maxThreads: jobs,
+    // A thread starts its second batch without waiting for the main thread.
+    concurrentTasksPerWorker: 2,
+    ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),
+  });
+  signal.addEventListener("abort", () => void threads.destroy());
+  return threads;
 }

@@ -1,8 +1,7 @@
 /*
- * Executes one run on a worker thread. A task names the scenario and the seed, and a run whose checks hold returns
- * without its history, so that little data crosses between threads.
+ * Executes a batch of runs, usually on a worker thread. A task names only the scenario and the seeds, and a run whose
+ * checks hold returns without its plan and history, so that little data crosses between threads.
  */
-
 import { UsageError } from "../../reports/exit-code.ts";
 import type { CompiledScenario } from "../../reports/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
@@ -10,60 +9,95 @@ import { shellWord } from "../../reports/verdict.ts";
 import { scenarioNamed } from "../../scenarios/index.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { verifyPlan } from "../replay.ts";
-import { planOf, resultOfBoth, runPlan, worldOf } from "../runner.ts";
+import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import { varyPlan } from "../../scenarios/vary-plan.ts";
+import { SimRandom } from "../random.ts";
+import { planOf } from "../runner.ts";
+import type { ScenarioRecipe } from "../search/guided-search.ts";
+import { type Recording, record } from "../search/point-recorder.ts";
+import { pointsOf, type ReachedPoints } from "../search/points.ts";
+import { runSeed } from "../steps/run-steps.ts";
+import { smallScopes } from "../steps/scopes.ts";
+import { stepResultOf } from "../steps/step-result.ts";
+import { type RunMode, runCluster } from "./any-scope.ts";
 
-export interface RunMode {
-  /** Run the plan twice side by side, and encode and decode every message. */
-  readonly verify: boolean;
-  /** Check the internal state of members as well. */
-  readonly invariants: boolean;
-}
-export interface RunTask extends RunMode {
-  readonly scenario: string;
+export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */
   readonly file?: CompiledScenario | undefined;
-  readonly seed: number;
-  /** Return the history even when all checks hold. */
-  readonly keep: boolean;
+  /** Return plan and history even when all checks hold. */
+  readonly keep?: boolean;
+}
+export interface Batch {
+  readonly tasks: readonly RunTask[];
+  readonly mode: RunMode;
+}
+export interface TaskOutcome {
+  readonly result: RunResult<AnyPlan | undefined>;
+  readonly reached: ReachedPoints;
 }
 /** A mistake in a scenario file is a value, because an error loses its class between threads. */
-export type TaskOutcome = RunResult | { readonly usageError: string };
+export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: string };
 
 /**
- * @returns without history, clients and watches when all checks hold, unless `keep` was set
+ * Runs the tasks up to the first one that fails.
+ *
  * @throws an error that names the scenario and the seed
  */
-export default function runTask(task: RunTask): TaskOutcome {
-  try {
-    const result = resultOfTask(task);
-    if (task.keep || result.verdict !== "holds") return result;
-    return { ...result, plan: { ...result.plan, clients: [], watches: [] }, history: [] };
-  } catch (error) {
-    if (error instanceof UsageError) return { usageError: error.message };
-    throw new Error(`scenario ${task.scenario} with seed ${task.seed} cannot be run or checked`, { cause: error });
+export function runBatch({ tasks, mode }: Batch): BatchOutcome {
+  const outcomes: TaskOutcome[] = [];
+  for (const task of tasks) {
+    try {
+      outcomes.push(runTask(task, mode));
+    } catch (error) {
+      if (error instanceof UsageError) return { usageError: error.message };
+      throw new Error(`scenario ${task.scenario} with seed ${task.seed} cannot be run or checked`, { cause: error });
+    }
+    if (outcomes.at(-1)?.result.verdict !== "holds") break;
   }
+  return outcomes;
 }
 
-function resultOfTask(task: RunTask): RunResult {
-  const { scenario, file, seed, verify, invariants } = task;
-  const result = runInMode(planOfTask(task), task);
-  const flags = `${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
-  if (flags === "" && file === undefined) return result;
-  const source = file === undefined ? scenario : `--from ${shellWord(file.path)}`;
-  return { ...result, repeat: `faultline sim ${source} --seed ${seed}${flags}` };
+function runTask(task: RunTask, mode: RunMode): TaskOutcome {
+  const recording: Recording = { moments: new Map(), now: () => 0 };
+  const run = record(recording, () => resultOfTask(task, mode, recording));
+  const isKept = task.keep === true || run.verdict !== "holds";
+  const result = { ...run, ...originOf(task, mode), ...(isKept ? {} : { plan: undefined, history: [] }) };
+  return { result, reached: pointsOf(recording) };
 }
 
-function planOfTask({ scenario: name, file, seed, verify }: RunTask): Plan {
+function resultOfTask(task: RunTask, mode: RunMode, recording: Recording): RunResult<AnyPlan> {
+  const { scope, seed, variations } = task;
+  if (scope === "cluster") {
+    return runCluster(planOfTask(task, mode), mode, (world) => {
+      recording.now = () => {
+        const nextMs = Math.floor(world.timeUs / 1_000) + 1;
+        return nextMs < world.plan.phases.safetyMs ? nextMs : 0;
+      };
+    });
+  }
+  let step = 0;
+  recording.now = () => step;
+  const onStep = (number = 0): void => {
+    step = number;
+  };
+  return stepResultOf(() => runSeed(smallScopes[scope], seed, { variations, onStep }), mode.verify);
+}
+
+function planOfTask({ scenario: name, file, seed, variations }: RunTask, { verify }: RunMode): Plan {
   if (file !== undefined) return (verify ? verifiedPlanOfFile : planOfFile)(file, seed, planOf);
   const scenario = scenarioNamed(name);
   if (scenario === undefined) throw new Error(`no scenario is named ${name}`);
-  return planOf(scenario, seed);
+  return variations.reduce(
+    (plan, variation) => varyPlan(scenario, plan, { atMs: variation.at, random: new SimRandom(variation.seed) }),
+    planOf(scenario, seed),
+  );
 }
 
-export function runInMode(plan: Plan, { verify, invariants }: RunMode): RunResult {
-  if (!verify) return runPlan(plan, { invariants });
-  const startedMs = performance.now();
-  const verification = verifyPlan(plan, (same) => worldOf(same, { recodeEvery: 1, invariants }));
-  return resultOfBoth(verification, { startedMs });
+function originOf(task: RunTask, { verify, invariants }: RunMode): Pick<RunResult, "repeat" | "varied"> {
+  const { scope, scenario, file, seed, variations } = task;
+  if (variations.length > 0) return { varied: true };
+  const flags = `${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
+  const builtIn = scope === "cluster" ? scenario : `--scope ${scope}`;
+  const source = file === undefined ? builtIn : `--from ${shellWord(file.path)}`;
+  return source === scenario && flags === "" ? {} : { repeat: `faultline sim ${source} --seed ${seed}${flags}` };
 }

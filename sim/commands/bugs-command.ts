@@ -10,15 +10,20 @@ import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
-import { type BugReport, type ExhaustiveResult, markdownOf } from "../bugs/bugs-report.ts";
+import { type ScopeName, scopeNames } from "../../scenarios/step-plan.ts";
+import { noSeeds, searchExhaustively, searchSeeds } from "../bugs/bug-search.ts";
+import { type BugReport, markdownOf } from "../bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../bugs/planted-bugs.ts";
-import { PlantedCopy } from "../bugs/planted-copy.ts";
-import { type SeedResult, searchSeeds } from "../bugs/seed-search.ts";
+import type { SearchOrder } from "../bugs/search-process.ts";
 import { commitOf } from "./commit.ts";
 
 interface Flags {
   readonly budgetS: number;
   readonly budgetCpuS?: number;
+  readonly shrinkS: number;
+  readonly scope?: ScopeName;
+  readonly seed: number;
+  readonly unguided?: true;
   readonly jobs?: number;
   readonly by?: "seeds" | "exhaustive";
   readonly withoutInvariants?: true;
@@ -47,9 +52,18 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option(
         "--jobs <n>",
-        "threads for random seeds (default: one for each core)",
+        "bugs to search for at the same time (default: one for each core)",
         wholeNumber({ min: 1, max: 1_024 }),
       )
+      .option(
+        "--shrink-s <n>",
+        "time limit for shrinking each failure, in seconds",
+        wholeNumber({ min: 0, max: 86_400 }),
+        3,
+      )
+      .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
+      .option("--seed <n>", "first seed of the search", wholeNumber({ min: 0, max: 2 ** 40 }), 1)
+      .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
       .addOption(
         new Option("--by <search>", "run only one kind of search (default: both)").choices(["seeds", "exhaustive"]),
       )
@@ -73,20 +87,54 @@ const helpOf = ({ name, description, smallScenario, isSimulated }: PlantedBug): 
 };
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {
-  if (given.withoutInvariants && given.by === "exhaustive") {
-    throw new UsageError("--without-invariants works only with random seeds: leave it out, or use --by seeds");
-  }
-  const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds" } : given;
+  const waiting = [...bugsNamed(names)];
+  checkCombination(waiting, given);
+  const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: "cluster" } : given;
+  const planned = waiting.length;
   const reports: BugReport[] = [];
-  for (const bug of bugsNamed(names)) {
-    const report = await searchOne(bug, flags);
+  const progress = new Progress();
+  const print = (line: string): void => {
+    progress.clear();
+    process.stderr.write(`${line}\n`);
+  };
+  const onReport = (report: BugReport): void => {
     reports.push(report);
     if (flags.json) process.stdout.write(`${JSON.stringify(report)}\n`);
-    process.stderr.write(`${textOf(report, flags)}\n`);
+    print(textOf(report, flags));
     // Written after each bug, so that an interrupted search leaves its results.
-    if (flags.out !== undefined) writeResults(flags.out, reports, argv);
-  }
+    if (flags.out !== undefined)
+      writeResults(
+        flags.out,
+        reports.toSorted((a, b) => (a.bug < b.bug ? -1 : 1)),
+        argv,
+      );
+  };
+  const work = async (): Promise<void> => {
+    for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
+      const { name } = bug;
+      await searchOne(bug, flags, progress).then(onReport, (error: Error) =>
+        print(`error    ${name}: ${error.message}`),
+      );
+    }
+  };
+  await Promise.all(Array.from({ length: flags.jobs ?? availableParallelism() }, work));
+  if (reports.length < planned) return exitCodes.usage;
   return reports.every(({ found }) => found) ? exitCodes.passed : exitCodes.failed;
+}
+
+function checkCombination(bugs: readonly PlantedBug[], { withoutInvariants, by, scope = "cluster" }: Flags): void {
+  if (withoutInvariants && by === "exhaustive") {
+    throw new UsageError("--without-invariants works only with random seeds: leave it out, or use --by seeds");
+  }
+  if (withoutInvariants && scope !== "cluster") {
+    throw new UsageError(`--without-invariants needs the clients of a cluster: leave it or --scope ${scope} out`);
+  }
+  const unfit = bugs.find(({ smallScenario }) => by === "exhaustive" && smallScenario === undefined);
+  if (unfit !== undefined) {
+    throw new UsageError(
+      `bug ${unfit.name} names no small scenario: use --by seeds, or add a line "Small scenario: NAME" to its file`,
+    );
+  }
 }
 
 function writeResults(folder: string, reports: readonly BugReport[], argv: readonly string[]): void {
@@ -136,79 +184,28 @@ function bugsNamed(names: readonly string[]): readonly PlantedBug[] {
   });
 }
 
-async function searchOne(bug: PlantedBug, flags: Flags): Promise<BugReport> {
-  if (flags.by === "exhaustive" && bug.smallScenario === undefined) {
-    throw new UsageError(
-      `bug ${bug.name} names no small scenario: use --by seeds, or add a line "Small scenario: NAME" to its file`,
-    );
-  }
-  const copy = copyWith(bug);
-  try {
-    const none = { seeds: 0, wallMs: 0, cpuMs: null, scope: null, check: null, detail: null };
-    const bySeeds = flags.by === "exhaustive" ? none : await simulate(bug, copy, flags);
-    const exhaustive = flags.by === "seeds" ? null : await explore(bug, copy, flags);
-    const found = bySeeds.check !== null || exhaustive?.found === true;
-    return { bug: bug.name, found, ...bySeeds, exhaustive };
-  } finally {
-    copy.remove();
-  }
+async function searchOne(bug: PlantedBug, flags: Flags, progress: Progress): Promise<BugReport> {
+  const { name, isHeldOut, smallScenario } = bug;
+  const onRuns = (runs: number): void => progress.show(`${name}: ${runs} runs`);
+  const bySeeds = flags.by === "exhaustive" ? noSeeds : await searchSeeds(bug, orderOf(flags), onRuns);
+  const explores = flags.by !== "seeds" && smallScenario !== undefined;
+  if (explores) progress.show(`${name}: exhaustive search of ${smallScenario}`, true);
+  const exhaustive = explores ? await searchExhaustively(bug, smallScenario, flags.budgetS) : null;
+  return { bug: name, found: bySeeds.check !== null || exhaustive?.found === true, isHeldOut, ...bySeeds, exhaustive };
 }
 
-function copyWith(bug: PlantedBug): PlantedCopy {
-  try {
-    return new PlantedCopy(bug);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`bug ${bug.name} cannot be planted: ${reason}`);
-  }
-}
-
-async function simulate(bug: PlantedBug, copy: PlantedCopy, flags: Flags): Promise<SeedResult> {
-  const progress = new Progress();
-  try {
-    return await searchSeeds(bug, copy, {
-      limit: { wallMs: flags.budgetS * 1_000, cpuMs: (flags.budgetCpuS ?? Number.POSITIVE_INFINITY) * 1_000 },
-      jobs: flags.jobs,
-      invariants: flags.withoutInvariants !== true,
-      onSeed: (seeds) => progress.show(`${bug.name}: ${seeds} seeds`),
-    });
-  } catch (error) {
-    throw new UsageError(`with bug ${bug.name}, ${error instanceof Error ? error.message : String(error)}`);
-  } finally {
-    progress.clear();
-  }
-}
-
-/** The fields of an exhaustive run's JSON line that are used here. */
-interface ExhaustiveLine {
-  readonly scenario: string;
-  readonly verdict: string;
-  readonly states: number;
-  readonly depth: number;
-  readonly rule: string | null;
-  readonly text: string | null;
-}
-
-/** Time for the copy to start on a busy machine. */
-const startMs = 20_000;
-
-async function explore(bug: PlantedBug, copy: PlantedCopy, flags: Flags): Promise<ExhaustiveResult | null> {
-  if (bug.smallScenario === undefined) return null;
-  const progress = new Progress();
-  progress.show(`${bug.name}: exhaustive search of ${bug.smallScenario}`, true);
-  const args = ["sim", "--exhaustive", bug.smallScenario, "--budget-s", `${flags.budgetS}`, "--json"];
-  let line: ExhaustiveLine | undefined;
-  const limit = { wallMs: flags.budgetS * 1_000 + startMs, cpuMs: Number.POSITIVE_INFINITY };
-  const { code, errors, wallMs } = await copy.run([...args, "--out", join(copy.path, "out")], limit, (text) => {
-    line = JSON.parse(text) as ExhaustiveLine;
-    return false;
-  });
-  progress.clear();
-  if (line === undefined) {
-    throw new UsageError(
-      `the exhaustive search of ${bug.smallScenario} does not run with bug ${bug.name} (exit code ${code}):\n${errors}`,
-    );
-  }
-  const { scenario, states, depth, rule, text } = line;
-  return { scenario, found: line.verdict === "violated", states, depth, wallMs, rule, text };
+function orderOf({ scope, seed, unguided, withoutInvariants, budgetS, budgetCpuS, shrinkS }: Flags): SearchOrder {
+  return {
+    search: {
+      scopes: scope === undefined ? scopeNames : [scope],
+      firstSeed: seed,
+      seedStep: 1,
+      isGuided: !unguided,
+      inherited: [],
+    },
+    mode: { verify: false, invariants: !withoutInvariants },
+    wallMs: budgetS * 1_000,
+    cpuMs: budgetCpuS && budgetCpuS * 1_000,
+    shrinkMs: shrinkS * 1_000,
+  };
 }

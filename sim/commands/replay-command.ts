@@ -4,18 +4,25 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { runVerb, wholeNumber } from "../../reports/command.ts";
+import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { runNameOf } from "../../reports/run-directory.ts";
 import { readTextFile } from "../../reports/text-file.ts";
-import { exitCodeOfVerdict, jsonOfRun, linesOfRun, shellWord } from "../../reports/verdict.ts";
+import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
 import type { Plan } from "../../scenarios/plan.ts";
-import { verifyPlan } from "../replay.ts";
-import { resultOfBoth, runPlan, worldOf } from "../runner.ts";
+import type { StepPlan, StepTrace } from "../../scenarios/step-plan.ts";
+import { isStepPlan } from "../../scenarios/steps/any-plan.ts";
+import { runAnyPlan } from "../campaign/any-scope.ts";
+import { readPlan } from "../campaign/read-plan.ts";
+import { worldOf } from "../runner.ts";
 import type { ScheduledEvent } from "../schedule.ts";
+import { traceOf } from "../steps/explain.ts";
 import { stateLines, traceLine } from "../trace.ts";
-import { readPlan } from "./plan-command.ts";
-import { defaultOut, writeRun } from "./write-run-command.ts";
+import { defaultOut, replayLine, writeRun } from "./write-run-command.ts";
 
 interface Flags {
   readonly verify?: true;
+  readonly trace?: true;
+  readonly withoutInvariants?: true;
   readonly untilMs?: number;
   readonly out: string;
   readonly json?: true;
@@ -35,48 +42,61 @@ export function run(argv: readonly string[]): Promise<number> {
         "stop at this simulated time, and print the last events and the state of each member",
         wholeNumber({ min: 0, max: 2 ** 40 }),
       )
+      .option("--trace", "print every event instead of a report")
+      .option("--without-invariants", "check only what clients observe and whether members crash")
       .option("--out <dir>", "write the report of a failed run below this directory", defaultOut)
       .option("--json", "print one JSON object")
-      .action((path: string, flags: Flags) => setExit(replay(path, flags)));
+      .action(async (path: string, flags: Flags) => setExit(await replay(path, flags)));
   });
 }
 
-function replay(path: string, flags: Flags): number {
+async function replay(path: string, flags: Flags): Promise<number> {
   const plan = readPlan(path);
-  if (flags.untilMs !== undefined) return replayUntil(plan, flags.untilMs);
-  const startedMs = performance.now();
-  const checked = flags.verify
-    ? resultOfBoth(
-        verifyPlan(plan, (same) => worldOf(same, { recodeEvery: 1 })),
-        { startedMs },
-      )
-    : runPlan(plan);
-  const result = { ...checked, repeat: `faultline replay ${shellWord(path)}${flags.verify ? " --verify" : ""}` };
+  if (isStepPlan(plan)) {
+    if (flags.untilMs !== undefined)
+      throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
+    if (flags.trace) return printSteps(plan);
+  } else if (flags.trace || flags.untilMs !== undefined) {
+    return printEvents(plan, flags);
+  }
+  const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
+  const result = { ...runAnyPlan(plan, mode), repeat: replayLine(path, mode) };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   const notes = agreement === undefined ? [] : [agreement.detail];
   const recorded = recordedDigest(path);
   if (recorded !== undefined && recorded !== result.digest && !flags.verify) {
     notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);
   }
-  const kept = result.verdict === "holds" ? undefined : writeRun(result, flags.out, "-replay");
+  const kept = result.verdict === "holds" ? undefined : join(flags.out, `${runNameOf(result)}-replay`);
+  if (kept !== undefined) notes.unshift(...(await writeRun(kept, result)));
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
   process.stderr.write(`${[...linesOfRun(result, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`);
   return exitCodeOfVerdict(result.verdict);
 }
 
-function replayUntil(plan: Plan, untilMs: number): number {
-  const world = worldOf(plan);
+function printSteps(plan: StepPlan): number {
+  const { parts, broken } = traceOf(plan);
+  for (const { title, events } of parts) process.stdout.write(`${[title, ...events].join("\n  ")}\n`);
+  return printBroken(broken);
+}
+
+function printEvents(plan: Plan, { untilMs = Number.POSITIVE_INFINITY, trace, withoutInvariants }: Flags): number {
+  const world = worldOf(plan, { invariants: withoutInvariants !== true });
   const shown: ScheduledEvent[] = [];
   while (!world.isOver && (world.schedule.nextTimeUs ?? 0) <= untilMs * 1_000) {
     world.stepEvent();
     if (world.lastEvent !== undefined) shown.push(world.lastEvent);
-    if (shown.length > shownEvents) shown.shift();
+    if (!trace && shown.length > shownEvents) shown.shift();
   }
   for (const event of shown) process.stdout.write(`${traceLine(world, event)}\n`);
   for (const line of stateLines(world)) process.stdout.write(`${line}\n`);
-  if (world.broken === undefined) return 0;
-  process.stdout.write(`broken: ${world.broken.rule}: ${world.broken.text}\n`);
-  return 1;
+  return printBroken(world.broken);
+}
+
+function printBroken(broken: StepTrace["broken"]): number {
+  if (broken === undefined) return exitCodes.passed;
+  process.stdout.write(`broken: ${broken.rule}: ${broken.text}\n`);
+  return exitCodes.failed;
 }
 
 function recordedDigest(path: string): string | undefined {

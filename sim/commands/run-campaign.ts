@@ -1,104 +1,163 @@
 /*
- * Runs the campaign that `faultline sim` has chosen: known failures first, then the seeds. Writes its reports and the
- * result file of a shard.
+ * Runs the campaign that `faultline sim` has chosen: known failures first, then the seeds, then a guided search. Writes
+ * its reports and the result file of a shard.
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { writeCampaign } from "../../reports/campaign.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { runNameOf, toolVersion } from "../../reports/run-directory.ts";
+import { countText } from "../../reports/html.ts";
+import { toolVersion } from "../../reports/run-directory.ts";
 import { writeBlob } from "../../reports/shards/blob.ts";
+import { type Coverage, linesOfCoverage, missedPoints, rarestFirst } from "../../reports/shards/coverage.ts";
 import { KnownFailures, lineOfFailure } from "../../reports/shards/known-failures.ts";
 import { listedRunsMax } from "../../reports/shards/totals.ts";
-import { shellWord } from "../../reports/verdict.ts";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import type { ScopeName } from "../../scenarios/step-plan.ts";
+import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
+import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
-import { runTasks } from "../campaign/pool.ts";
-import type { Shard } from "../campaign/selection.ts";
-import { type RunMode, type RunTask, runInMode } from "../campaign/worker.ts";
+import { type FinishedTask, Pool } from "../campaign/pool.ts";
+import { GuidedSearch } from "../search/guided-search.ts";
+import { arePointsRecorded } from "../search/points.ts";
+import type { Campaign } from "./choose-campaign.ts";
 import { commitOf } from "./commit.ts";
 import { Tally } from "./tally.ts";
-import { defaultOut } from "./write-run-command.ts";
-
-export interface Campaign {
-  readonly tasks: readonly RunTask[];
-  readonly mode: RunMode;
-  readonly jobs: number;
-  /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
-  readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
-  /** Directory of known failures. */
-  readonly known: string | undefined;
-  readonly shrinkMs: number;
-  /** Undefined: failed runs go to the default directory, and no overview is written. */
-  readonly out: string | undefined;
-  readonly json: boolean;
-}
+import { defaultOut, replayLine } from "./write-run-command.ts";
 
 /** @returns the exit code */
 export async function runCampaign(campaign: Campaign): Promise<number> {
   const stop = new AbortController();
   const interrupt = (): void => stop.abort();
-  process.once("SIGINT", interrupt);
-  process.once("SIGTERM", interrupt);
+  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   try {
-    return await runUntil(stop.signal, campaign);
+    return await new CampaignRunner(campaign, stop.signal).run();
   } finally {
-    process.removeListener("SIGINT", interrupt);
-    process.removeListener("SIGTERM", interrupt);
+    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
   }
 }
 
-async function runUntil(signal: AbortSignal, campaign: Campaign): Promise<number> {
-  const { tasks, mode, jobs, shard, json, out = defaultOut } = campaign;
-  // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
-  if (shard !== undefined) rmSync(shard.blob, { force: true });
-  const known = campaign.known === undefined ? undefined : new KnownFailures(campaign.known);
-  const exchange = known && new FailureExchange(known, (plan) => runInMode(plan, mode));
-  const planned = tasks.length + (exchange?.knownNames.length ?? 0);
-  const tally = new Tally({ planned, listedMax: Math.ceil(listedRunsMax / (shard?.count ?? 1)), out, json });
-  await exchange?.runKnown(signal, (result, name) => tally.add(asKnown(result, name, campaign)));
-  const onResult = (result: RunResult): void => {
-    exchange?.add(result);
-    tally.add(result);
-  };
-  await runTasks(tasks, { jobs, signal, onResult });
-  tally.finish();
-  writeResults(tally, planned, campaign);
-  await exchange?.shrink(campaign.shrinkMs, signal, (name) => process.stderr.write(`shrink   ${name}\n`));
-  // Other shards may still be writing, so `faultline merge` settles their directory.
-  if (shard === undefined)
-    for (const failure of known?.settle() ?? []) process.stderr.write(`${lineOfFailure(failure)}\n`);
-  const unseen = missingViolations(tally.runs.map(({ summary }) => summary));
-  for (const text of unseen) process.stderr.write(`violated ${text}\n`);
-  if (tally.failed > 0 || unseen.length > 0) return exitCodes.failed;
-  return signal.aborted ? exitCodes.interrupted : exitCodes.passed;
-}
+const print = (lines: readonly string[]): void => {
+  for (const line of lines) process.stderr.write(`${line}\n`);
+};
 
-/** Marks the run of a known plan. Its seed does not repeat it, because the plan was shrunk. */
-function asKnown(result: RunResult, name: string, { mode, known = "", out = defaultOut }: Campaign): RunResult {
-  const marked = { ...result, known: name };
-  const replay = (path: string) => `faultline replay ${shellWord(path)}${mode.verify ? " --verify" : ""}`;
-  if (result.verdict === "holds") return { ...marked, history: [], repeat: replay(join(known, name)) };
-  return { ...marked, repeat: replay(join(out, runNameOf(marked))) };
-}
+class CampaignRunner {
+  readonly #campaign: Campaign;
+  readonly #signal: AbortSignal;
+  readonly #known: KnownFailures | undefined;
+  readonly #exchange: FailureExchange | undefined;
+  readonly #counter: CoverageCounter;
+  readonly #tally: Tally;
 
-/** Writes an overview page and a JUnit file with --out, and the file of a shard if all of its runs took place. */
-function writeResults({ runs, unlisted, done }: Tally, planned: number, { out, shard }: Campaign): void {
-  if (out !== undefined && planned > 1) {
-    process.stderr.write(`report   ${writeCampaign(out, runs, { planned, unlisted })}\n`);
+  constructor(campaign: Campaign, signal: AbortSignal) {
+    const { seeds, scenarios, mode, shard, known, json, out = defaultOut } = campaign;
+    this.#campaign = campaign;
+    this.#signal = signal;
+    this.#known = known === undefined ? undefined : new KnownFailures(known);
+    this.#exchange = this.#known && new FailureExchange(this.#known, mode);
+    this.#counter = new CoverageCounter(scenarios);
+    const planned = seeds.count + (this.#exchange?.knownNames.length ?? 0);
+    this.#tally = new Tally({ planned, listedMax: Math.ceil(listedRunsMax / (shard?.count ?? 1)), out, json, mode });
   }
-  if (shard === undefined || done < planned) return;
-  const { index, count, config, blob } = shard;
-  mkdirSync(dirname(blob), { recursive: true });
-  writeBlob(blob, {
-    format: "faultline-shard",
-    ...(unlisted.length === 0 ? { version: 1 } : { version: 2, unlisted }),
-    tool: toolVersion,
-    commit: commitOf(),
-    config,
-    shard: { index, count },
-    runs: runs.map(({ summary }) => summary),
-  });
-  process.stderr.write(`shard    ${blob}\n`);
+
+  async run(): Promise<number> {
+    const { shard, shrinkMs, jobs, mode, expectedS } = this.#campaign;
+    const signal = this.#signal;
+    // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
+    if (shard !== undefined) rmSync(shard.blob, { force: true });
+    const pool = new Pool({ jobs, mode, expectedS, signal });
+    try {
+      await this.#runKnown();
+      await this.#runSeeds(pool);
+      await this.#search(pool);
+    } finally {
+      await pool.close();
+    }
+    const { coverage } = this.#counter;
+    this.#tally.finish(signal.aborted);
+    this.#printCoverage(coverage);
+    this.#writeResults(coverage);
+    await this.#exchange?.shrink(shrinkMs, signal, (name) => print([`shrink   ${name}`]));
+    // Other shards may still be writing, so `faultline merge` settles their directory.
+    if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
+    const unseen = [...missingViolations(this.#tally.runs.map(({ summary }) => summary)), ...missedPoints(coverage)];
+    print(unseen.map((text) => `violated ${text}`));
+    if (this.#tally.failed > 0 || unseen.length > 0) return exitCodes.failed;
+    return signal.aborted ? exitCodes.interrupted : exitCodes.passed;
+  }
+
+  async #runKnown(): Promise<void> {
+    const { known = "", mode } = this.#campaign;
+    for await (const result of this.#exchange?.runKnown(this.#signal) ?? []) {
+      const passed = { plan: undefined, history: [], repeat: replayLine(join(known, result.known), mode) };
+      await this.#tally.add(result.verdict === "holds" ? { ...result, ...passed } : result, "planned");
+    }
+  }
+
+  /** A small scope ends at its first failure, because one bug often fails thousands of its seeds. */
+  async #runSeeds(pool: Pool): Promise<void> {
+    const { scope, batches } = this.#campaign.seeds;
+    const ended = new Set<ScopeName>();
+    function* remaining() {
+      for (const batch of batches) if (!batch.some((task) => ended.has(task.scope))) yield batch;
+    }
+    for await (const finished of pool.run(remaining())) {
+      const { task, result } = finished;
+      if (ended.has(task.scope)) continue;
+      this.#count(finished);
+      await this.#tally.add(result, task.scope === scope ? "planned" : "accompanying");
+      if (result.verdict !== "holds" && task.scope !== "cluster") ended.add(task.scope);
+      if (ended.has(scope)) return;
+    }
+  }
+
+  async #search(pool: Pool): Promise<void> {
+    const { search: options, known } = this.#campaign;
+    if (options === undefined) return;
+    const search = new GuidedSearch({ ...options, inherited: known === undefined ? [] : readCorpus(known) });
+    const endMs = performance.now() + options.durationMs;
+    this.#tally.searchEndMs = endMs;
+    for await (const finished of pool.run(search.batches())) {
+      search.learn(finished.task, finished.reached);
+      this.#count(finished);
+      await this.#tally.add(finished.result, "searched");
+      if (finished.result.verdict !== "holds" || performance.now() >= endMs) break;
+    }
+    if (known !== undefined) writeCorpus(known, search.interesting);
+  }
+
+  #count(finished: FinishedTask): void {
+    this.#counter.add(finished);
+    this.#exchange?.add(finished.result);
+  }
+
+  #printCoverage(coverage: Coverage): void {
+    const listed = this.#campaign.listsPoints ? rarestFirst(coverage) : [];
+    print(listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`));
+    print(linesOfCoverage(coverage));
+    if (!arePointsRecorded) print(["points   not recorded, because the bundles are outdated; run: npm run build"]);
+  }
+
+  /** Writes an overview page and a JUnit file with --out, and the file of a shard unless it was interrupted. */
+  #writeResults(coverage: Coverage): void {
+    const { out, shard, search } = this.#campaign;
+    const { runs, unlisted, planned } = this.#tally;
+    if (out !== undefined && (planned > 1 || search !== undefined)) {
+      print([`report   ${writeCampaign(out, runs, { planned, unlisted, coverage })}`]);
+    }
+    if (shard === undefined || this.#signal.aborted) return;
+    const { index, count, config, blob } = shard;
+    mkdirSync(dirname(blob), { recursive: true });
+    writeBlob(blob, {
+      format: "faultline-shard",
+      ...(unlisted.length === 0 ? { version: 1 } : { version: 2, unlisted }),
+      tool: toolVersion,
+      commit: commitOf(),
+      config,
+      shard: { index, count },
+      runs: runs.map(({ summary }) => summary),
+      coverage,
+    });
+    print([`shard    ${blob}`]);
+  }
 }

@@ -7,12 +7,12 @@ import { dirname, join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/verdict.ts";
-import type { Plan } from "../../scenarios/plan.ts";
 import { serialisePlan } from "../../scenarios/plan-format.ts";
-import { failureOf } from "../campaign/failure.ts";
-import { runPlan } from "../runner.ts";
-import { shrinkPlan, sizeOf } from "../shrink.ts";
-import { readPlan } from "./plan-command.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import { failureOf, runAnyPlan, shrinkFailure } from "../campaign/any-scope.ts";
+import { readPlan } from "../campaign/read-plan.ts";
+import { sizeOf } from "../shrink.ts";
 
 interface Flags {
   readonly budgetS: number;
@@ -34,25 +34,21 @@ export function run(argv: readonly string[]): Promise<number> {
 
 async function shrink(path: string, flags: Flags): Promise<number> {
   const plan = readPlan(path);
-  const failure = failureOf(runPlan(plan));
+  const failed = runAnyPlan(plan);
+  const failure = failureOf(failed);
   if (failure === undefined)
     throw new UsageError(`the plan in ${path} does not fail: shrinking needs a plan that violates a check`);
   const progress = new Progress();
   const endMs = performance.now() + flags.budgetS * 1_000;
-  let tries = 0;
-  const smallest = await shrinkPlan(plan, {
-    fails: (candidate) => {
-      tries += 1;
-      return failureOf(runPlan(candidate)) === failure;
-    },
+  const { plan: smallest, tries } = await shrinkFailure(failed, {
     mayGoOn: () => performance.now() < endMs,
-    onSmaller: (smaller) => progress.show(`${tries} tries, ${sizeOf(smaller)} of ${sizeOf(plan)} parts left`),
+    onSmaller: (smaller) => progress.show(`${sizeOf(smaller)} of ${sizeOf(plan)} parts left`),
   });
   progress.clear();
   const file = join(statSync(path).isDirectory() ? path : dirname(path), "shrunk.json");
   writeFileSync(file, serialisePlan(smallest));
-  const result = runPlan(smallest);
-  if (flags.json) process.stdout.write(`${JSON.stringify(reportOf(plan, smallest, { file, failure, tries }))}\n`);
+  const result = runAnyPlan(smallest);
+  if (flags.json) process.stdout.write(`${JSON.stringify(reportOf(failed, smallest, { file, failure, tries }))}\n`);
   process.stderr.write(
     `${[
       `${sizeOf(plan)} parts before, ${sizeOf(smallest)} after ${tries} tries; still ${failure}`,
@@ -65,13 +61,13 @@ async function shrink(path: string, flags: Flags): Promise<number> {
 }
 
 function reportOf(
-  plan: Plan,
-  smallest: Plan,
+  { scenario, seed, plan }: RunResult<AnyPlan>,
+  smallest: AnyPlan,
   found: { readonly file: string; readonly failure: string; readonly tries: number },
 ): { readonly [field: string]: unknown } {
   return {
-    scenario: plan.scenario,
-    seed: plan.seed,
+    scenario,
+    seed,
     failure: found.failure,
     tries: found.tries,
     partsBefore: sizeOf(plan),

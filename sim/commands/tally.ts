@@ -1,13 +1,17 @@
 /*
  * Counts the results of a campaign, prints the failed ones, writes their run directories, and shows the progress.
  */
+
+import { join } from "node:path";
 import type { CampaignRun } from "../../reports/campaign.ts";
 import { Progress } from "../../reports/command.ts";
-import { summaryOf } from "../../reports/run-directory.ts";
+import { runNameOf, summaryOf } from "../../reports/run-directory.ts";
 import { RunCounter, type RunTotals } from "../../reports/shards/totals.ts";
 import { jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { writeRun } from "./write-run-command.ts";
+import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import type { RunMode } from "../campaign/any-scope.ts";
+import { replayLine, writeRun } from "./write-run-command.ts";
 
 export interface TallyOptions {
   readonly planned: number;
@@ -15,7 +19,14 @@ export interface TallyOptions {
   readonly listedMax: number;
   readonly out: string;
   readonly json: boolean;
+  readonly mode: RunMode;
 }
+
+/**
+ * A failed run is always reported. A passed run of a search is only counted. A passed run of a small scope that
+ * accompanies the planned runs is not even counted, so that `--seeds N` gives N results.
+ */
+type RunOrigin = "planned" | "searched" | "accompanying";
 
 export class Tally {
   readonly #options: TallyOptions;
@@ -23,12 +34,16 @@ export class Tally {
   readonly #progress = new Progress();
   readonly #startedMs = performance.now();
   #events = 0;
-  done = 0;
+  #done = 0;
+  planned: number;
+  /** Set while a search runs. */
+  searchEndMs: number | undefined;
   failed = 0;
   readonly runs: CampaignRun[] = [];
 
   constructor(options: TallyOptions) {
     this.#options = options;
+    this.planned = options.planned;
     this.#counter = new RunCounter(options.listedMax);
   }
 
@@ -36,35 +51,53 @@ export class Tally {
     return this.#counter.totals;
   }
 
-  add(result: RunResult): void {
-    const { planned, out, json } = this.#options;
-    this.done += 1;
-    this.#events += result.events ?? 0;
+  async add(result: RunResult<AnyPlan | undefined>, origin: RunOrigin): Promise<void> {
     const holds = result.verdict === "holds";
+    this.#events += result.events ?? 0;
+    if (holds && origin === "accompanying") return;
+    this.#done += 1;
+    if (origin !== "planned") this.planned += 1;
     if (!holds) this.failed += 1;
-    const kept = !holds || result.history.length > 0 ? writeRun(result, out) : undefined;
-    const summary = summaryOf(result);
-    if (!this.#counter.absorbs(summary)) this.runs.push({ summary, directory: kept });
-    if (json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
-    if (!holds || (planned === 1 && !json)) {
-      this.#progress.clear();
-      process.stderr.write(`${linesOfRun(result, kept).join("\n")}\n`);
-    }
-    const rate = this.done / this.#seconds();
-    const left = Math.ceil((planned - this.done) / rate);
-    this.#progress.show(`${this.done}/${planned} runs, ${rate.toFixed(1)}/s, ${this.failed} failed, ${left} s left`);
+    if (holds && origin === "searched") this.#counter.count(result);
+    else await this.#report(result);
+    this.#showProgress();
   }
 
-  finish(): void {
+  async #report(run: RunResult<AnyPlan | undefined>): Promise<void> {
+    const { out, json, mode } = this.#options;
+    const { plan } = run;
+    const directory = plan && join(out, runNameOf(run));
+    // The seed does not repeat a plan that was shrunk or varied.
+    const needsFile = directory !== undefined && (run.known !== undefined || run.varied === true);
+    const result = needsFile ? { ...run, repeat: replayLine(directory, mode) } : run;
+    if (result.verdict !== "holds" || (this.planned === 1 && !json)) this.#print(linesOfRun(result, directory));
+    if (plan !== undefined && directory !== undefined) this.#print(await writeRun(directory, { ...result, plan }));
+    const summary = summaryOf(result);
+    if (!this.#counter.absorbs(summary)) this.runs.push({ summary, directory });
+    if (json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, directory))}\n`);
+  }
+
+  #print(lines: readonly string[]): void {
     this.#progress.clear();
-    const { planned } = this.#options;
+    for (const line of lines) process.stderr.write(`${line}\n`);
+  }
+
+  #showProgress(): void {
+    const rate = this.#done / this.#seconds();
+    const { planned, searchEndMs } = this;
+    const leftS = searchEndMs === undefined ? (planned - this.#done) / rate : (searchEndMs - performance.now()) / 1_000;
+    const runs = searchEndMs === undefined ? `${this.#done}/${planned}` : this.#done;
+    this.#progress.show(`${runs} runs, ${rate.toFixed(1)}/s, ${this.failed} failed, ${Math.ceil(leftS)} s left`);
+  }
+
+  finish(wasInterrupted: boolean): void {
     const seconds = this.#seconds();
-    const rate = (this.done / seconds).toFixed(1);
+    const rate = (this.#done / seconds).toFixed(1);
     const speed = (this.#events / seconds / 1e6).toFixed(2);
-    const done = this.done < planned ? `interrupted after ${this.done} of ${planned}` : `${this.done}`;
-    process.stderr.write(
-      `${done} runs, ${this.failed} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)\n`,
-    );
+    const done = `${wasInterrupted ? "interrupted after " : ""}${this.#done}${this.#done < this.planned ? ` of ${this.planned}` : ""}`;
+    this.#print([
+      `${done} runs, ${this.failed} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
+    ]);
   }
 
   #seconds(): number {

@@ -1,17 +1,66 @@
 /*
- * Writes the directory of a simulated run. The simulator keeps the history in memory until the run ends.
+ * Writes the directory of a simulated run. A failure of a small scope is shrunk and tried in a whole cluster first,
+ * because both take only moments.
  */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileNameOf, RunDirectory, runNameOf } from "../../reports/run-directory.ts";
+import { RunDirectory, summaryOf } from "../../reports/run-directory.ts";
+import { createStepDirectory, writeStepVerdict } from "../../reports/steps/step-directory.ts";
+import { shellWord, worstFirst } from "../../reports/verdict.ts";
+import { serialisePlan } from "../../scenarios/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import type { StepPlan } from "../../scenarios/step-plan.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/steps/any-plan.ts";
+import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
+import { clusterAttempts, traceOf, tryInCluster } from "../steps/explain.ts";
 
 export const defaultOut = join("reports", "out");
 
-/** Writes the run below `out` and returns its directory. @param suffix distinguishes it from other runs of the seed */
-export function writeRun(result: RunResult, out: string, suffix = ""): string {
-  const path = join(out, fileNameOf(`${runNameOf(result)}${suffix}`));
+/** `faultline shrink` can continue from there. */
+const shrinkMsMax = 3_000;
+
+export const replayLine = (path: string, { verify, invariants }: RunMode): string =>
+  `faultline replay ${shellWord(path)}${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
+
+/** @returns lines for the terminal about the shrunk plan and the cluster */
+export async function writeRun(path: string, result: RunResult<AnyPlan>): Promise<readonly string[]> {
+  const { plan } = result;
+  if (!isStepPlan(plan)) {
+    writeClusterRun(path, { ...result, plan });
+    return [];
+  }
+  createStepDirectory(path, plan);
+  if (result.verdict !== "holds") return explainFailure(path, { ...result, plan });
+  writeStepVerdict(path, summaryOf(result), { plan, trace: traceOf(plan) });
+  return [];
+}
+
+function writeClusterRun(path: string, result: RunResult): void {
   const directory = RunDirectory.create(path, result.plan);
   directory.writeHistory(result.history);
   directory.writeVerdict(result);
-  return path;
+}
+
+async function explainFailure(path: string, result: RunResult<StepPlan>): Promise<readonly string[]> {
+  const endMs = performance.now() + shrinkMsMax;
+  const { plan } = await shrinkFailure(result, { mayGoOn: () => performance.now() < endMs });
+  const shrunk = join(path, "shrunk.json");
+  writeFileSync(shrunk, serialisePlan(plan));
+  const failure = writeClusterFailure(join(path, "cluster"), plan);
+  const cluster = { attempts: clusterAttempts, ...(failure === undefined ? {} : { failure }) };
+  writeStepVerdict(path, summaryOf(result), { plan, trace: traceOf(plan), cluster });
+  return [
+    `  shrunk   to ${plan.steps.length} steps: faultline replay ${shellWord(shrunk)} --trace`,
+    `  cluster  ${failure ?? `${clusterAttempts} clusters with similar faults did not fail`}`,
+  ];
+}
+
+/** @returns the violated check and its text; undefined if no cluster fails */
+function writeClusterFailure(path: string, plan: StepPlan): string | undefined {
+  const result = tryInCluster(plan);
+  const [check] = worstFirst(result?.checks ?? []);
+  if (result === undefined || check === undefined) return undefined;
+  const invariants = result.checks.some(({ name }) => name === "invariants");
+  writeClusterRun(path, { ...result, repeat: replayLine(path, { verify: false, invariants }) });
+  return `${check.name}: ${check.detail}`;
 }

@@ -4,6 +4,9 @@ import { type BugReport, markdownOf } from "../../../sim/bugs/bugs-report.ts";
 const missed: BugReport = {
   bug: "longer-log-wins",
   found: false,
+  isHeldOut: false,
+  rule: null,
+  planSize: null,
   seeds: 103,
   wallMs: 60_000,
   cpuMs: 118_460,
@@ -16,6 +19,9 @@ const found: BugReport = {
   ...missed,
   bug: "read-without-proof",
   found: true,
+  isHeldOut: true,
+  rule: "real-time",
+  planSize: 7,
   seeds: 5,
   cpuMs: null,
   scope: "cluster",
@@ -30,15 +36,15 @@ test("the report names commit, command and hardware, and has a row for each bug"
   expect(text).toContain("| commit | abc123 |");
   expect(text).toContain("`faultline bugs --budget-s 60`");
   expect(text).toContain("| hardware | 2 cores |");
-  expect(text).toContain("| found | 2 of 3 |");
-  expect(text).toContain("| `longer-log-wins` | – | – | 103 | 118.5 |  |");
-  expect(text).toContain("| `read-without-proof` | cluster | linearizable | 5 | – |  |");
+  expect(text).toContain("| not found | 1 of 3 | 0 of 2 |");
+  expect(text).toContain("| `longer-log-wins` | – | – | 103 | 118.46 | – |  |");
+  expect(text).toContain("| `read-without-proof` \\* | cluster | linearizable: real-time | 5 | – | 7 |  |");
   expect(text).toContain("| two-leaders in `rival-tails`, 9 steps, 77 states |");
 });
 
 test("the median counts bugs that were not found", () => {
   const after = (cpuMs: number): BugReport => ({ ...found, cpuMs });
   const measurement = { commit: "", command: "", hardware: "" };
-  expect(markdownOf([missed, after(3_000), after(1_000)], measurement)).toContain("| median CPU seconds | 3.0 |");
+  expect(markdownOf([missed, after(3_000), after(1_000)], measurement)).toContain("| median CPU seconds | 3.00 |");
   expect(markdownOf([missed, missed, after(1_000)], measurement)).toContain("| median CPU seconds | – |");
 });

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { readPlan } from "../../../sim/commands/plan-command.ts";
+import { readPlan } from "../../../sim/campaign/read-plan.ts";
 import { at, simulate } from "../../../sim.ts";
 import { cache } from "./cache.ts";
 import { election, StaleLeader } from "./election.ts";

@@ -5,18 +5,22 @@ import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile } from "../../reports/text-file.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { parsePlan } from "../../scenarios/plan-format.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
+import { issueText } from "../../scenarios/shape.ts";
+import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/steps/any-plan.ts";
+import { stepPlanIssue } from "../steps/scopes.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */
-export function readPlan(path: string): Plan {
+export function readPlan(path: string): AnyPlan {
   if (!existsSync(path)) throw new UsageError(`${path} does not exist: give a plan file or the directory of a run`);
   const file = statSync(path).isDirectory() ? join(path, "plan.json") : path;
   if (!existsSync(file)) throw new UsageError(`${path} contains no plan.json: give the directory of a run`);
-  const reading = parsePlan(readTextFile(file));
+  const reading = parseAnyPlan(readTextFile(file));
   if (!reading.ok) throw new UsageError(`${file}: ${reading.error}`);
-  if (reading.plan.scenario === programScenario) {
+  if (isStepPlan(reading.plan)) {
+    const issue = stepPlanIssue(reading.plan);
+    if (issue !== undefined) throw new UsageError(`${file}: ${issueText(issue)}`);
+  } else if (reading.plan.scenario === programScenario) {
     throw new UsageError(`${file} is a run of simulate() and needs its program; use the command in its report.html`);
   }
   return reading.plan;

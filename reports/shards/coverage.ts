@@ -1,0 +1,72 @@
+/*
+ * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
+ */
+import { countText, durationText } from "../html.ts";
+
+export interface Coverage {
+  readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
+  /** Every point, with the number of runs that reached it. Empty if points were not recorded. */
+  readonly points: readonly { readonly name: string; readonly meaning: string; readonly runs: number }[];
+  /** For each scenario, the points that it exists for and that none of its runs reached. */
+  readonly scenarios: readonly { readonly name: string; readonly runs: number; readonly missed: readonly string[] }[];
+}
+
+/** So many runs miss a point that one seed in five reaches less than once in a billion campaigns. */
+const decidingRuns = 100;
+const namesShownMax = 30;
+
+export function mergeCoverage(all: readonly Coverage[]): Coverage {
+  return {
+    scopes: addRuns(
+      all.flatMap(({ scopes }) => scopes),
+      (a, b) => ({ wallMs: a.wallMs + b.wallMs }),
+    ),
+    points: addRuns(
+      all.flatMap(({ points }) => points),
+      () => ({}),
+    ),
+    scenarios: addRuns(
+      all.flatMap(({ scenarios }) => scenarios),
+      (a, b) => ({ missed: a.missed.filter((point) => b.missed.includes(point)) }),
+    ),
+  };
+}
+
+/** Joins the rows of equal names. @param combine gives their other fields */
+function addRuns<Row extends { readonly name: string; readonly runs: number }>(
+  rows: readonly Row[],
+  combine: (a: Row, b: Row) => Partial<NoInfer<Row>>,
+): readonly Row[] {
+  const sums = new Map<string, Row>();
+  for (const row of rows) {
+    const sum = sums.get(row.name);
+    sums.set(row.name, sum === undefined ? row : { ...sum, ...combine(sum, row), runs: sum.runs + row.runs });
+  }
+  return [...sums.values()];
+}
+
+/** One sentence for each scenario that had enough runs to reach its points, and did not. */
+export function missedPoints({ scenarios }: Coverage): readonly string[] {
+  return scenarios
+    .filter(({ runs, missed }) => runs >= decidingRuns && missed.length > 0)
+    .map(
+      ({ name, runs, missed }) =>
+        `${name} exists to reach ${missed.join(", ")}, but none of ${runs} runs did: correct its faults or its list "reaches"`,
+    );
+}
+
+export const mixText = ({ scopes }: Coverage): string =>
+  scopes.map(({ name, runs, wallMs }) => `${name} ${countText(runs)} runs in ${durationText(wallMs)}`).join(", ");
+
+export function linesOfCoverage(coverage: Coverage): readonly string[] {
+  const { scopes, points } = coverage;
+  const never = points.filter(({ runs }) => runs === 0).map(({ name }) => name);
+  const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
+  const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
+  return [
+    ...(scopes.length > 1 ? [`scopes   ${mixText(coverage)}`] : []),
+    ...(points.length > 0 ? [`points   ${reached}`] : []),
+  ];
+}
+
+export const rarestFirst = ({ points }: Coverage): Coverage["points"] => points.toSorted((a, b) => a.runs - b.runs);

@@ -1,0 +1,67 @@
+/*
+ * Stores the interesting runs of a search beside the known failures, for other shards and later searches. Each search
+ * adds one file, corpus-GENERATION-HASH.json, so copies of the directory can be unpacked over each other.
+ */
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { UsageError } from "../../reports/exit-code.ts";
+import { readTextFile, replaceTextFile } from "../../reports/text-file.ts";
+import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
+import { scopeNames } from "../../scenarios/step-plan.ts";
+import type { Recipe } from "../search/corpus.ts";
+
+/** Older files are deleted. */
+const filesMax = 100;
+const format = "faultline-corpus";
+
+const number = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
+const corpusShape = objectOf({
+  format: oneOfTexts([format]),
+  version: wholeNumber({ min: 1, max: 1 }),
+  recipes: listOf(
+    objectOf({
+      scope: oneOfTexts(scopeNames),
+      seed: number,
+      variations: listOf(objectOf({ at: number, seed: number })),
+    }),
+  ),
+});
+
+/** The runs of all files, each once. @throws UsageError when a file is damaged */
+export function readCorpus(directory: string): readonly Recipe[] {
+  const recipes = filesIn(directory).flatMap(({ path }) => readRecipes(path));
+  return [...new Map(recipes.map((recipe) => [JSON.stringify(recipe), recipe])).values()];
+}
+
+export function writeCorpus(directory: string, recipes: readonly Recipe[]): void {
+  if (recipes.length === 0) return;
+  const files = filesIn(directory);
+  const text = `${JSON.stringify({ format, version: 1, recipes })}\n`;
+  const hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
+  replaceTextFile(join(directory, `corpus-${(files[0]?.generation ?? 0) + 1}-${hash}.json`), text);
+  for (const { path } of files.slice(filesMax - 1)) rmSync(path, { force: true });
+}
+
+function readRecipes(path: string): readonly Recipe[] {
+  try {
+    const corpus: { readonly recipes: readonly Recipe[] } = JSON.parse(readTextFile(path));
+    requireShape(corpusShape, corpus, "corpus");
+    return corpus.recipes;
+  } catch (cause) {
+    // Another shard has just deleted this old file.
+    if (!existsSync(path)) return [];
+    throw new UsageError(`${path}: ${cause instanceof Error ? cause.message : cause}; you can delete this file`, {
+      cause,
+    });
+  }
+}
+
+/** Newest first. */
+function filesIn(directory: string): readonly { readonly path: string; readonly generation: number }[] {
+  return readdirSync(directory)
+    .sort()
+    .filter((file) => /^corpus-\d+-[0-9a-f]+\.json$/.test(file))
+    .map((file) => ({ path: join(directory, file), generation: Number(file.split("-")[1]) }))
+    .sort((a, b) => b.generation - a.generation);
+}

@@ -1,0 +1,41 @@
+/*
+ * Counts the runs of each scope, and the runs that reach each coverage point.
+ */
+import { coveragePoints } from "../../core/index.ts";
+import type { Coverage } from "../../reports/shards/coverage.ts";
+import type { Scenario } from "../../scenarios/scenario.ts";
+import { scopeNames } from "../../scenarios/step-plan.ts";
+import { arePointsRecorded, pointNames } from "../search/points.ts";
+import type { FinishedTask } from "./pool.ts";
+
+export class CoverageCounter {
+  readonly #scopes = scopeNames.map((name) => ({ name, runs: 0, wallMs: 0 }));
+  readonly #points = Object.entries(coveragePoints).map(([name, meaning]) => ({ name, meaning, runs: 0 }));
+  readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
+
+  constructor(scenarios: readonly Scenario[]) {
+    this.#scenarios = scenarios.map(({ name, reaches = [] }) => ({ name, runs: 0, missed: reaches }));
+  }
+
+  get coverage(): Coverage {
+    const scopes = this.#scopes.filter(({ runs }) => runs > 0);
+    if (!arePointsRecorded) return { scopes, points: [], scenarios: [] };
+    return { scopes, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
+  }
+
+  add({ task, result, reached: { points } }: FinishedTask): void {
+    const scope = this.#scopes.find(({ name }) => name === task.scope);
+    if (scope !== undefined) {
+      scope.runs += 1;
+      scope.wallMs += result.wallMs;
+    }
+    for (const number of points) {
+      const point = this.#points[number];
+      if (point !== undefined) point.runs += 1;
+    }
+    const scenario = this.#scenarios.find(({ name }) => name === task.scenario);
+    if (scenario === undefined) return;
+    scenario.runs += 1;
+    scenario.missed = scenario.missed.filter((name) => !points.includes(pointNames.indexOf(name)));
+  }
+}

@@ -1,0 +1,45 @@
+/*
+ * Turns the seeds of a campaign into batches. A run of a small scope takes about a millisecond, so many share one batch.
+ */
+import { type SmallScopeName, smallScopeNames } from "../../scenarios/step-plan.ts";
+import type { SeedRange, Shard } from "./selection.ts";
+import type { RunTask } from "./worker.ts";
+
+/** Runs of each small scope that accompany one seed of a campaign over all scopes. */
+export const smallRunsPerSeed = 10;
+const batchRuns = 50;
+
+/** The seeds `first`, `first + step` and so on. */
+export interface SeedSequence {
+  readonly first: number;
+  readonly step: number;
+  readonly count: number;
+}
+
+export function seedsOfShard(
+  { from, to }: SeedRange,
+  { index, count: step }: Shard = { index: 1, count: 1 },
+): SeedSequence {
+  const first = from + ((index - 1 - (from % step) + step) % step);
+  return { first, step, count: Math.floor((to - first) / step) + 1 };
+}
+
+export function* smallBatches(
+  scope: SmallScopeName,
+  { first, step, count }: SeedSequence,
+  keep = false,
+): Generator<readonly RunTask[]> {
+  for (let done = 0; done < count; done += batchRuns) {
+    const seeds = Array.from({ length: Math.min(batchRuns, count - done) }, (_, run) => first + (done + run) * step);
+    yield seeds.map((seed) => ({ scope, scenario: scope, seed, variations: [], keep }));
+  }
+}
+
+/** The runs of clusters. Before each new seed come runs of the small scopes, with seeds that no other seed gets. */
+export function* mixedBatches(tasks: readonly RunTask[]): Generator<readonly RunTask[]> {
+  for (const [position, task] of tasks.entries()) {
+    const seeds = { first: task.seed * smallRunsPerSeed, step: 1, count: smallRunsPerSeed };
+    if (task.seed !== tasks[position - 1]?.seed) for (const scope of smallScopeNames) yield* smallBatches(scope, seeds);
+    yield [task];
+  }
+}

@@ -1,0 +1,8 @@
+/*
+ * The entry point of a worker thread.
+ */
+import { loadBundled } from "../../reports/start/bundles.ts";
+
+const { runBatch } = await loadBundled("simWorker", () => import("./worker.ts"));
+
+export default runBatch;

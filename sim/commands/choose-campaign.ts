@@ -1,0 +1,229 @@
+/*
+ * Turns the arguments of `faultline sim` into a campaign, and refuses combinations that make no sense.
+ */
+import { createHash } from "node:crypto";
+import { availableParallelism } from "node:os";
+import { join, resolve } from "node:path";
+import { UsageError } from "../../reports/exit-code.ts";
+import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
+import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
+import { scenarios as allScenarios } from "../../scenarios/index.ts";
+import type { Scenario } from "../../scenarios/scenario.ts";
+import { type ScopeName, scopeNames } from "../../scenarios/step-plan.ts";
+import type { RunMode } from "../campaign/any-scope.ts";
+import { runsPerSecond } from "../campaign/pool.ts";
+import { mixedBatches, seedsOfShard, smallBatches, smallRunsPerSeed } from "../campaign/seed-batches.ts";
+import {
+  type ChosenRun,
+  chooseRuns,
+  parseSeeds,
+  parseShard,
+  type SeedRange,
+  type Shard,
+  shardOfRunner,
+} from "../campaign/selection.ts";
+import type { RunTask } from "../campaign/worker.ts";
+import { planOf } from "../runner.ts";
+import type { SearchOptions } from "../search/guided-search.ts";
+import { defaultOut } from "./write-run-command.ts";
+
+export interface CampaignFlags {
+  readonly scope?: ScopeName;
+  readonly searchS?: number;
+  readonly points?: true;
+  readonly from?: readonly string[];
+  readonly known?: string;
+  readonly shrinkS?: number;
+  readonly seed?: number;
+  readonly seeds?: string;
+  readonly jobs?: number;
+  readonly shard?: string;
+  readonly blob?: string;
+  readonly verify?: true;
+  readonly withoutInvariants?: true;
+  readonly out?: string;
+  readonly json?: true;
+}
+
+export interface Campaign {
+  readonly scenarios: readonly Scenario[];
+  /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
+  readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
+  readonly search: (Omit<SearchOptions, "inherited"> & { readonly durationMs: number }) | undefined;
+  readonly mode: RunMode;
+  readonly jobs: number;
+  /** A rough estimate of the duration. */
+  readonly expectedS: number;
+  /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
+  readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
+  /** Directory of known failures. */
+  readonly known: string | undefined;
+  readonly shrinkMs: number;
+  /** Undefined: failed runs go to the default directory, and no overview is written. */
+  readonly out: string | undefined;
+  readonly json: boolean;
+  readonly listsPoints: boolean;
+}
+
+interface Selection {
+  /** The scenarios on the command line, and those that run. */
+  readonly named: readonly Scenario[];
+  readonly scenarios: readonly Scenario[];
+  readonly files: readonly ScenarioFile[];
+  readonly scopes: readonly ScopeName[];
+  readonly shard: Shard | undefined;
+}
+
+export const shrinkSDefault = 60;
+export const smallSeedsDefault = 10_000;
+
+/** @throws UsageError */
+export async function chooseCampaign(names: readonly string[], flags: CampaignFlags): Promise<Campaign> {
+  checkCombination([...names, ...(flags.from ?? []).map((path) => `--from ${path}`)], flags);
+  const files = await loadScenarioFiles(flags.from ?? [], names);
+  const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
+  named.forEach(requireSimulated);
+  const scenarios = named.length > 0 ? named : allScenarios.filter(({ worlds }) => worlds.includes("sim"));
+  const only = named.length > 0 || flags.withoutInvariants ? "cluster" : flags.scope;
+  const shard = shardOf(flags);
+  const selection = { named, scenarios, files, shard, scopes: only === undefined ? scopeNames : [only] };
+  const seeds = chooseSeeds(selection, flags);
+  const search = chooseSearch(selection, flags);
+  if (seeds.count === 0 && search === undefined && flags.shard === undefined) {
+    throw new UsageError(
+      `no seed of --seeds ${flags.seeds} belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here`,
+    );
+  }
+  const threads = flags.jobs ?? availableParallelism();
+  const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
+  return {
+    scenarios,
+    seeds,
+    search,
+    mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
+    jobs,
+    expectedS: seeds.count / runsPerSecond[seeds.scope] / jobs + (flags.searchS ?? 0),
+    shard: shard && { ...shard, config: configOf(scenarios, files, flags), blob: blobPathOf(flags, shard) },
+    known: flags.known,
+    shrinkMs: (flags.shrinkS ?? shrinkSDefault) * 1_000,
+    out: flags.out,
+    json: flags.json === true,
+    listsPoints: flags.points === true,
+  };
+}
+
+/** @param scenarios as the user typed them */
+function checkCombination(scenarios: readonly string[], flags: CampaignFlags): void {
+  const { scope = "cluster" } = flags;
+  if (scope !== "cluster" && scenarios.length > 0) {
+    throw new UsageError(`--scope ${scope} has no scenarios: leave ${scenarios.join(" ")} out`);
+  }
+  if (scope !== "cluster" && flags.withoutInvariants) {
+    throw new UsageError(`--scope ${scope} has no clients, so it needs its invariants: leave --without-invariants out`);
+  }
+  if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
+    throw new UsageError(`--search-s chooses its own scenarios: leave ${scenarios.join(" ")} out, or use --seeds`);
+  }
+  if (flags.shrinkS !== undefined && flags.known === undefined) {
+    throw new UsageError("--shrink-s needs --known: add it, or leave --shrink-s out");
+  }
+  if (flags.known !== undefined && resolve(flags.known) === resolve(flags.out ?? defaultOut)) {
+    throw new UsageError(`--known ${flags.known} is also the directory of --out: give another one`);
+  }
+}
+
+function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {
+  const { scope = "cluster" } = flags;
+  if (flags.searchS !== undefined && flags.seeds === undefined) return { scope, count: 0, batches: [] };
+  if (scope === "cluster") {
+    const tasks = clusterTasks(selection, flags);
+    const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : tasks.map((task) => [task]);
+    return { scope, count: tasks.length, batches };
+  }
+  const given = seedsOf(flags.seed === undefined ? { seeds: `${smallSeedsDefault}`, ...flags } : flags);
+  const seeds = seedsOfShard("seed" in given ? { from: given.seed, to: given.seed } : given, selection.shard);
+  return {
+    scope,
+    count: seeds.count,
+    batches: smallBatches(scope, seeds, seeds.count === 1 && flags.out !== undefined),
+  };
+}
+
+function clusterTasks({ named, scenarios, files, shard }: Selection, flags: CampaignFlags): readonly RunTask[] {
+  const runs = chooseRuns({ scenarios, seeds: seedsOf(flags), shard });
+  const left = scenariosWithoutRun(named, runs);
+  if (left.length > 0 && shard === undefined) {
+    process.stderr.write(`without a run, because each seed runs one scenario: ${left.join(", ")}\n`);
+  }
+  // Reports most mistakes in a file before any thread starts.
+  for (const { scenario, compiled } of files) {
+    const first = runs.find((run) => run.scenario === scenario);
+    if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, planOf);
+  }
+  const keep = runs.length === 1 && flags.out !== undefined;
+  return runs.map(({ scenario, seed }) => {
+    const file = files.find((one) => one.scenario === scenario)?.compiled;
+    return { scope: "cluster", scenario: scenario.name, file, seed, variations: [], keep };
+  });
+}
+
+/** After a range of seeds, the search uses higher ones. */
+function chooseSearch({ scopes, shard }: Selection, flags: CampaignFlags): Campaign["search"] {
+  if (flags.searchS === undefined) return undefined;
+  const seeds = seedsOf(flags);
+  const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
+  const { first, step } = seedsOfShard({ from, to: from }, shard);
+  return { scopes, firstSeed: first, seedStep: step, isGuided: true, durationMs: flags.searchS * 1_000 };
+}
+
+/** Describes the campaign. It includes a hash of each scenario file, so that shards of two versions cannot be merged. */
+function configOf(scenarios: readonly Scenario[], files: readonly ScenarioFile[], flags: CampaignFlags): string {
+  return [
+    ...scenarios.map(({ name }) => name),
+    ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
+    `--seeds ${flags.seeds ?? flags.seed ?? 1}`,
+    ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
+    ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
+    ...(flags.verify ? ["--verify"] : []),
+    ...(flags.withoutInvariants ? ["--without-invariants"] : []),
+  ].join(" ");
+}
+
+const blobPathOf = ({ blob, out }: CampaignFlags, { index, count }: Shard): string =>
+  blob ?? join(out ?? defaultOut, `shard-${index}-of-${count}.json`);
+
+/** The scenarios on the command line that no seed runs. */
+function scenariosWithoutRun(named: readonly Scenario[], runs: readonly ChosenRun[]): readonly string[] {
+  const withRun = new Set(runs.map(({ scenario }) => scenario.name));
+  return named.map(({ name }) => name).filter((name) => !withRun.has(name));
+}
+
+function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
+  if (worlds.includes("sim")) return;
+  throw new UsageError(`scenario ${name} does not run in the simulator: ${worldsWhy ?? "use faultline drill"}`);
+}
+
+function seedsOf(flags: CampaignFlags): SeedRange | { readonly seed: number } {
+  if (flags.seeds === undefined) return { seed: flags.seed ?? 1 };
+  if (flags.seed !== undefined) throw new UsageError("give --seed or --seeds, not both");
+  const range = parseSeeds(flags.seeds);
+  if (range === undefined)
+    throw new UsageError(`--seeds ${flags.seeds}: give a count like 2000 or a range like 100..199`);
+  return range;
+}
+
+function shardOf(flags: CampaignFlags): Shard | undefined {
+  if (flags.shard === undefined) {
+    const shard = flags.seeds === undefined && flags.searchS === undefined ? undefined : shardOfRunner(process.env);
+    if (shard !== undefined) {
+      const { index, count, runner } = shard;
+      process.stderr.write(
+        `shard ${index}/${count}, from the variables of ${runner}; --shard 1/1 runs all seeds here\n`,
+      );
+    }
+    return shard;
+  }
+  const shard = parseShard(flags.shard);
+  if (shard === undefined) throw new UsageError(`--shard ${flags.shard}: give a shard like 2/8, counted from 1`);
+  return shard;
+}

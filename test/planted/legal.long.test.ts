@@ -1,0 +1,14 @@
+/*
+ * A guided search of all scopes must not report any of the changes in legal/.
+ */
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { bugsFolder, readBugs } from "../../sim/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../sim/bugs/planted-copy.ts";
+import { root } from "../tidy/sources.ts";
+
+test.each(readBugs(join(bugsFolder, "legal")))("a search does not report $name", async (change) => {
+  const args = ["sim", "--search-s", "20", "--jobs", "1", "--out", join(root, "reports/out", change.name)];
+  const { code, errors } = await PlantedCopy.using(change, "sim/cli.ts", (copy) => copy.run(args, 280_000, () => {}));
+  expect(code, errors).toBe(0);
+});

@@ -1,0 +1,106 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { run as runReports } from "../../../reports/cli.ts";
+import { loadBundled } from "../../../reports/start/bundles.ts";
+import { smallScopeNames } from "../../../scenarios/step-plan.ts";
+import { readBugs } from "../../../sim/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../../sim/bugs/planted-copy.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+
+// Only the bundle records coverage points.
+const { run } = await loadBundled("sim", () => import("../../../sim/cli.ts"));
+
+async function faultline(typed: string) {
+  const printed = await printedBy(() => run(typed.split(" ")));
+  const lines = printed.stdout.split("\n").filter((line) => line.startsWith("{"));
+  return { ...printed, runs: lines.map((line) => JSON.parse(line)) };
+}
+
+describe.each(smallScopeNames)("--scope %s", (scope) => {
+  test("a seed gives the same run alone, within a range, and from its plan", async () => {
+    const out = temporaryFolder({});
+    const range = await faultline(`sim --scope ${scope} --seeds 5..7 --jobs 1 --verify --json`);
+    expect(range).toMatchObject({ code: 0, runs: [{ seed: 5 }, { seed: 6, scope }, { seed: 7 }] });
+    const same = { code: 0, runs: [{ digest: range.runs[1].digest }] };
+    expect(await faultline(`sim --scope ${scope} --seed 6 --json --out ${out}`)).toMatchObject(same);
+    expect(await faultline(`replay ${out}/${scope}-6 --json`)).toMatchObject(same);
+    expect((await faultline(`replay ${out}/${scope}-6 --trace`)).stdout).toMatch(/^1\. \{/m);
+  });
+
+  test("a mistake in a plan file is reported with its place", async () => {
+    const out = temporaryFolder({});
+    await faultline(`sim --scope ${scope} --seed 6 --out ${out}`);
+    const file = join(out, `${scope}-6`, "plan.json");
+    writeFileSync(file, readFileSync(file, "utf8").replace('"steps": [', '"steps": [{"step":"crush"},'));
+    expect(await faultline(`replay ${file}`)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("plan.steps[0]"),
+    });
+  });
+});
+
+test.each([
+  ["--scope raft steady", "--scope raft has no scenarios"],
+  ["--scope store --without-invariants", "needs its invariants"],
+  ["steady --search-s 1", "chooses its own scenarios"],
+  ["--budget-s 1", "use --search-s"],
+])("faultline sim refuses %s", async (typed, text) => {
+  expect(await faultline(`sim ${typed}`)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
+});
+
+test("a campaign mixes the scopes and reports its coverage, and still gives one result for each seed", async () => {
+  const { code, runs, stderr } = await faultline("sim --seeds 2 --jobs 1 --json --points");
+  expect([code, runs.length]).toEqual([0, 2]);
+  expect(stderr).toMatch(/^2 runs, 0 failed/m);
+  expect(stderr).toMatch(/^scopes +raft 20 runs .*store 20 runs .*cluster 2 runs/m);
+  expect(stderr).toMatch(/^points +[1-9]\d+ of \d+ reached/m);
+  expect(stderr).toMatch(/^ +0 runs {2}\S+: [A-Z]/m);
+});
+
+test("shards of a search leave their interesting runs for each other, and can be merged", async () => {
+  const [out, known] = [temporaryFolder({}), temporaryFolder({})];
+  const shard = (index: number) =>
+    faultline(`sim --scope raft --search-s 1 --jobs 1 --shard ${index}/2 --known ${known} --out ${out}`);
+  expect([await shard(1), await shard(2)]).toMatchObject([{ code: 0 }, { code: 0 }]);
+  expect(readdirSync(known).sort().join(" ")).toMatch(/^corpus-1-\w+\.json corpus-2-\w+\.json$/);
+  expect(await printedBy(() => runReports(["merge", out, "--out", out]))).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^holds .*points +[1-9]/s),
+  });
+  writeFileSync(join(known, "corpus-3-00.json"), "{}");
+  expect((await shard(1)).stderr).toMatch(/corpus-3-00\.json: corpus.format: is missing/);
+});
+
+test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
+  "a failure of a small scope ends it, is shrunk, is shown in a cluster, and becomes a known failure",
+  async (bug) => {
+    const [out, known] = [temporaryFolder({}), temporaryFolder({})];
+    const args = `sim --scope store --jobs 1 --json --out ${out} --known ${known}`.split(" ");
+    const runs: { verdict: string; run: string }[] = [];
+    const { code } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) =>
+      copy.run(args, 280_000, (line) => runs.push(JSON.parse(line))),
+    );
+    expect([code, runs.findIndex(({ verdict }) => verdict === "violated")]).toEqual([1, runs.length - 1]);
+    const directory = runs.at(-1)?.run ?? "";
+    const read = (file: string) => readFileSync(join(directory, file), "utf8");
+    expect(read("shrunk.json").length).toBeLessThan(read("plan.json").length);
+    expect(read("cluster/report.html")).toContain("badge violated");
+    const page = read("report.html");
+    expect(page).toContain('href="cluster/report.html"');
+    rmSync(join(directory, "report.html"));
+    await printedBy(() => runReports(["report", directory]));
+    expect(read("report.html")).toBe(page);
+    const repaired = await faultline(`sim --scope store --seed 1 --json --known ${known}`);
+    expect(repaired).toMatchObject({
+      code: 0,
+      runs: [{ known: expect.stringMatching(/^store\.rules\./) }, { seed: 1 }],
+    });
+  },
+);
+
+test("faultline bugs names the scope and the rule that find a bug", async () => {
+  const { runs } = await faultline("bugs vote-granted-before-durable --by seeds --budget-s 280 --json");
+  expect(runs).toMatchObject([{ found: true, scope: "raft", rule: "vote-not-durable", planSize: expect.any(Number) }]);
+});

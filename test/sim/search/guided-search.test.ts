@@ -1,0 +1,66 @@
+import { expect, test } from "vitest";
+import { mergeCoverage, missedPoints } from "../../../reports/shards/coverage.ts";
+import { defaultMode } from "../../../sim/campaign/any-scope.ts";
+import { Pool } from "../../../sim/campaign/pool.ts";
+import { seedsOfShard, smallBatches } from "../../../sim/campaign/seed-batches.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { Corpus, type Recipe } from "../../../sim/search/corpus.ts";
+import { GuidedSearch, type SearchOptions } from "../../../sim/search/guided-search.ts";
+
+const recipeOf = (seed: number): Recipe => ({ scope: "store", seed, variations: [] });
+const options: SearchOptions = { scopes: ["store"], firstSeed: 1, seedStep: 1, isGuided: true, inherited: [] };
+
+test("a run is kept when it is the first to reach a point or a pair of points during its faults", () => {
+  const corpus = new Corpus();
+  for (const [seed, points] of [[1], [2], [1], [1, 2], [2, 1]].entries())
+    corpus.add(recipeOf(seed), { points, moments: [5, 9] });
+  corpus.add(recipeOf(5), { points: [3], moments: [0] });
+  expect(corpus.recipes.map(({ seed }) => seed)).toEqual([0, 1, 3]);
+});
+
+test("a variation starts at the interesting moment, and replaces the variations after it", () => {
+  const corpus = new Corpus();
+  const variations = [3, 20].map((at) => ({ at, seed: 7 }));
+  corpus.add({ ...recipeOf(1), variations }, { points: [1], moments: [9] });
+  expect(corpus.vary(new SimRandom(1))).toMatchObject({ seed: 1, variations: [{ at: 3, seed: 7 }, { at: 9 }] });
+});
+
+test("a search runs each inherited run once", () => {
+  const [a = [], b = [], c = [], d = []] = new GuidedSearch({ ...options, inherited: [recipeOf(777)] }).batches();
+  expect([...a, ...b, ...c, ...d].filter(({ seed }) => seed === 777)).toHaveLength(1);
+});
+
+test("a search has the same runs on any number of threads", async () => {
+  const runsOn = async (jobs: number) => {
+    const pool = new Pool({ jobs, mode: defaultMode, expectedS: 0, signal: new AbortController().signal });
+    const search = new GuidedSearch(options);
+    const runs = [];
+    for await (const { task, result } of pool.run(search.batches())) {
+      // This thread records no points, so the length of the run stands for one.
+      search.learn(task, { points: [result.operations % 100], moments: [3] });
+      runs.push({ ...task, digest: result.digest });
+      if (runs.filter(({ variations }) => variations.length > 0).length === 20) break;
+    }
+    await pool.close();
+    return runs;
+  };
+  expect(await runsOn(2)).toEqual(await runsOn(1));
+});
+
+test.each([1, 3, 200])("%i shards of a small scope together run each seed once", (count) => {
+  const seeds = Array.from({ length: count }, (_, index) =>
+    seedsOfShard({ from: 7, to: 126 }, { index: index + 1, count }),
+  )
+    .flatMap((sequence) => [...smallBatches("raft", sequence)].flat())
+    .map(({ seed }) => seed);
+  expect(seeds.sort((a, b) => a - b)).toEqual(Array.from({ length: 120 }, (_, run) => run + 7));
+});
+
+test("a scenario fails for a point that no shard reached, once it had enough runs", () => {
+  const shard = (...missed: string[]) => ({ scopes: [], points: [], scenarios: [{ name: "mine", runs: 60, missed }] });
+  expect(missedPoints(shard("a"))).toEqual([]);
+  expect(missedPoints(mergeCoverage([shard("a"), shard("b")]))).toEqual([]);
+  expect(missedPoints(mergeCoverage([shard("a", "b"), shard("b")]))).toEqual([
+    expect.stringContaining("mine exists to reach b, but none of 120 runs did"),
+  ]);
+});
