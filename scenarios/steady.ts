@@ -8,6 +8,7 @@ import { standardWorkload } from "./workload/mix.ts";
 export default scenario({
   name: "steady",
   why: "Without faults every guarantee of the API holds, and no request fails for long because there is no leader.",
+  reaches: ["lease/expired", "watch/caught-up"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

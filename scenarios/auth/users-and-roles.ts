@@ -14,6 +14,7 @@ import { usersAndRights } from "../workload/users.ts";
 export default scenario({
   name: "users-and-roles",
   why: "A user can do only what was granted, at every member, and granted rights are not refused.",
+  reaches: ["auth/committed-write-denied"],
   worlds: ["sim"],
   worldsWhy: "the clients of a drill do not log in",
   cluster: {

@@ -19,6 +19,7 @@ import { compareAndSets } from "../workload/txn.ts";
 export default scenario({
   name: "clock-drift-leases",
   why: "A lease never ends before its time to live has passed on the leader's clock, and an expired lease never comes back.",
+  reaches: ["lease/expired", "lease/inherited"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, clockOffsetMsMax: 3_600_000 },
   workload: standardWorkload({

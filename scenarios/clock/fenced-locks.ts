@@ -13,6 +13,7 @@ import { gets } from "../workload/register.ts";
 export default scenario({
   name: "fenced-locks",
   why: "A fenced write succeeds only while the lock holder's key exists, even if the holder does not know that it lost the lock.",
+  reaches: ["lease/expired", "lease/revoke-deleted-key"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload({

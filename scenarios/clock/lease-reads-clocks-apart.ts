@@ -9,6 +9,7 @@ import { clocksApart, readersAndWriters } from "./clocks-apart.ts";
 export default scenario({
   name: "lease-reads-clocks-apart",
   why: "Lease reads rely on clocks: if clocks drift beyond the allowance, reads become stale and the linearizability check reports it.",
+  reaches: ["read/served-by-lease"],
   worlds: ["sim", "real"],
   ownMembersWhy: "etcd has no lease reads",
   cluster: { voters: 3, config: { leaseReads: true }, swarm: false },

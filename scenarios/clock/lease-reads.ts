@@ -18,6 +18,7 @@ import { withVisiblePauses } from "./visible-pauses.ts";
 export default scenario({
   name: "lease-reads",
   why: "A read that the leader answers from its lease is as fresh as a read confirmed by a quorum.",
+  reaches: ["read/served-by-lease", "read/lease-ended-by-transfer", "read/lease-ended-by-pause"],
   worlds: ["sim", "real"],
   ownMembersWhy: "etcd has no lease reads",
   cluster: { voters: [3, 5], config: { leaseReads: true, checkQuorum: true } },

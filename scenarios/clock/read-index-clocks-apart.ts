@@ -9,6 +9,7 @@ import { clocksApart, readersAndWriters } from "./clocks-apart.ts";
 export default scenario({
   name: "read-index-clocks-apart",
   why: "Reads confirmed by a quorum are never stale, however far the clocks drift apart.",
+  reaches: ["read/aborted-at-leader"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, config: { leaseReads: false }, swarm: false },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },

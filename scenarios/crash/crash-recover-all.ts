@@ -17,6 +17,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "crash-recover-all",
   why: "After a power loss of all members every acknowledged write still exists, because a majority had synced it.",
+  reaches: ["disk/torn-write-cut", "raft/leader-inherited-uncommitted-entries"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

@@ -12,6 +12,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "leader-killed",
   why: "A write that was acknowledged survives a crash of the leader that acknowledged it.",
+  reaches: ["raft/leader-inherited-uncommitted-entries"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

@@ -13,6 +13,7 @@ const downMs = 1_000;
 export default scenario({
   name: "rolling-restart",
   why: "Restarting members one by one interrupts service only briefly and loses nothing.",
+  reaches: ["raft/follower-restarted"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

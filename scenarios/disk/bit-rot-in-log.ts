@@ -18,6 +18,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "bit-rot-in-log",
   why: "A member whose log was damaged recovers everything it acknowledged before it acknowledges anything new.",
+  reaches: ["disk/durable-record-damaged", "disk/log-salvaged", "recovery/completed"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
   workload: standardWorkload(),

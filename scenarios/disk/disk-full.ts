@@ -14,6 +14,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "disk-full",
   why: "A full disk stops writes and raises an alarm; no acknowledged write is lost, and writes continue once there is space.",
+  reaches: ["maintenance/no-space-alarm-raised", "maintenance/alarm-disarmed"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
   workload: standardWorkload(),

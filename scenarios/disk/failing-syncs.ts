@@ -13,6 +13,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "failing-syncs",
   why: "Data that a failed sync did not make durable is never acknowledged, and the sync is never retried.",
+  reaches: ["disk/torn-write-cut", "raft/follower-restarted"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
   workload: standardWorkload(),

@@ -25,6 +25,7 @@ const retainedRevisions = 10;
 export default scenario({
   name: "quota-reached",
   why: "All members decide alike whether a write still fits the quota, although their backend files differ in size.",
+  reaches: ["maintenance/no-space-alarm-raised"],
   worlds: ["sim"],
   worldsWhy: "a real backend takes much longer than a drill to grow to the smallest possible quota",
   cluster: {

@@ -9,6 +9,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "slow-disks",
   why: "A slow sync delays acknowledgements; none is sent early, and the leader is not deposed again and again.",
+  reaches: ["raft/commit-before-own-write", "read/waited-for-apply"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

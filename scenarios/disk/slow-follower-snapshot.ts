@@ -13,6 +13,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "slow-follower-snapshot",
   why: "A member that caught up by a snapshot stores, serves and streams exactly what the others do.",
+  reaches: ["snapshot/installed", "watch/behind-after-snapshot"],
   worlds: ["sim", "real"],
   cluster: {
     voters: 3,

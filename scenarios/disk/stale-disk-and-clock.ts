@@ -17,6 +17,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "stale-disk-and-clock",
   why: "A member whose disk and clock are both set back is not mistaken for one of its previous incarnations.",
+  reaches: ["recovery/incarnation-too-low", "recovery/reply-of-previous-incarnation"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10 } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 50_000 },

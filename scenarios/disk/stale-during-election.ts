@@ -15,6 +15,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "stale-during-election",
   why: "A member that lost acknowledged state helps to elect no leader, however long the other members are away.",
+  reaches: ["recovery/lost-entries-detected", "recovery/vote-granted"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10 } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 5_000 },

@@ -17,6 +17,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "stale-snapshot-restored",
   why: "A member restored from an old copy of its disk recovers what it lost and never serves old state as current.",
+  reaches: ["recovery/lost-entries-detected", "recovery/completed"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10, preVote: true, checkQuorum: true } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 5_000 },

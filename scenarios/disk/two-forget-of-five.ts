@@ -276,6 +276,7 @@ const { appendsInFlightMax, appendsInFlightBytesMax } = defaultMemberConfig;
 export default scenario({
   name: "two-forget-of-five",
   why: "Two members that lose state, at once or one after the other, lose nothing that was acknowledged.",
+  reaches: ["recovery/completed"],
   worlds: ["sim", "real"],
   // A member without data must not receive a long log with one entry a round trip.
   cluster: {

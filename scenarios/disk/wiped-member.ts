@@ -12,6 +12,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "wiped-member",
   why: "A member that lost its whole disk is not a new member: it must not vote again in a term in which it voted.",
+  reaches: ["recovery/empty-disk-detected", "snapshot/installed-while-recovering", "recovery/completed"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, config: { snapshotEntries: 50, snapshotCatchUpEntries: 10, snapshotChunkBytes: 16_384 } },
   workload: standardWorkload(),

@@ -12,6 +12,7 @@ import { standardSources, standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "auto-compaction",
   why: "Auto-compaction keeps the history that the retention setting protects, whichever member leads, and removes the rest.",
+  reaches: ["maintenance/automatic-compaction"],
   worlds: ["sim"],
   worldsWhy: "only the simulator reports compactions that members start automatically",
   cluster: {

@@ -33,6 +33,7 @@ const paceOf = (world: World) =>
 export default scenario({
   name: "lease-checkpoints",
   why: "Leader changes neither keep an unrenewed lease alive forever nor end a renewed one early.",
+  reaches: ["lease/resumed-from-checkpoint", "lease/renewal-waited-for-checkpoint"],
   worlds: ["sim", "real"],
   ownMembersWhy: "etcd writes lease checkpoints every five minutes, which is longer than a drill",
   cluster: {

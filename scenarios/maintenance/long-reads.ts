@@ -13,6 +13,7 @@ import { comparisons, readOnlyTxns } from "../workload/txn.ts";
 export default scenario({
   name: "long-reads",
   why: "A read that takes many steps shows one revision, whatever is written or compacted between its slices.",
+  reaches: ["read/took-several-steps", "read/long-read-met-write"],
   worlds: ["sim"],
   worldsWhy: "a drill would need hundreds of thousands of keys before a read takes several steps",
   cluster: {

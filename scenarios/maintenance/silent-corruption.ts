@@ -14,6 +14,7 @@ import { standardSources, standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "silent-corruption",
   why: "Silently changed data is detected, the alarm names only the affected member, and all writes stop.",
+  reaches: ["maintenance/hashes-compared"],
   worlds: ["sim", "real"],
   ownMembersWhy: "etcd locks its backend file, so a drill cannot flip a bit while the member runs",
   cluster: {

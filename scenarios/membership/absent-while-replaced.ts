@@ -14,6 +14,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "absent-while-replaced",
   why: "A member that missed the replacement of all others finds its cluster again, and joins no other.",
+  reaches: ["membership/member-added", "membership/member-removed", "membership/leader-removed"],
   worlds: ["sim", "real"],
   // With strict reconfiguration checks, a cluster refuses to add a member while one is down.
   cluster: { voters: 3, spares: 2, config: { ...catchingUp, strictReconfig: false } },

@@ -12,6 +12,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "grow-and-shrink",
   why: "While members are added and removed, two majorities never decide differently.",
+  reaches: ["membership/member-added", "membership/member-removed", "membership/change-waited"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, spares: 2, config: catchingUp },
   workload: standardWorkload(),

@@ -12,6 +12,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "leader-removed",
   why: "A removed leader steps down for good; the writes it acknowledged remain, and the other members continue.",
+  reaches: ["membership/leader-removed"],
   worlds: ["sim", "real"],
   cluster: { voters: 5, spares: 1, config: catchingUp },
   workload: standardWorkload(),

@@ -12,6 +12,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "leader-transfer",
   why: "A leadership transfer loses no write and never creates two leaders in one term.",
+  reaches: ["raft/transfer-to-lagging-member", "raft/transfer-given-up", "proposal/forwarded-while-held"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 5] },
   workload: standardWorkload(),

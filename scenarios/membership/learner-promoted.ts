@@ -12,6 +12,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "learner-promoted",
   why: "A learner counts in no majority before its promotion, and in every majority after it.",
+  reaches: ["membership/learner-promoted"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 2, 1], spares: 1, config: catchingUp },
   workload: standardWorkload(),

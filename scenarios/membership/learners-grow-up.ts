@@ -13,6 +13,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "learners-grow-up",
   why: "A learner that is promoted automatically counts in no majority before it has caught up, and in every majority after it.",
+  reaches: ["membership/learner-promoted-by-leader"],
   worlds: ["sim", "real"],
   ownMembersWhy: "etcd never promotes learners automatically",
   cluster: { voters: [3, 1], spares: 2, config: { ...catchingUp, promoteLearners: true, learnersMax: 2 } },

@@ -15,6 +15,7 @@ import { standardSources, standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "mixed-members",
   why: "The effect of a log entry depends on the entry, not on the settings of the member that applies it.",
+  reaches: ["lease/resumed-from-checkpoint", "mvcc/compaction-took-several-steps"],
   worlds: ["sim"],
   worldsWhy: "etcd writes lease checkpoints every five minutes, which is longer than a drill",
   cluster: {

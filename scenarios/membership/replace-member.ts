@@ -12,6 +12,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "replace-member",
   why: "A failed member is replaced by a new one that ends with the data of the others.",
+  reaches: ["membership/member-removed", "membership/member-added"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, spares: 1, config: catchingUp },
   workload: standardWorkload(),

@@ -13,6 +13,7 @@ import { catchingUp } from "./catching-up.ts";
 export default scenario({
   name: "replaced-in-one-step",
   why: "While members are replaced in one step, every decision needs both the old and the new majority.",
+  reaches: ["membership/joint-configuration-left", "membership/leader-removed"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 4], spares: 3, config: { ...catchingUp, learnersMax: 3 } },
   workload: standardWorkload(),

@@ -77,6 +77,7 @@ const needsAll: readonly PlannedFault["fault"]["fault"][] = [
 export default scenario({
   name: "mixed-everything",
   why: "Faults that a cluster survives one at a time must not break it in combination.",
+  reaches: ["lease/inherited", "watch/caught-up"],
   worlds: ["sim", "real"],
   cluster: {
     voters: [3, 3, 5],

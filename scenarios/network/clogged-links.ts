@@ -10,6 +10,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "clogged-links",
   why: "Messages that arrive very late, and all at once, change nothing that was decided in the meantime.",
+  reaches: ["raft/append-of-deposed-leader", "raft/conflicting-tail-replaced"],
   worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
   workload: standardWorkload(),

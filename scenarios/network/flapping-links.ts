@@ -9,6 +9,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "flapping-links",
   why: "Links that fail and recover faster than elections cost time, but never an acknowledged write or a stale read.",
+  reaches: ["raft/replication-fell-back-to-probe", "read/request-repeated"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

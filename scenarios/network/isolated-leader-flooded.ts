@@ -12,6 +12,7 @@ import { gets, puts } from "../workload/register.ts";
 export default scenario({
   name: "isolated-leader-flooded",
   why: "A leader that cannot commit holds a bounded number of writes, and a write that it refuses never takes effect.",
+  reaches: ["proposal/uncommitted-limit-reached", "proposal/refused-by-leader"],
   worlds: ["sim"],
   worldsWhy: "etcd has no flag for the bound, and at its default a drill would need gigabytes to reach it",
   cluster: { voters: [3, 5], config: { uncommittedBytesMax: 1_024 } },

@@ -13,6 +13,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "majority-lost-then-back",
   why: "Without a majority nothing is acknowledged; when it returns, service continues and no acknowledged write is lost.",
+  reaches: ["raft/leader-deposed-with-uncommitted-entries", "watch/stream-ended-without-leader"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

@@ -13,6 +13,7 @@ import { standardWorkload } from "../workload/mix.ts";
 export default scenario({
   name: "one-way-links",
   why: "A link that works in one direction only neither keeps an unreachable leader in office nor allows two leaders at once.",
+  reaches: ["raft/leader-lost-quorum"],
   worlds: ["sim", "real"],
   cluster: { voters: 3, config: { checkQuorum: true } },
   workload: standardWorkload(),
