@@ -17,6 +17,8 @@ import { exitCodeOfRuns, linesOfRun } from "./reports/verdict.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
 import { scenarioNamed, scenarios } from "./scenarios/index.ts";
+import type { Scenario } from "./scenarios/scenario.ts";
+import { at } from "./scenarios/timeline.ts";
 import { defaultMode } from "./sim/campaign/any-scope.ts";
 import { Pool, runsPerSecond } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
@@ -30,8 +32,13 @@ interface Flags {
 }
 
 const drilled = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
-/** Shorter than with `faultline drill`, but long enough for every seed to make and end one fault. */
-const drillMs = 14_000;
+/** Shorter than with `faultline drill`, so that `npm start` ends soon. */
+const drillMs = 10_000;
+/** A generated fault can miss so short a run, or end before the other members have elected a leader. */
+const drillFaults: { readonly [scenario: string]: Scenario["faults"] } = {
+  "leader-killed": [at(1_000).kill("leader"), at(9_000).restart("all")],
+  "leader-cut-off": [at(1_000).isolate("leader"), at(9_000).healNetwork()],
+};
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
@@ -121,6 +128,7 @@ async function drill(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Pr
     .map(scenarioNamed)
     .filter((scenario) => scenario !== undefined)
     .map((scenario) => ({ ...scenario, durationMs: { ...scenario.durationMs, real: drillMs } }))
+    .map((scenario) => ({ ...scenario, faults: drillFaults[scenario.name] ?? scenario.faults }))
     .map((scenario) => generateDrill(scenario, flags.seed));
   process.stderr.write(`drilling real processes: ${drilled.join(", ")}\n`);
   await drillSideBySide(chosen, {
