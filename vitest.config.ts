@@ -34,8 +34,8 @@ export default defineConfig({
     expect: { poll: { timeout: waitMsMax } },
     // Node loads the compiled product itself.
     server: { deps: { external: [/\/dist\/.*\.js$/] } },
-    // A test ends before inlining has paid for its compile time.
-    execArgv: ["--no-turbo-inlining"],
+    // A test ends before inlining has paid for its compile time. A larger young generation saves a tenth of the time.
+    execArgv: ["--no-turbo-inlining", "--min-semi-space-size=32", "--max-semi-space-size=32"],
     // Tests with real processes mostly wait, so more of them than cores run at a time.
     maxWorkers: 5,
     sequence: { sequencer: LongestFirst },
