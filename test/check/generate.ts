@@ -166,10 +166,10 @@ export function generate(seed: number, options: GenerateOptions): HistoryEvent[]
         const ghost = !injected && options.fault === "ghost of a refused operation" && random.percent(30);
         if (call.applied === "refused" || ghost) {
           if (ghost) injected = true;
-          events.push({ ...base, outcome: "failed", error: "refused" });
+          events.push({ outcome: "failed", error: "refused", ...base });
         } else {
           const { answer, revision } = call.applied;
-          events.push({ ...base, outcome: "ok", revision, raftTerm: 2, answer });
+          events.push({ outcome: "ok", revision, raftTerm: 2, answer, ...base });
         }
       }
     } else if (open.length > 0 && random.percent(10)) {

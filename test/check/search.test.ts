@@ -138,8 +138,9 @@ test("a verdict describes the contradiction with the lines of its operations", (
 test("a set of configurations contains exactly what was added, also after it has grown", () => {
   const set = new ConfigurationSet();
   const entry = (number: number): number[] => [number % 7, -number, number >> 3, number];
-  for (let number = 0; number < 20_000; number++) expect(set.add(entry(number), 4)).toBe(true);
-  for (let number = 0; number < 20_000; number++) expect(set.add(entry(number), 4)).toBe(false);
+  const numbers = Array.from({ length: 20_000 }, (_none, number) => number);
+  expect(numbers.filter((number) => !set.add(entry(number), 4))).toEqual([]);
+  expect(numbers.filter((number) => set.add(entry(number), 4))).toEqual([]);
   expect(set.add(entry(5), 3)).toBe(true);
   set.clear();
   expect(set.add(entry(5), 4)).toBe(true);

@@ -69,8 +69,8 @@ suite(`differences that random sequences avoid${reason}`, () => {
   let stock: GrpcTarget;
   beforeAll(async () => {
     if (stockEtcd.kind !== "etcd") throw new Error("the stock etcd is a program here");
-    process = await GrpcTarget.start(ours);
-    stock = await GrpcTarget.start(stockEtcd.binary);
+    process = await GrpcTarget.start(ours, ["--bcrypt-cost=4"]);
+    stock = await GrpcTarget.start(stockEtcd.binary, ["--bcrypt-cost=4"]);
   });
   afterAll(async () => {
     await process?.close();

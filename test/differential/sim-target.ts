@@ -145,8 +145,8 @@ class SimCluster implements HostWorld<MemberHost> {
 
   /** Defers a request that was sent in response to an answer: a member is not stepped while it produces outputs. */
   #submit(host: MemberHost, input: UntimedInput): void {
-    if (this.#isTelling) queueMicrotask(() => host.step({ ...input, nowMs: host.nowMs } as Input));
-    else host.step({ ...input, nowMs: host.nowMs } as Input);
+    if (this.#isTelling) queueMicrotask(() => host.step({ nowMs: host.nowMs, ...input } as Input));
+    else host.step({ nowMs: host.nowMs, ...input } as Input);
   }
 
   /** Uses readable hashes. Deferred for the same reason. */

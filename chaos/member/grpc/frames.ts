@@ -65,7 +65,7 @@ export function writeFrameHead(bytes: Buffer, at: number, { length, type, flags,
 
 export function frameOf(head: Omit<FrameHead, "length">, payload: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(frameHeadBytes + payload.length);
-  writeFrameHead(bytes, 0, { ...head, length: payload.length });
+  writeFrameHead(bytes, 0, { type: head.type, flags: head.flags, streamId: head.streamId, length: payload.length });
   bytes.set(payload, frameHeadBytes);
   return bytes;
 }
