@@ -95,7 +95,9 @@ export class StoreMember implements MemberView {
 
   /** @param term undefined: the member follows */
   lead(term: number | undefined): void {
-    if (this.leads) this.machine.lessor.demote();
+    const { lessor } = this.machine;
+    if (this.leads) lessor.demote();
+    if (lessor.isPrimary) fail(this, "wrong-state", "the lease timers still run after the end of the leadership");
     this.leaseTimers = undefined;
     this.#leadsTerm = term;
   }
@@ -114,6 +116,7 @@ export class StoreMember implements MemberView {
     this.tokens.dropAll();
     this.commit();
     this.#checkLoaded();
+    this.tokens.checkAll();
   }
 
   tick(areProposalsRefused: boolean): void {

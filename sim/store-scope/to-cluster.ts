@@ -18,6 +18,7 @@ import type { StepPlan } from "../../scenarios/step-plan.ts";
 import { txnOfFill } from "./calls.ts";
 import { isEmptyRange } from "./model/users.ts";
 import type { Caller, CallStep, MemberName, Settings, StepOperation, StoreSetup, StoreStep } from "./plan.ts";
+import { memberNames } from "./plan.ts";
 import { baseSettings } from "./world.ts";
 
 const names = ["n1", "n2", "n3"] as const;
@@ -83,6 +84,7 @@ class Timeline {
   readonly #gapMs: number;
   #nowMs = recoveryMs;
   #lastNumber = 0;
+  #compactRevision = 1;
   #isolated: MemberName | undefined;
 
   constructor(steps: readonly StoreStep[], gapMs: number) {
@@ -125,7 +127,7 @@ class Timeline {
     }
   }
 
-  /** Reads the keys and the leases at every member, because a wrong state alone breaks no check of a history. */
+  /** Reads the keys, their history and the leases, because a wrong state alone breaks no check of a history. */
   observe({ afterRestart }: { readonly afterRestart: boolean }): void {
     this.#nowMs += 500;
     this.#heal();
@@ -134,6 +136,9 @@ class Timeline {
     const grants = operations.filter((operation) => operation.op === "leaseGrant");
     const root = { user: "root" };
     for (const name of names) this.#call(name, root, { op: "range", ...allKeys });
+    // A watch from the compact revision receives all the history that a member still has.
+    for (const member of memberNames)
+      this.#addWatch({ step: "watch", member, stream: 0, ...allKeys, revisionBack: 0 }, this.#compactRevision);
     for (const { lease } of grants) this.#call("n3", root, { op: "leaseTimeToLive", lease, keys: true });
     this.#nowMs += 1_000 * Math.max(0, ...grants.map(({ ttlSeconds }) => Math.min(ttlSeconds, 30) + 2));
     this.safetyMs = this.#nowMs + 100;
@@ -152,6 +157,8 @@ class Timeline {
       for (const name of names) this.#call(name, { user: operation.user, token: "simple" }, operation);
       return;
     }
+    if (operation.op === "compact")
+      this.#compactRevision = Math.max(this.#compactRevision, revision - operation.revisionBack);
     const member = step.member === this.#isolated ? "n3" : step.member;
     // A client counts revisions back from the newest one that it has seen.
     if (operation.op === "txn" || "revisionBack" in operation) this.#call(member, step, { op: "range", ...allKeys });
@@ -191,7 +198,7 @@ class Timeline {
       noDelete: watch.noDelete === true,
       progressNotify: watch.progressNotify === true,
       progressRequestMs: 0,
-      slowByMs: streamHas("stall") ? 100 : 0,
+      slowByMs: streamHas("stall") ? 200 : 0,
       ...(streamHas("progress") ? { asksAtOnce: true } : {}),
       // The checks expect that every watch is accepted.
       user: "root",

@@ -19,7 +19,8 @@ import { StoreMember } from "./member.ts";
 import { initialState } from "./model/state.ts";
 import { type MemberName, memberNames, type StoreSetup, type StoreStep } from "./plan.ts";
 import { fail } from "./rules/expect.ts";
-import { checkCompacted, checkState } from "./rules/state.ts";
+import { checkState } from "./rules/state.ts";
+import { checkStoredHistory } from "./rules/stored-history.ts";
 import { restoreFrom, sendSnapshot } from "./snapshots.ts";
 
 /** A `fill` is one large transaction. Chunks of the default size would cost more than the rest of a run. */
@@ -82,9 +83,10 @@ export class StoreWorld implements StepWorld<StoreStep> {
     this.#work();
     for (const member of this.#members) {
       this.#finishBackgroundWork(member);
+      member.tokens.checkAll();
       this.#awaitProgressNotices(member);
       checkState(member);
-      checkCompacted(member, member.host.backend);
+      checkStoredHistory(member, member.host.backend);
     }
   }
 

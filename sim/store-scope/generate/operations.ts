@@ -109,10 +109,14 @@ export const compact = (choose: Choices): StepOperation =>
     ? { op: "compact", revision: choose.revision() }
     : { op: "compact", revisionBack: choose.percent(40) ? 0 : choose.revisionBack() };
 
+export const leaseGrant = (choose: Choices, lease = choose.lease(0)): StepOperation => ({
+  op: "leaseGrant",
+  lease,
+  ttlSeconds: oneOf(choose.random, [2, 3, 4, 5, 10, 30, 200]),
+});
+
 export function leaseCall(choose: Choices): StepOperation {
-  if (choose.percent(choose.state.leases.size === 0 ? 90 : 30)) {
-    return { op: "leaseGrant", lease: choose.lease(0), ttlSeconds: oneOf(choose.random, [2, 3, 5, 10, 30, 200]) };
-  }
+  if (choose.percent(choose.state.leases.size === 0 ? 90 : 25)) return leaseGrant(choose);
   const lease = choose.lease();
   if (choose.percent(50)) return { op: "leaseKeepAlive", lease };
   return choose.percent(50) ? { op: "leaseRevoke", lease } : { op: "leaseTimeToLive", lease, keys: choose.percent(70) };
@@ -128,7 +132,7 @@ export function userChange(choose: Choices, user = choose.user()): UserChange {
   const { enabled, users, roles } = choose.state.auth;
   const password = `p${choose.random.below(10)}`;
   if (choose.percent(enabled ? 2 : 40)) return { op, change: "enable" };
-  if (choose.percent(5)) return { op, change: "disable" };
+  if (choose.percent(8)) return { op, change: "disable" };
   if (choose.percent(users.has(user) ? 2 : 40)) {
     return choose.percent(75)
       ? { op, change: "addUser", user, password }
@@ -142,7 +146,7 @@ export function userChange(choose: Choices, user = choose.user()): UserChange {
       (choose.percent(80) ? choose.anyOf(roles.get(role) ?? []) : undefined) ?? choose.range(40);
     return { op, change: "revokeRange", role, key, ...(rangeEnd ? { rangeEnd } : {}) };
   }
-  if (choose.percent(55)) return { op, change: choose.percent(60) ? "grantRole" : "revokeRole", user, role };
+  if (choose.percent(45)) return { op, change: choose.percent(60) ? "grantRole" : "revokeRole", user, role };
 
   return choose.percent(50) ? { op, change: "deleteUser", user } : { op, change: "deleteRole", role };
 }
@@ -165,7 +169,7 @@ export function alarmChange(choose: Choices): AlarmChange {
   return {
     op: "alarm",
     action,
-    id: oneOf(choose.random, [0, 1, 2, 300]),
+    id: oneOf(choose.random, [0, 1, 2, 128]),
     alarm: oneOf(choose.random, ["noSpace", "corrupt"]),
   };
 }

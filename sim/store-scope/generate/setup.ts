@@ -18,7 +18,14 @@ export function generateSetup(random: Random): StoreSetup {
 const limits = Object.entries(smallLimits);
 
 /** Whole paths of core run only when one of these is small. */
-const slicingLimits = ["keysPerStepMax", "readEntriesPerStepMax", "watchRevisionsPerReplyMax", "leaseCheckpointMs"];
+const frequentLimits = [
+  "keysPerStepMax",
+  "readEntriesPerStepMax",
+  "watchRevisionsPerReplyMax",
+  "leaseCheckpointMs",
+  "watchRepliesMax",
+  "tokenTtlSeconds",
+];
 
 function generateSettings(random: Random, size: StoreSetup["size"]): Settings {
   if (size === "large") {
@@ -32,7 +39,7 @@ function generateSettings(random: Random, size: StoreSetup["size"]): Settings {
   const percent = oneOf(random, [5, 25, 50]);
   const settings: { [field: string]: number | boolean } = {};
   for (const [field, values] of limits) {
-    if (withProbability(random, slicingLimits.includes(field) ? 65 : percent))
+    if (withProbability(random, frequentLimits.includes(field) ? 60 : percent))
       settings[field] = oneOf<number>(random, values);
   }
   if ("leaseCheckpointMs" in settings) settings["leaseCheckpoints"] = true;

@@ -25,6 +25,12 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
   member.run.trace?.(
     `${member.name} applies entry ${entry.index}, ${command === undefined ? `the start of term ${entry.term}` : show(command)}: ${refusal ?? `revision ${revision}`}`,
   );
+  const { appliedIndex, appliedTerm } = member.machine;
+  expectSame(member, "wrong-state", {
+    of: "the applied index and term",
+    expected: [entry.index, entry.term],
+    actual: [appliedIndex, appliedTerm],
+  });
   if (command === undefined) return;
   const reconfigured = entry.kind === "configuration" && outcome.refusal === undefined;
   expectSame(member, "wrong-answer", {

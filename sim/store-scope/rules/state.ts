@@ -1,14 +1,7 @@
 /*
  * Compares the state of a member with the model. This finds a wrong state before a request depends on it.
  */
-import {
-  type BackendReader,
-  compareBytes,
-  emptyBytes,
-  mainRevisionOf,
-  textOfBytes,
-  utf8Encode,
-} from "../../../core/index.ts";
+import { compareBytes, emptyBytes, textOfBytes, utf8Encode } from "../../../core/index.ts";
 import { allKeys, contents } from "../../../scenarios/model/kv.ts";
 import { intervalOf } from "../../../scenarios/model/rights.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
@@ -164,32 +157,5 @@ export function checkCluster(member: MemberView): void {
       downgrade: cluster.downgrade.enabled && cluster.downgrade.targetVersion,
       isDowngradeOver: cluster.isDowngradeOver(ids),
     },
-  });
-}
-
-/**
- * After a compaction has finished, a member stores only what a read or a watch can still ask for. Of the changes up to
- * the compact revision, that is the last one of each key, unless it is a deletion before that revision.
- */
-export function checkCompacted(member: MemberView, backend: BackendReader): void {
-  const { changes, compactRevision } = member.state.kv;
-  const last = new Map(
-    changes.filter(({ revision }) => revision <= compactRevision).map((change) => [change.key, change]),
-  );
-  const kept = changes.filter((change) => {
-    if (change.revision > compactRevision) return true;
-    return last.get(change.key) === change && (change.kv !== undefined || change.revision === compactRevision);
-  });
-  const stored: number[] = [];
-  backend.scan("key", { from: emptyBytes, to: undefined }, (key) => stored.push(mainRevisionOf(key)) > 0);
-  const { keyCount, compactedPhysically } = member.machine.store;
-  expectSame(member, "wrong-state", {
-    of: "the history after all compactions",
-    expected: {
-      compactedTo: compactRevision || -1,
-      revisions: kept.map(({ revision }) => revision),
-      keysInMemory: new Set(kept.map(({ key }) => key)).size,
-    },
-    actual: { compactedTo: compactedPhysically, revisions: stored, keysInMemory: keyCount },
   });
 }

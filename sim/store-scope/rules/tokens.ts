@@ -35,6 +35,11 @@ export class Tokens {
     }
   }
 
+  /** Presents the latest token of each user. */
+  checkAll(): void {
+    for (const user of this.#member.cluster.logins.keys()) this.identify({ user, token: "simple" });
+  }
+
   dropAll(): void {
     this.#issued = [];
   }

@@ -96,7 +96,10 @@ export class WatchStreams {
    */
   checkIdle(revisionAtTick: number | undefined): void {
     if (this.#streams.size === 0) return;
-    const areSynced = this.hub.counts.behind === 0;
+    const { counts } = this.hub;
+    const expected = [...this.#streams.values()].flatMap(activeOf).length;
+    expectSame(this.#member, "wrong-state", { of: "the number of watches", expected, actual: counts.watches });
+    const areSynced = counts.behind === 0;
     const mustBeServed = !areSynced && revisionAtTick !== undefined && this.#fitsOneRound();
     for (const stream of this.#streams.values()) {
       const watches = activeOf(stream);

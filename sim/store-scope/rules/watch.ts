@@ -33,7 +33,7 @@ export class Watch {
   }
 
   receive(events: readonly WatchEvent[]): void {
-    const { run, state, config } = this.#member;
+    const { run, state } = this.#member;
     const { changes, compactRevision } = state.kv;
     const actual = events.map(({ type, keyValue, prevKv }) => ({
       type,
@@ -54,10 +54,21 @@ export class Watch {
       expected.push({ type: change.kv === undefined ? "delete" : "put", kv, prevKv });
     }
     expectSame(this.#member, "wrong-event", { of: `the events of ${this.name}`, expected, actual });
-    const revisionsMax = config.watchRevisionsPerReplyMax;
-    if (actual.length > revisionsMax && new Set(actual.map(({ kv }) => kv.modRevision)).size > revisionsMax) {
-      fail(this.#member, "watch-limit-exceeded", `a reply to ${this.name} has more than ${revisionsMax} revisions`);
-    }
+    if (actual.length > 1) this.#checkSize(actual.map(({ kv }) => kv));
+  }
+
+  /** The last revision of a reply may exceed the size, because a revision is never split. */
+  #checkSize(kvs: readonly HistoryKeyValue[]): void {
+    const { watchRevisionsPerReplyMax, watchBytesPerReplyMax } = this.#member.config;
+    const earlier = kvs.filter(({ modRevision }) => modRevision !== kvs.at(-1)?.modRevision);
+    const revisions = new Set(earlier.map(({ modRevision }) => modRevision)).size;
+    const bytes = earlier.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    if (revisions < watchRevisionsPerReplyMax && bytes < watchBytesPerReplyMax) return;
+    fail(
+      this.#member,
+      "watch-limit-exceeded",
+      `a reply to ${this.name} continues after ${revisions} revisions with ${bytes} bytes`,
+    );
   }
 
   /** The watch must have received all its events up to that revision. */

@@ -1,0 +1,229 @@
+/*
+ * Generates short sequences of steps that lead to a critical moment, such as a compaction in the middle of a read.
+ * Independent steps would rarely meet in these orders.
+ */
+import { allKeys } from "../../../scenarios/model/kv.ts";
+import { oneOf } from "../../../scenarios/random-values.ts";
+import { type memberSteps, paces, type StepOperation, type StoreStep } from "../plan.ts";
+import type { Choices, Draft } from "./choices.ts";
+import * as operations from "./operations.ts";
+
+/** `other` generates the steps of another action of the run. */
+export type Action = (choose: Choices, other: () => Iterable<StoreStep>) => Iterable<StoreStep>;
+
+const callOf = (choose: Choices, operation: StepOperation, rootPercent = 25, member = choose.member()): StoreStep => ({
+  step: "call",
+  member,
+  operation,
+  ...choose.caller(rootPercent),
+});
+
+export const byClient =
+  (operation: (choose: Choices) => StepOperation): Action =>
+  (choose) => [callOf(choose, operation(choose))];
+export const byOperator =
+  (operation: (choose: Choices) => StepOperation): Action =>
+  (choose) => [callOf(choose, operation(choose), 85)];
+export const atMember =
+  (step: (typeof memberSteps)[number]): Action =>
+  (choose) => [{ step, member: choose.member() }];
+
+const tick: StoreStep = { step: "tick", ms: 100 };
+export const shortTick: Action = () => [tick];
+
+export const longTick = (choose: Choices): StoreStep[] => {
+  const ms = oneOf(choose.random, [500, 999, 1_000, 1_000, 2_000, 3_000]);
+  return [choose.percent(10) ? { step: "tick", ms, refuseProposals: true } : { step: "tick", ms }];
+};
+
+export function* watches(choose: Choices, member = choose.member()): Iterable<StoreStep> {
+  // Watches that start together share parts of history.
+  const revisionBack = choose.percent(10) ? -1 - choose.random.below(3) : choose.revisionBack();
+  do {
+    const stream = oneOf(choose.random, [1, 1, 2]);
+    const step: Draft<Extract<StoreStep, { step: "watch" }>> = {
+      step: "watch",
+      member,
+      stream,
+      ...choose.range(25),
+      ...choose.caller(40),
+    };
+    if (choose.percent(70)) step.revisionBack = revisionBack;
+    if (choose.percent(15)) step.id = 1 + choose.random.below(3);
+    if (choose.percent(35)) step.prevKv = true;
+    if (choose.percent(15)) step.noPut = true;
+    if (choose.percent(15)) step.noDelete = true;
+    if (choose.percent(25)) step.progressNotify = true;
+    yield step;
+  } while (choose.percent(40));
+}
+
+export const streamStep: Action = (choose) => {
+  const [member, stream] = [choose.member(), oneOf(choose.random, [1, 1, 2])];
+  if (choose.percent(20)) return [{ step: "cancel", member, stream, id: choose.random.below(3) }];
+  const step = oneOf(choose.random, [
+    "progress",
+    "progress",
+    "progress",
+    "stall",
+    "stall",
+    "receiveOne",
+    "resume",
+    "close",
+  ]);
+  return [{ step, member, stream }];
+};
+
+export function* writes(choose: Choices): Iterable<StoreStep> {
+  const { put, deleteRange } = operations;
+  for (let left = 2 + choose.random.below(3); left > 0; left--)
+    yield callOf(choose, oneOf(choose.random, [put, put, put, deleteRange, deleteRange, someKeys])(choose), 80);
+}
+
+/** Lets watches fall behind, and asks for progress before they have caught up or ended. */
+export function* slowClient(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
+  const stream = { member: choose.member(), stream: 1 };
+  yield* watches(choose, stream.member);
+  if (choose.percent(70)) yield { step: "stall", ...stream };
+  yield* writes(choose);
+  if (choose.percent(60)) yield { step: "progress", ...stream };
+  yield* choose.percent(30) ? compaction(choose) : other();
+  if (choose.percent(30)) yield { step: "cancel", ...stream, id: choose.random.below(2) };
+  yield* [{ step: "resume", ...stream }, tick];
+}
+
+/** Lets the time of a lease pass in parts, with renewals and new leaders between them. */
+export function* agingLease(choose: Choices): Iterable<StoreStep> {
+  const lease = choose.lease(100);
+  for (let left = 2 + choose.random.below(3); left > 0; left--) {
+    yield* longTick(choose);
+    if (choose.percent(35)) yield callOf(choose, { op: "leaseKeepAlive", lease }, 80);
+    if (choose.percent(30)) yield { step: "lead", member: choose.member() };
+  }
+}
+
+export function* agingToken(choose: Choices): Iterable<StoreStep> {
+  const [member, user] = [choose.member(), choose.user()];
+  yield { step: "call", member, operation: operations.login(choose, user) };
+  for (let left = 2; left > 0; left--) {
+    yield* longTick(choose);
+    yield { step: "call", member, operation: operations.query(choose), user, token: "simple" };
+  }
+}
+
+export function* grantLeases(choose: Choices): Iterable<StoreStep> {
+  for (let left = oneOf(choose.random, [1, 1, 2, 3, 8]); left > 0; left--)
+    yield callOf(choose, operations.leaseGrant(choose, `${left}`), 100);
+}
+
+export function* crash(choose: Choices): Iterable<StoreStep> {
+  const member = choose.member();
+  if (choose.percent(70)) yield { step: "commit", member };
+  yield { step: choose.percent(5) ? "damagedEntry" : "crash", member };
+}
+
+export function* catchUpBySnapshot(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
+  const member = choose.member();
+  yield { step: "pace", member, pace: "cutOff" };
+  for (let left = 2 + choose.random.below(5); left > 0; left--) yield* other();
+  yield { step: "snapshot", member };
+  yield { step: "pace", member, pace: "fast" };
+}
+
+/** Begins a write or a catch-up that takes several slices, so that other steps happen in the middle of it. */
+export function* interruptedWork(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
+  const member = choose.member();
+  yield { step: "pace", member, pace: "slow" };
+  if (choose.percent(25)) {
+    yield* watches(choose, member);
+    yield tick;
+  } else yield callOf(choose, oneOf(choose.random, [operations.deleteRange, someKeys])(choose), 50, member);
+  if (choose.percent(25)) yield { step: "progress", member, stream: 1 };
+  if (choose.percent(30)) yield* oneOf(choose.random, [crash, compaction])(choose);
+  for (let left = 1 + choose.random.below(3); left > 0; left--) yield* other();
+  if (choose.percent(70)) yield { step: "pace", member, pace: "fast" };
+}
+
+/** Begins reads, and changes the keys and their history before the reads continue. */
+export function* overtakenReads(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
+  const member = choose.member();
+  if (choose.state.kv.changes.length < 4) yield callOf(choose, someKeys(choose), 100);
+  yield { step: "pace", member, pace: "holdsReads" };
+  let read: StepOperation = choose.percent(50) ? { op: "range", ...allKeys } : operations.read(choose);
+  for (let left = oneOf(choose.random, [1, 2, 2, 3, 3, 10]); left > 0; left--) {
+    yield callOf(choose, read, 70, member);
+    if (choose.percent(40)) read = operations.read(choose);
+  }
+  const installsSnapshot = choose.percent(20);
+  if (installsSnapshot) yield { step: "pace", member, pace: "cutOff" };
+  yield* writes(choose);
+  if (choose.percent(50)) yield* other();
+  if (choose.percent(70)) yield* [callOf(choose, { op: "compact", revisionBack: 0 }, 100), tick];
+  if (installsSnapshot) yield { step: "snapshot", member };
+  if (choose.percent(15)) yield { step: "abandonRead", member };
+  yield { step: "pace", member, pace: "fast" };
+}
+
+/** Changes a user between the begin of a login and the use of its token. */
+export function* overtakenLogin(choose: Choices): Iterable<StoreStep> {
+  const [member, user] = [choose.member(), choose.user()];
+  yield { step: "pace", member, pace: oneOf(choose.random, paces) };
+  yield { step: "call", member, operation: operations.login(choose, user) };
+  yield callOf(choose, operations.userChange(choose, user), 100);
+  if (choose.percent(50)) yield { step: "snapshot", member };
+  yield { step: "pace", member, pace: "fast" };
+  yield { step: "call", member, operation: operations.put(choose), user, token: "simple" };
+}
+
+export function* compaction(choose: Choices): Iterable<StoreStep> {
+  yield callOf(choose, operations.compact(choose), 85);
+  if (choose.percent(60)) yield tick;
+}
+
+export const restore: Action = (choose) => {
+  const step = { step: "restore", member: choose.member(), withLog: choose.percent(50) } as const;
+  return [choose.percent(50) ? step : { ...step, bumpRevisions: oneOf(choose.random, [1, 120, 70_000]) }];
+};
+
+export const changePace: Action = (choose) => [
+  { step: "pace", member: choose.member(), pace: oneOf(choose.random, paces) },
+];
+
+export const changeSpace: Action = (choose) => [
+  { step: "space", member: choose.member(), of: oneOf(choose.random, ["disk", "memory"]), full: choose.percent(50) },
+];
+
+export const someKeys = (choose: Choices): StepOperation =>
+  operations.fill(choose, oneOf(choose.random, [2, 3, 5, 12]));
+
+/** Exceeds the fixed limits of core: keys in a block of the index or a piece of a sort, and changes in a part of history. */
+export function* manyKeys(choose: Choices): Iterable<StoreStep> {
+  const prefix = choose.key();
+  const keys = oneOf(choose.random, [340, 520, 520, 1_010]);
+  if (choose.percent(30)) yield callOf(choose, operations.leaseGrant(choose));
+  for (let changes = 0; changes <= 1_000; changes += keys) yield callOf(choose, operations.fill(choose, keys, prefix));
+  for (let left = 3; left > 0; left--) yield callOf(choose, operations.put(choose));
+  yield* watches(choose);
+  yield tick;
+}
+
+export function* enableAuthentication(choose: Choices): Iterable<StoreStep> {
+  if (choose.percent(5)) return;
+  const call = (operation: StepOperation): StoreStep => ({ step: "call", member: "n1", operation });
+  const all = [
+    ["root", "root"],
+    ["alice", "r1"],
+    ["bob", "r2"],
+  ] as const;
+  const users = all.slice(0, oneOf(choose.random, [2, 3]));
+  for (const [user, role] of users) {
+    yield call({ op: "auth", change: "addUser", user, password: "p0" });
+    if (role !== "root") {
+      yield call({ op: "auth", change: "addRole", role });
+      for (let left = 1 + choose.random.below(3); left > 0; left--) yield call(operations.grantRange(choose, role));
+    }
+    yield call({ op: "auth", change: "grantRole", user, role });
+  }
+  yield call({ op: "auth", change: "enable" });
+  for (const [user] of users.slice(1)) yield call(operations.login(choose, user));
+}
