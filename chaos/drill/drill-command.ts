@@ -99,16 +99,19 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   const target = flags.tls === true && !("problem" in parsed) ? overTls(parsed) : parsed;
   if ("problem" in target) throw new UsageError(target.problem);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
-  const { from = [] } = flags;
+  const { from = [], network } = flags;
+  if (network !== "proxy" && network !== "netns" && network !== "auto") {
+    throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
+  }
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
   if (runsAll && "nodes" in target) {
     throw new UsageError("name the scenarios for your own nodes, for example leader-killed: some stop every node");
   }
   const plans =
     flags.plan === undefined
-      ? await plansOf({ names, from }, target, seed)
+      ? await plansOf({ names, from, runsAll }, target, seed)
       : [readPlan(flags.plan, [...names, ...from])];
-  const chosen = await chooseNetwork(flags.network, target);
+  const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(flags.probe === true ? [] : fittedPlans(plans, target), {
     target,
@@ -118,15 +121,18 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
 }
 
 async function plansOf(
-  { names, from }: { readonly names: readonly string[]; readonly from: readonly string[] },
+  {
+    names,
+    from,
+    runsAll,
+  }: { readonly names: readonly string[]; readonly from: readonly string[]; readonly runsAll: boolean },
   target: Target,
   seed: number,
 ): Promise<readonly Plan[]> {
   const files = await loadScenarioFiles(from, names);
-  const builtIn =
-    names.length + files.length === 0
-      ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
-      : names.map(builtInScenario);
+  const builtIn = runsAll
+    ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
+    : names.map(builtInScenario);
   for (const scenario of [...builtIn, ...files.map((file) => file.scenario)]) {
     const why = whyNotDrilled(scenario, target);
     if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
@@ -166,12 +172,9 @@ function readPlan(path: string, names: readonly string[]): Plan {
  * exit code.
  */
 async function chooseNetwork(
-  asked: string,
+  asked: NetworkKind | "auto",
   target: Target,
 ): Promise<{ readonly network: NetworkKind } | { readonly exitCode: number }> {
-  if (asked !== "proxy" && asked !== "netns" && asked !== "auto") {
-    throw new UsageError(`--network "${asked}" is unknown; use proxy, netns or auto`);
-  }
   if (asked === "proxy") return { network: "proxy" };
   if (target.kind === "endpoints") {
     if (asked === "auto") return { network: "proxy" };
