@@ -66,23 +66,19 @@ const load = (members: number): Benchmark => ({
     }),
 });
 
-const simulator: Benchmark = {
-  file: "sim.ts",
-  args: ["steady", "20", "--json"],
+/** For benchmarks that print the figures of cost/figure.ts. */
+const versusGoals = (file: string): Benchmark => ({
+  file,
+  args: [],
   reference: "goal",
-  rowsOf: ([figures = {}]) => {
-    const seconds = numberOf(figures, "wallMs") / 1_000;
-    const what = "3 members, all checks, one thread";
-    const row = (unit: string, count: number, goal: number): Row => {
-      return { what, unit, ours: count / seconds, reference: goal, ratio: count / seconds / goal };
-    };
-    return [
-      row("events/s", numberOf(figures, "events"), 1_500_000),
-      row("simulated s/s", numberOf(figures, "simulatedMs") / 1_000, 2_500),
-      row("runs/s", numberOf(figures, "runs"), 37),
-    ];
-  },
-};
+  rowsOf: (lines) =>
+    lines.map((line) => {
+      const row = { what: String(line["what"]), unit: String(line["unit"]), ours: numberOf(line, "value") };
+      const { atLeast, atMost } = line;
+      if (typeof atLeast === "number") return { ...row, reference: atLeast, ratio: row.ours / atLeast };
+      return typeof atMost === "number" ? { ...row, reference: atMost, ratio: atMost / row.ours } : row;
+    }),
+});
 
 const checking: Benchmark = {
   file: "checking.ts",
@@ -120,7 +116,9 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   failover: versusEtcd("failover.ts"),
   snapshot: versusEtcd("snapshot.ts"),
   responsiveness: { file: "responsiveness.ts", args: ["--rounds", "1"], reference: "goal", rowsOf: compared },
-  simulator,
+  simulator: versusGoals("cost/scopes.ts"),
+  "cost of an event": versusGoals("cost/event.ts"),
+  "cost of a request": versusGoals("cost/request.ts"),
   "programs in virtual time": programs,
   checking,
 };
@@ -137,7 +135,7 @@ function run(name: string, { file, args, reference, rowsOf }: Benchmark): void {
   const rows = rowsOf(lines.map((line): Fields => JSON.parse(line)));
   for (const { what, unit, ours, reference: other, ratio } of rows) {
     const figures = [ours, other].map((value) => formatNumber(value).padStart(10));
-    process.stdout.write(`${`${what}, ${unit}`.padEnd(84)} ${figures.join(" ")}   ${ratio.toFixed(2)}\n`);
+    process.stdout.write(`${`${what}, ${unit}`.padEnd(84)} ${figures.join(" ")}   ${ratio?.toFixed(2) ?? ""}\n`);
   }
   writeSection({ name, command, referenceName: reference === "etcd" ? "stock etcd" : "goal", rows });
 }

@@ -11,10 +11,10 @@ export interface Row {
   readonly what: string;
   readonly unit: string;
   readonly ours: number;
-  /** The figure of a stock etcd, or the goal where no other program can be measured. */
-  readonly reference: number;
+  /** The figure of a stock etcd, or the goal where no other program can be measured. Absent: there is no goal. */
+  readonly reference?: number;
   /** 1 or more: ours is not worse. */
-  readonly ratio: number;
+  readonly ratio?: number;
 }
 
 export interface Section {
@@ -31,8 +31,9 @@ Written by \`npm run bench\`; [README.md](README.md) describes the method. A rat
 worse than the reference. Compare ratios, not figures of different runs.
 `;
 
-export function formatNumber(value: number): string {
-  return value < 100 ? value.toFixed(1) : Math.round(value).toLocaleString("en");
+export function formatNumber(value: number | undefined): string {
+  if (value === undefined) return "";
+  return value < 100 ? value.toFixed(value < 1 ? 2 : 1) : Math.round(value).toLocaleString("en");
 }
 
 /** Replaces the section of that name, or adds it. */
@@ -46,7 +47,7 @@ export function writeSection(section: Section): void {
 
 function textOf({ name, command, referenceName, rows }: Section): string {
   const lines = rows.map(({ what, unit, ours, reference, ratio }) =>
-    ["", what, unit, formatNumber(ours), formatNumber(reference), ratio.toFixed(2), ""].join(" | ").trim(),
+    ["", what, unit, formatNumber(ours), formatNumber(reference), ratio?.toFixed(2) ?? "", ""].join(" | ").trim(),
   );
   return [
     name,

@@ -1,0 +1,23 @@
+/*
+ * Loads seeds.ts as a bundle that records coverage points, like the one that `faultline sim` runs. The code of the
+ * TypeScript loader is slower.
+ */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { bundle } from "../../../sim/bugs/bundle.ts";
+import { recordingPlugin } from "../../../sim/search/recording-plugin.ts";
+import type { Bundle } from "./components.ts";
+import type { runSeeds } from "./seeds.ts";
+
+export async function loadSeeds(): Promise<{ readonly runSeeds: typeof runSeeds; readonly bundle: Bundle }> {
+  const directory = mkdtempSync(join(tmpdir(), "faultline-bench-"));
+  const path = join(directory, "seeds.mjs");
+  try {
+    await bundle("test/bench/cost/seeds.ts", path, undefined, [recordingPlugin]);
+    const loaded: { readonly runSeeds: typeof runSeeds } = await import(path);
+    return { runSeeds: loaded.runSeeds, bundle: { path, text: readFileSync(path, "utf8") } };
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}

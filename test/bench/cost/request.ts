@@ -1,0 +1,56 @@
+/*
+ * Measures the CPU time of a put and of a linearizable get by component, on one real member with 64 clients. The member
+ * runs with the profiler, so the totals are higher than those of pair.ts.
+ *
+ *     npm run build && node --import tsx test/bench/cost/request.ts
+ */
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import type { Profiler } from "node:inspector";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { runLoad } from "../load.ts";
+import { leaderOf, ours, root, type Server, startCluster } from "../servers.ts";
+import { printCosts, sharesOf } from "./components.ts";
+import { startCpuTimer } from "./cpu-time.ts";
+
+const calls = 60_000;
+const load = { clients: 64, connections: 4, keys: 1_000, valueBytes: 256, warmupMs: 0, durationMs: 0, callsMax: calls };
+
+/** The clock of CPU profiles. */
+const nowUs = (): number => Number(process.hrtime.bigint() / 1_000n);
+
+/** Sends the load twice. The first time warms the member up. */
+async function measure({ pid, clientPort }: Server, call: "put" | "range") {
+  const options = { ...load, call, ports: [clientPort] };
+  await runLoad(options);
+  const fromUs = nowUs();
+  const elapsed = startCpuTimer(pid);
+  await runLoad(options);
+  return { cpu: elapsed(), period: { fromUs, toUs: nowUs() } };
+}
+
+async function profileMember(directory: string): Promise<void> {
+  const flags = ["--cpu-prof", `--cpu-prof-dir=${directory}`, "--cpu-prof-name=profile.json"];
+  const cluster = await startCluster({ name: ours.name, command: ours.command.toSpliced(1, 0, ...flags) }, 1);
+  try {
+    const server = await leaderOf(cluster);
+    const measured = { put: await measure(server, "put"), get: await measure(server, "range") };
+    // Node writes the profile when the process ends.
+    await server.kill("SIGTERM");
+    const profile: Profiler.Profile = JSON.parse(readFileSync(join(directory, "profile.json"), "utf8"));
+    const path = join(root, "dist/bundles/etcd.cjs");
+    const bundle = { path, text: readFileSync(path, "utf8") };
+    for (const [what, { cpu, period }] of Object.entries(measured)) {
+      printCosts(what, calls, cpu, sharesOf(profile, bundle, period));
+    }
+  } finally {
+    await cluster.close();
+  }
+}
+
+const directory = mkdtempSync(join(tmpdir(), "faultline-bench-"));
+try {
+  await profileMember(directory);
+} finally {
+  rmSync(directory, { recursive: true });
+}

@@ -1,0 +1,36 @@
+/*
+ * Measures events and runs per CPU second on one thread, including the generation of plans and all checks. The time of
+ * the whole process also contains V8's compiler, which is still at work after the short warm-up.
+ *
+ *     node --import tsx test/bench/cost/scopes.ts [raft|store|SCENARIO …]
+ */
+import { parseArgs } from "node:util";
+import { loadSeeds } from "./bundled-seeds.ts";
+import { startCpuTimer } from "./cpu-time.ts";
+import { printFigure } from "./figure.ts";
+
+/** For one core. */
+const goals: { readonly [name: string]: { readonly events?: number; readonly runs?: number } } = {
+  raft: { events: 500_000 },
+  store: {},
+  "mixed-everything": { events: 250_000, runs: 15 },
+};
+const measuredSeconds = 2;
+
+const { positionals } = parseArgs({ allowPositionals: true });
+for (const what of positionals.length > 0 ? positionals : Object.keys(goals)) {
+  const { runSeeds } = await loadSeeds();
+  runSeeds(what, what === "raft" || what === "store" ? 3 : 7);
+  const elapsed = startCpuTimer(process.pid);
+  const { runs, events } = runSeeds(what, measuredSeconds);
+  const { processUs, mainThreadUs } = elapsed();
+  const goal = goals[what];
+  printFigure({
+    what,
+    unit: "events per CPU s, main thread",
+    value: (events / mainThreadUs) * 1e6,
+    atLeast: goal?.events,
+  });
+  printFigure({ what, unit: "events per CPU s, process", value: (events / processUs) * 1e6, atLeast: goal?.events });
+  printFigure({ what, unit: "runs per CPU s, process", value: (runs / processUs) * 1e6, atLeast: goal?.runs });
+}
