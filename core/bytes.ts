@@ -122,8 +122,11 @@ export function bytesOfText(text: string): Uint8Array {
   return bytes;
 }
 
+const nonAscii = /[\u0080-\uffff]/;
+
 /** UTF-8 bytes of a string. Lone surrogates become U+FFFD. */
 export function utf8Encode(text: string): Uint8Array {
+  if (!nonAscii.test(text)) return bytesOfText(text);
   const bytes: number[] = [];
   for (const character of text) {
     let point = character.codePointAt(0) as number;
@@ -140,6 +143,7 @@ export function utf8Encode(text: string): Uint8Array {
 
 /** String of UTF-8 bytes. Malformed sequences become U+FFFD. */
 export function utf8Decode(bytes: Uint8Array): string {
+  if (bytes.every((byte) => byte < 0x80)) return textOfBytes(bytes);
   let text = "";
   for (let position = 0; position < bytes.length; ) {
     const length = utf8Length(bytes, position);

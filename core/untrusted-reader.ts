@@ -3,9 +3,12 @@
  * that cannot be right sets `failed` and answers with nothing, so that a decoder checks once, at the end. The forms are
  * those of core/byte-io.ts.
  */
-import { copyInto, readId } from "./byte-io.ts";
+import { readId } from "./byte-io.ts";
 import type { ByteSlab } from "./byte-slab.ts";
 import { emptyBytes } from "./bytes.ts";
+
+/** Up to this length, copying byte by byte is faster than creating a view. */
+const loopedBytesMax = 64;
 
 export class UntrustedReader {
   /** Some read so far was impossible; everything read since means nothing. */
@@ -121,7 +124,9 @@ export class UntrustedReader {
     this.position = from + length;
     if (this.#slab === undefined) return this.#bytes.slice(from, from + length);
     const copy = this.#slab.take(length);
-    copyInto(copy, 0, this.#bytes.subarray(from, from + length));
+    const bytes = this.#bytes;
+    if (length > loopedBytesMax) copy.set(bytes.subarray(from, from + length));
+    else for (let offset = 0; offset < length; offset++) copy[offset] = bytes[from + offset] as number;
     return copy;
   }
 

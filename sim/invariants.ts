@@ -126,6 +126,7 @@ export class Invariants {
    * @param how.whole hash everything that is stored, not only what is new since the last sweep
    */
   sweep(members: readonly (Watched | undefined)[], how: { readonly whole: boolean }): void {
+    const logs = members.map((member) => (member === undefined ? emptyLog : logOf(member.raft)));
     const hashes: (Hashed | undefined)[] = [];
     const hashOf = (slot: number, member: Watched): Hashed | undefined =>
       this.#changed.has(slot) ? undefined : (hashes[slot] ?? hashedOf(member, how.whole));
@@ -136,7 +137,7 @@ export class Invariants {
       for (let other = 0; other < slot; other++) {
         const peer = members[other];
         if (peer === undefined) continue;
-        this.#checkLogs(slot, member.raft, other, peer.raft);
+        this.#checkLogs(slot, logs[slot] ?? emptyLog, other, logs[other] ?? emptyLog);
         if (member.appliedIndex !== peer.appliedIndex || member.appliedIndex === 0) continue;
         if (isSettled(member) && isSettled(peer)) {
           this.#checkConfigurations(slot, member.raft, other, peer.raft);
@@ -215,13 +216,13 @@ export class Invariants {
     }
   }
 
-  #checkLogs(slot: number, a: RaftView, other: number, b: RaftView): void {
+  #checkLogs(slot: number, a: Log, other: number, b: Log): void {
     const first = Math.max(a.firstIndex, b.firstIndex);
     let index = Math.min(a.lastIndex, b.lastIndex);
-    while (index >= first && a.termAt(indexOf(index)) !== b.termAt(indexOf(index))) index -= 1;
+    while (index >= first && entryOf(a, index)?.term !== entryOf(b, index)?.term) index -= 1;
     for (; index >= first; index--) {
-      const left = a.entryAt(indexOf(index));
-      const right = b.entryAt(indexOf(index));
+      const left = entryOf(a, index);
+      const right = entryOf(b, index);
       this.#checked += 1;
       if (left === right || left === undefined || right === undefined || sameEntry(left, right)) continue;
       this.#break("logs-differ", slot, left.term, right.term, `entry ${index} against ${this.#names[other]}`);
@@ -277,6 +278,23 @@ const isSettled = ({ appliedIndex, raft }: Watched): boolean => appliedIndex <= 
 
 const hasVote = ({ id, configuration }: RaftView): boolean =>
   configuration.voters.includes(id) || configuration.outgoing.includes(id);
+
+/** The entries of a member, read once for all comparisons. A restarted member decodes an entry at each access. */
+interface Log {
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  readonly entries: readonly (Entry | undefined)[];
+}
+const emptyLog: Log = { firstIndex: 1, lastIndex: 0, entries: [] };
+
+function logOf(raft: RaftView): Log {
+  const { firstIndex, lastIndex } = raft;
+  const entries: (Entry | undefined)[] = [];
+  for (let index: number = firstIndex; index <= lastIndex; index++) entries.push(raft.entryAt(indexOf(index)));
+  return { firstIndex, lastIndex, entries };
+}
+
+const entryOf = (log: Log, index: number): Entry | undefined => log.entries[index - log.firstIndex];
 
 interface Hashed {
   readonly hash: number;

@@ -14,7 +14,7 @@ export interface ScheduledEvent {
 }
 
 const classStep = 17_592_186_044_416; // 2^44
-const initialCapacity = 1_024;
+const initialCapacity = 256;
 
 export class Schedule {
   /** In heap order. Times and ranks are kept in arrays of their own, which makes comparisons fast. */

@@ -46,7 +46,7 @@ export interface HashedState {
  */
 export function* hashOfHistory(state: HashedState): Sliced<number> {
   const anyLive = yield* anyLiveAt(state.index, state.revision);
-  return yield* extendHash(state, { crc: crc32c(bucketName), from: 0, anyLive });
+  return yield* extendHash(state, emptyCheckpoint(anyLive));
 }
 
 /** Hash up to a revision. It can be extended as long as no entry up to there changes. */
@@ -55,6 +55,8 @@ interface Checkpoint {
   readonly crc: number;
   readonly anyLive: boolean;
 }
+
+const emptyCheckpoint = (anyLive: boolean): Checkpoint => ({ revision: -1, crc: hashOfNothing, anyLive });
 
 /**
  * Computes the same hash for the current revision from the entries added since the last call. It does not read older
@@ -74,22 +76,17 @@ export class RunningHash {
   /** @param anyLive whether any key is live at that revision, which must be the current one */
   of(state: HashedState, anyLive: boolean): number {
     const last = this.#checkpoint;
-    const goesOn = last !== undefined && last.anyLive === anyLive;
-    const start = goesOn ? { crc: last.crc, from: last.revision + 1 } : { crc: crc32c(bucketName), from: 0 };
-    const crc = finish(extendHash(state, { crc: start.crc, from: start.from, anyLive }));
+    const crc = finish(extendHash(state, last?.anyLive === anyLive ? last : emptyCheckpoint(anyLive)));
     this.#checkpoint = { revision: state.revision, crc, anyLive };
     return crc;
   }
 }
 
-function* extendHash(
-  state: HashedState,
-  start: { readonly crc: number; readonly from: number; readonly anyLive: boolean },
-): Sliced<number> {
+function* extendHash(state: HashedState, start: Checkpoint): Sliced<number> {
   const { index, compactRevision, revision, entriesPerPiece } = state;
   const keptRevision = start.anyLive ? revision : compactRevision;
   let crc = start.crc;
-  let from: Uint8Array | undefined = encodeRevision(start.from, 0, false);
+  let from: Uint8Array | undefined = encodeRevision(start.revision + 1, 0, false);
   const to = encodeRevision(revision + 1, 0, false);
   while (from !== undefined) {
     let next: Uint8Array | undefined;

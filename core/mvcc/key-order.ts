@@ -28,8 +28,11 @@ interface Part {
  * one check.
  */
 export function inOrder(keys: readonly KeyIndex[]): readonly KeyIndex[] {
-  return ascend(keys) ? keys : new KeySorter(keys).sorted();
+  if (ascend(keys)) return keys;
+  return keys.length < roundKeysMin ? keys.toSorted(compareKeys) : new KeySorter(keys).sorted();
 }
+
+const compareKeys = (a: KeyIndex, b: KeyIndex): number => (a.text < b.text ? -1 : 1);
 
 function ascend(keys: readonly KeyIndex[]): boolean {
   for (let position = 1; position < keys.length; position++) {
@@ -63,7 +66,7 @@ class KeySorter {
   }
 
   #compare({ from, to }: Part): void {
-    const few = this.#keys.slice(from, to).sort((a, b) => (a.text < b.text ? -1 : 1));
+    const few = this.#keys.slice(from, to).sort(compareKeys);
     for (let position = from; position < to; position++) this.#keys[position] = few[position - from] as KeyIndex;
   }
 

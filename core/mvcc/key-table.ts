@@ -6,7 +6,7 @@
 import { textBetween } from "../bytes.ts";
 import { KeyIndex } from "./key-index.ts";
 
-const slotsAtFirst = 1_024;
+const slotsAtFirst = 128;
 
 export class KeyTable {
   readonly #keys: KeyIndex[] = [];

@@ -18,6 +18,7 @@ interface ApplierOptions {
 /** `applyLagEntriesMax` bounds the entries that wait, because writes are refused above it. */
 export class Applier {
   readonly #options: ApplierOptions;
+  readonly #costMax: number;
   /** Committed entries in batches, and the position of the next entry in the first batch. */
   readonly #batches: (readonly Entry[])[] = [];
   #position = 0;
@@ -28,6 +29,7 @@ export class Applier {
 
   constructor(options: ApplierOptions) {
     this.#options = options;
+    this.#costMax = options.config.keysPerStepMax;
   }
 
   /** True while committed entries wait for a later step. */
@@ -36,7 +38,7 @@ export class Applier {
   }
 
   beginStep(): void {
-    this.#costLeft = this.#options.config.keysPerStepMax;
+    this.#costLeft = this.#costMax;
   }
 
   /** @param committed at least one entry */

@@ -46,7 +46,7 @@ export function leaseWindow(events: readonly LeaseEvent[], rules: LeaseRules): L
       renewedMs = event.calledMs;
     } else if (window !== undefined) {
       const latestEndMs = Math.max(window.latestEndMs, event.atMs + window.ttlMs + rules.electionTimeoutMs);
-      window = { ...window, latestEndMs };
+      window = { ttlMs: window.ttlMs, earliestEndMs: window.earliestEndMs, latestEndMs };
       if (event.outageMs !== undefined && event.atMs >= renewedMs) {
         checkpointedEndMs += event.outageMs + rules.checkpointMs + 2 * rules.electionTimeoutMs;
       }

@@ -18,8 +18,9 @@ export const ranges = (weight: number): OperationSource => ({
     ({ random }) => {
       const stretch = withProbability(random, 50) ? { key: keysFrom, rangeEnd: keysEnd } : randomRange(random, keys);
       const range: RangeOperation = { op: "range", ...stretch, ...randomOptions(random) };
-      if (withProbability(random, 20)) return { ...range, revisionBack: between(random, { min: 0, max: 50 }) };
-      return withProbability(random, 20) ? { ...range, serializable: true } : range;
+      if (withProbability(random, 20))
+        return Object.assign(range, { revisionBack: between(random, { min: 0, max: 50 }) });
+      return withProbability(random, 20) ? Object.assign(range, { serializable: true }) : range;
     },
 });
 

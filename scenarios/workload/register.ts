@@ -16,7 +16,7 @@ export const puts = (weight: number, { valueBytes = 0 } = {}): OperationSource =
         key: oneOf(call.random, keys),
         value: uniqueValue(call).padEnd(valueBytes, "."),
       } as const;
-      return withProbability(call.random, 25) ? { ...put, prevKv: true } : put;
+      return withProbability(call.random, 25) ? Object.assign(put, { prevKv: true }) : put;
     },
 });
 

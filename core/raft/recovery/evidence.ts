@@ -11,7 +11,8 @@ import type { MemberState } from "./recovery-state.ts";
 
 /** Records the term of the sender. The messages left out may carry a term that is not durable there. */
 export function recordTerm(state: MemberState, message: RaftMessage): void {
-  if (message.type === "preVote" || message.type === "preVoteReply" || message.type === "snapshotChunkReply") return;
+  const { type } = message;
+  if (type === "preVote" || type === "preVoteReply" || type === "snapshotChunkReply") return;
   const evidence = state.recovery.evidenceFor(message.from);
   if (message.term > evidence.seenTerm) evidence.seenTerm = message.term;
 }

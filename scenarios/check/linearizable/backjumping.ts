@@ -66,7 +66,7 @@ export class ChoiceStack {
   /** Adds a choice with its first candidate as the current one. */
   push(choice: Omit<Choice, "next" | "reasons" | "harmful">): void {
     if (choice.candidates.length > 1) this.made++;
-    this.#choices.push({ ...choice, next: 1, reasons: new Set(), harmful: false });
+    this.#choices.push({ next: 1, reasons: new Set(), harmful: false, ...choice });
   }
 
   /**
