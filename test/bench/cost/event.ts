@@ -10,22 +10,23 @@ import { checks, printCosts, sharesOf } from "./components.ts";
 import { startCpuTimer } from "./cpu-time.ts";
 import { printFigure } from "./figure.ts";
 
-const seconds = { warmUp: 12, timed: 3, profiled: 3 };
+const warmUp = { after: 0, runs: 500 };
+const measured = { after: warmUp.runs, runs: 150 };
 
 const [scenario = "mixed-everything"] = parseArgs({ allowPositionals: true }).positionals;
 const { runSeeds, bundle } = await loadSeeds();
-runSeeds(scenario, seconds.warmUp);
+runSeeds(scenario, warmUp);
 
 // The profiler costs time, so the total is measured without it.
 const elapsed = startCpuTimer(process.pid);
-const { events } = runSeeds(scenario, seconds.timed);
+const events = runSeeds(scenario, measured);
 const cpu = elapsed();
 
 const session = new Session();
 session.connect();
 await session.post("Profiler.enable");
 await session.post("Profiler.start");
-runSeeds(scenario, seconds.profiled);
+runSeeds(scenario, measured);
 const shares = sharesOf((await session.post("Profiler.stop")).profile, bundle);
 
 printCosts(scenario, events, cpu, shares);

@@ -15,14 +15,15 @@ const goals: { readonly [name: string]: { readonly events?: number; readonly run
   store: {},
   "mixed-everything": { events: 250_000, runs: 15 },
 };
-const measuredSeconds = 2;
 
 const { positionals } = parseArgs({ allowPositionals: true });
 for (const what of positionals.length > 0 ? positionals : Object.keys(goals)) {
   const { runSeeds } = await loadSeeds();
-  runSeeds(what, what === "raft" || what === "store" ? 3 : 7);
+  const runs = what === "raft" ? 1_000 : what === "store" ? 500 : 150;
+  const warmUpRuns = 2 * runs;
+  runSeeds(what, { after: 0, runs: warmUpRuns });
   const elapsed = startCpuTimer(process.pid);
-  const { runs, events } = runSeeds(what, measuredSeconds);
+  const events = runSeeds(what, { after: warmUpRuns, runs });
   const { processUs, mainThreadUs } = elapsed();
   const goal = goals[what];
   printFigure({

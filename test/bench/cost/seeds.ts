@@ -6,18 +6,15 @@ import { planOf, runPlan } from "../../../sim/runner.ts";
 import { runSeed } from "../../../sim/steps/run-steps.ts";
 import { smallScopes } from "../../../sim/steps/scopes.ts";
 
-/** Begins with seed 1, and stops after the run in which the time ends. */
-export function runSeeds(name: string, seconds: number): { readonly runs: number; readonly events: number } {
-  const endMs = performance.now() + seconds * 1_000;
-  let runs = 0;
+/** @returns the number of events */
+export function runSeeds(name: string, seeds: { readonly after: number; readonly runs: number }): number {
   let events = 0;
-  do {
-    runs += 1;
-    const run = runOne(name, runs);
-    if (!run.holds) throw new Error(`seed ${runs} of ${name} does not hold`);
+  for (let seed = seeds.after + 1; seed <= seeds.after + seeds.runs; seed++) {
+    const run = runOne(name, seed);
+    if (!run.holds) throw new Error(`seed ${seed} of ${name} does not hold`);
     events += run.events;
-  } while (performance.now() < endMs);
-  return { runs, events };
+  }
+  return events;
 }
 
 function runOne(name: string, seed: number): { readonly events: number; readonly holds: boolean } {
