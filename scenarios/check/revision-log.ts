@@ -62,15 +62,19 @@ function fromOrder(history: CompactHistory, order: Order): RevisionLog {
     const lease =
       op === undefined ? order.expiries[-1 - number] : op.step.kind === "revoke" ? op.step.lease : undefined;
     if (op === undefined) store.expire(lease ?? "");
-    else store.run(op.step, op.answer);
+    // The answer of a transaction is verified already. Comparing it again could need past revisions.
+    else store.run(op.step, op.step.kind === "txn" ? undefined : op.answer);
     if (store.revision === before) continue;
     const changes: LogChange[] = [];
-    for (const key of store.changed) {
+    // A transaction can change a key twice. The store then shows only the last change, so the entry is not complete.
+    const keys = op?.step.kind === "txn" ? new Set(store.changed) : store.changed;
+    for (const key of keys) {
       const kv = store.record(key);
       changes.push({ key: history.keys[key] as string, kv, before: last[key] });
       last[key] = kv;
     }
-    entries[store.revision] = { revision: store.revision, changes, complete: true, op, endedLease: lease };
+    const complete = changes.length === store.changed.length;
+    entries[store.revision] = { revision: store.revision, changes, complete, op, endedLease: lease };
   }
   return { entries, exact: true, maxRevision: store.revision, past: keepPast ? store : undefined };
 }

@@ -30,10 +30,10 @@ export interface RequiredRight extends KeyInterval {
   readonly bit: Access;
 }
 
-/** A single key is the interval up to the next possible key. */
+/** A single key is the interval up to the next possible key. An empty range counts as its first key. */
 export function intervalOf({ key, rangeEnd }: { readonly key: string; readonly rangeEnd?: string }): KeyInterval {
-  if (rangeEnd === undefined || rangeEnd === "") return { from: key, to: `${key}\0` };
-  return { from: key, to: rangeEnd === "\0" ? undefined : rangeEnd };
+  if (rangeEnd === "\0") return { from: key, to: undefined };
+  return { from: key, to: rangeEnd === undefined || rangeEnd <= key ? `${key}\0` : rangeEnd };
 }
 
 /** Returns the rights that an operation requires, including both branches of a transaction. */

@@ -199,7 +199,8 @@ export class ReplayStore {
   #put(step: Step, answer: OperationAnswer | undefined): boolean {
     if (step.lease !== "0" && !this.leaseAlive(step.lease)) return this.#wrong("refused: no such lease", "accepted");
     const old = this.#records[step.low];
-    const content = contentAfter(step, old);
+    // The key must exist before the request. An earlier operation of the same transaction may have deleted it.
+    const content = contentAfter(step, old) ?? (this.changed.includes(step.low) ? step : undefined);
     if (content === undefined) return this.#wrong("refused: no such key", "accepted");
     if (answer !== undefined) {
       if (answer.op !== "put") return this.#wrong("put", answer.op);
