@@ -82,6 +82,8 @@ class Timeline {
   safetyMs = 0;
   readonly #steps: readonly StoreStep[];
   readonly #gapMs: number;
+  /** By lease. */
+  readonly #ttlSeconds = new Map<string, number>();
   #nowMs = recoveryMs;
   #lastNumber = 0;
   #compactRevision = 1;
@@ -132,15 +134,14 @@ class Timeline {
     this.#nowMs += 500;
     this.#heal();
     if (afterRestart) this.#restartAll();
-    const operations = this.#steps.flatMap((step) => (step.step === "call" ? [step.operation] : []));
-    const grants = operations.filter((operation) => operation.op === "leaseGrant");
+
     const root = { user: "root" };
     for (const name of names) this.#call(name, root, { op: "range", ...allKeys });
     // A watch from the compact revision receives all the history that a member still has.
     for (const member of memberNames)
       this.#addWatch({ step: "watch", member, stream: 0, ...allKeys, revisionBack: 0 }, this.#compactRevision);
-    for (const { lease } of grants) this.#call("n3", root, { op: "leaseTimeToLive", lease, keys: true });
-    this.#nowMs += 1_000 * Math.max(0, ...grants.map(({ ttlSeconds }) => Math.min(ttlSeconds, 30) + 2));
+    for (const lease of this.#ttlSeconds.keys()) this.#call("n3", root, { op: "leaseTimeToLive", lease, keys: true });
+    this.#nowMs += 1_000 * Math.min(30, Math.max(0, ...this.#ttlSeconds.values()));
     this.safetyMs = this.#nowMs + 100;
     // The check of progress needs a write after the faults.
     for (let writes = 0; writes < 10; writes++) {
@@ -152,6 +153,11 @@ class Timeline {
   #addCall(step: CallStep, revision: number): void {
     const operation = plannedOf(step.operation, revision);
     if (operation === undefined) return;
+    if (operation.op === "leaseGrant") {
+      // The checks assume that each lease id is granted once.
+      if (this.#ttlSeconds.has(operation.lease)) return;
+      this.#ttlSeconds.set(operation.lease, operation.ttlSeconds);
+    }
     if (operation.op === "login") {
       // A token belongs to one client, and each client uses one member.
       for (const name of names) this.#call(name, { user: operation.user, token: "simple" }, operation);

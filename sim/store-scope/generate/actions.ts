@@ -95,6 +95,13 @@ export function* slowClient(choose: Choices, other: () => Iterable<StoreStep>): 
 /** Lets the time of a lease pass in parts, with renewals and new leaders between them. */
 export function* agingLease(choose: Choices): Iterable<StoreStep> {
   const lease = choose.lease(100);
+  if (choose.percent(20)) {
+    // The leader may not know of the revoke when it proposes a checkpoint.
+    const member = choose.member();
+    yield { step: "pace", member, pace: "cutOff" };
+    yield callOf(choose, { op: "leaseRevoke", lease: choose.lease() }, 80);
+    yield* [...longTick(choose), { step: "pace", member, pace: "fast" }];
+  }
   for (let left = 2 + choose.random.below(3); left > 0; left--) {
     yield* longTick(choose);
     if (choose.percent(35)) yield callOf(choose, { op: "leaseKeepAlive", lease }, 80);
@@ -111,13 +118,22 @@ export function* agingToken(choose: Choices): Iterable<StoreStep> {
   }
 }
 
+/** A user touches a lease that has a key of root, and tries to attach a key from a granted range. */
+export function* sharedLease(choose: Choices): Iterable<StoreStep> {
+  if (choose.state.leases.size === 0) yield callOf(choose, operations.leaseGrant(choose), 100);
+  const lease = choose.lease(100);
+  const key = choose.anyOf([...choose.state.auth.roles.values()].flat())?.key ?? choose.key();
+  yield callOf(choose, { op: "put", key: choose.key(), value: choose.value(), lease }, 100);
+  yield callOf(choose, { op: "put", key, value: choose.value(), lease }, 0);
+  yield callOf(choose, choose.percent(80) ? operations.leaseCall(choose) : { op: "look", at: "leases" }, 0);
+}
+
 export function* grantLeases(choose: Choices): Iterable<StoreStep> {
   for (let left = oneOf(choose.random, [1, 1, 2, 3, 8]); left > 0; left--)
     yield callOf(choose, operations.leaseGrant(choose, `${left}`), 100);
 }
 
-export function* crash(choose: Choices): Iterable<StoreStep> {
-  const member = choose.member();
+export function* crash(choose: Choices, member = choose.member()): Iterable<StoreStep> {
   if (choose.percent(70)) yield { step: "commit", member };
   yield { step: choose.percent(5) ? "damagedEntry" : "crash", member };
 }
@@ -130,17 +146,35 @@ export function* catchUpBySnapshot(choose: Choices, other: () => Iterable<StoreS
   yield { step: "pace", member, pace: "fast" };
 }
 
-/** Begins a write or a catch-up that takes several slices, so that other steps happen in the middle of it. */
+/** Begins a write of several keys, or a catch-up through it, so that other steps happen between its slices. */
 export function* interruptedWork(choose: Choices, other: () => Iterable<StoreStep>): Iterable<StoreStep> {
   const member = choose.member();
+  const peer = member === "n1" ? "n2" : "n1";
+  const stream = { member, stream: 1 };
+  const interruption = oneOf(choose.random, ["crash", "snapshot", "compaction", "watch", "other"]);
+  const write = callOf(choose, operations.fill(choose, oneOf(choose.random, [3, 5, 12])), 100, member);
+  if (interruption === "snapshot") yield { step: "pace", member: peer, pace: "cutOff" };
+  if (interruption === "watch") yield* watches(choose, member);
+  else yield write;
+  if (interruption === "compaction") yield callOf(choose, operations.put(choose), 100);
   yield { step: "pace", member, pace: "slow" };
-  if (choose.percent(25)) {
+  if (interruption === "compaction") {
+    yield* [{ step: "watch", ...stream, ...allKeys, revisionBack: 1, ...choose.caller(100) } as const, tick];
+    yield* compaction(choose);
+  } else
+    yield interruption === "watch" || choose.percent(50)
+      ? write
+      : callOf(choose, operations.deleteMany(choose), 100, member);
+  if (interruption === "crash") yield* crash(choose, member);
+  if (interruption === "snapshot") {
+    yield { step: "snapshot", member: peer };
+    yield { step: "pace", member: peer, pace: "fast" };
+  }
+  for (let left = interruption === "watch" ? 2 : 0; left > 0; left--) {
+    yield* [tick, { step: "progress", ...stream }];
     yield* watches(choose, member);
-    yield tick;
-  } else yield callOf(choose, oneOf(choose.random, [operations.deleteRange, someKeys])(choose), 50, member);
-  if (choose.percent(25)) yield { step: "progress", member, stream: 1 };
-  if (choose.percent(30)) yield* oneOf(choose.random, [crash, compaction])(choose);
-  for (let left = 1 + choose.random.below(3); left > 0; left--) yield* other();
+  }
+  for (let left = interruption === "other" ? 3 : 1; left > 0; left--) yield* other();
   if (choose.percent(70)) yield { step: "pace", member, pace: "fast" };
 }
 
@@ -202,8 +236,9 @@ export function* manyKeys(choose: Choices): Iterable<StoreStep> {
   const keys = oneOf(choose.random, [340, 520, 520, 1_010]);
   if (choose.percent(30)) yield callOf(choose, operations.leaseGrant(choose));
   for (let changes = 0; changes <= 1_000; changes += keys) yield callOf(choose, operations.fill(choose, keys, prefix));
-  for (let left = 3; left > 0; left--) yield callOf(choose, operations.put(choose));
-  yield* watches(choose);
+  yield* writes(choose);
+  const { revision, compactRevision } = choose.state.kv;
+  yield { step: "watch", member: choose.member(), stream: 1, ...allKeys, revisionBack: revision - compactRevision };
   yield tick;
 }
 

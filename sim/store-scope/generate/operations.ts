@@ -44,6 +44,11 @@ export function deleteRange(choose: Choices): DeleteRangeOperation {
   return operation;
 }
 
+export const deleteMany = (choose: Choices): StepOperation =>
+  choose.state.leases.size > 0 && choose.percent(50)
+    ? { op: "leaseRevoke", lease: choose.lease() }
+    : { op: "deleteRange", ...choose.range(0) };
+
 function currentRange(choose: Choices): Draft<RangeOperation> {
   const operation: Draft<RangeOperation> = { op: "range", ...choose.range(20) };
   if (choose.percent(35)) operation.limit = 1 + choose.random.below(3);

@@ -8,7 +8,7 @@ import { type Settings, type StoreSetup, smallLimits } from "../plan.ts";
 
 export function generateSetup(random: Random): StoreSetup {
   const share = random.below(1_000);
-  const size = share < 8 ? "large" : share < 40 ? "long" : "short";
+  const size = share < 10 ? "large" : share < 40 ? "long" : "short";
   const n1 = generateSettings(random, size);
   return withProbability(random, size === "large" ? 20 : 50)
     ? { size, n1, n2: generateSettings(random, size) }

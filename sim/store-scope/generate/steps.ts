@@ -45,7 +45,7 @@ const features: readonly Feature[] = [
     percent: 25, isDeep: true, first: act.enableAuthentication,
     actions: [
       [5, byOperator(operations.userChange)], [1, act.overtakenLogin], [1, act.agingToken],
-      [2, byClient(operations.query)], [2, byClient(operations.put)],
+      [2, byClient(operations.query)], [1, byClient(operations.put)], [2, act.sharedLease],
     ],
   },
   { percent: 8, actions: [[4, byOperator(operations.alarmChange)], [2, act.changeSpace], [2, act.longTick]] },
@@ -54,7 +54,7 @@ const features: readonly Feature[] = [
   { percent: 30, actions: [[2, act.interruptedWork]] },
   { percent: 20, actions: [[2, act.overtakenReads]] },
   { percent: 20, actions: [[2, act.changePace], [1, atMember("snapshot")]] },
-  { percent: 40, actions: [[1, act.crash], [1, atMember("commit")]], last: act.crash },
+  { percent: 40, actions: [[1, (choose) => act.crash(choose)], [1, atMember("commit")]], last: act.crash },
   { percent: 55, actions: [[3, act.catchUpBySnapshot]], needsTwoMembers: true },
   { percent: 8, actions: [[2, act.restore]] },
 ];

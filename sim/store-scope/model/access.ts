@@ -3,7 +3,7 @@
  * Source: etcd v3 API, Auth, permission check.
  */
 import type { RefusalName } from "../../../core/index.ts";
-import type { Identity } from "../../../core/store-only.ts";
+import type { Identity } from "../../../core/server/store-only.ts";
 import type { KvOperation } from "../../../scenarios/history.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import {
@@ -44,8 +44,7 @@ export function hasRight({ users, roles }: UsersState, user: string, need: Requi
     for (const grant of roles.get(role) ?? [])
       if (grant.right === need.bit || grant.right === "readWrite") granted.push(intervalOf(grant));
   }
-  // An empty range requires the right for its first key.
-  return isCovered(need.to !== undefined && need.to <= need.from ? intervalOf({ key: need.from }) : need, granted);
+  return isCovered(need, granted);
 }
 
 /** @param user empty for an anonymous caller */

@@ -3,7 +3,7 @@
  * changes that overlap in time; here the log orders them, so there is exactly one state.
  * Source: etcd v3 API, Auth, state and management calls.
  */
-import { type RefusalName, unreachable } from "../../../core/index.ts";
+import { type RefusalName, unreachable, utf8Encode } from "../../../core/index.ts";
 import type { UserChange } from "../operations.ts";
 
 export interface Grant {
@@ -26,12 +26,16 @@ export interface UsersState {
   readonly roles: ReadonlyMap<string, readonly Grant[]>;
 }
 
+const nameBytesMax = 511;
+
 export const noUsers: UsersState = { enabled: false, revision: 1, users: new Map(), roles: new Map() };
 
 export const hasRole = ({ users }: UsersState, user: string, role: string): boolean =>
   users.get(user)?.roles.includes(role) === true;
 
 export function applyUserChange(state: UsersState, change: UserChange): UsersState | RefusalName {
+  const name = "user" in change ? change.user : "role" in change ? change.role : "";
+  if (change.change.startsWith("add") && utf8Encode(name).length > nameBytesMax) return "requestTooLarge";
   if ("user" in change) return changeUser(state, change);
   if ("role" in change) return changeRole(state, change);
   if (change.change === "disable") return state.enabled ? revised(state, { enabled: false }) : state;

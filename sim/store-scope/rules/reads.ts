@@ -11,7 +11,7 @@ import {
   requestIdOf,
   textOfBytes,
 } from "../../../core/index.ts";
-import { LeaseQueries, LongReads, Outbox } from "../../../core/store-only.ts";
+import { LeaseQueries, LongReads, Outbox } from "../../../core/server/store-only.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";
 import type { KeyRead } from "../operations.ts";

@@ -100,7 +100,7 @@ export function checkRights(member: MemberView): void {
   const { auth } = member.state;
   if (!auth.enabled) return;
   const intervals = [...auth.roles.values()].flat().map(intervalOf);
-  const borders = [...new Set(intervals.flatMap(({ from, to = "\0" }) => [from, to]))];
+  const borders = [...new Set(["\0", ...intervals.flatMap(({ from, to = from }) => [from, to])])];
   for (const user of auth.users.keys()) {
     const rights = member.machine.auth.rightsOf(user);
     for (const bit of ["read", "write"] as const) {
