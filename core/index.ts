@@ -6,6 +6,7 @@ export { decodeCommand } from "./apply/command.ts";
 export { type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { Credential } from "./auth/identity.ts";
+export { bytesOfId } from "./byte-io.ts";
 export { ByteSlab } from "./byte-slab.ts";
 export { bytesOfText, compareBytes, emptyBytes, equalBytes, textOfBytes, utf8Decode, utf8Encode } from "./bytes.ts";
 export {
@@ -22,6 +23,7 @@ export { type Refusal, type RefusalName, refusals, rpcCodeNumbers } from "./erro
 export * from "./ids.ts";
 export { nextIncarnation } from "./incarnation.ts";
 export type { Input } from "./input.ts";
+export { decodeLease } from "./lease/lease-record.ts";
 export type { Member } from "./member.ts";
 export type { CompactionHash } from "./mvcc/hash.ts";
 export { decodeKeyValue, StoredFields } from "./mvcc/key-value.ts";
@@ -49,6 +51,7 @@ export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
 export type * from "./raft/ready.ts";
 export type * from "./request.ts";
+export { versionOf } from "./server/member-identity.ts";
 export { isReadOnlyTxn } from "./server/reads.ts";
 export { finish, type Sliced } from "./sliced.ts";
 export { type MemberStart, type MemberStarted, startMember } from "./start.ts";

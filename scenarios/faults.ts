@@ -132,6 +132,13 @@ export type Fault =
   /** An operator asks the leader to transfer leadership to that member. */
   | { readonly fault: "transferLeader"; readonly target: FaultTarget }
   /**
+   * Restarts a running member with another release, such as 3.6.0. A lower release is skipped unless the member's log is
+   * empty, or its backend shows that a downgrade to that release has lowered the cluster version.
+   */
+  | { readonly fault: "changeRelease"; readonly target: FaultTarget; readonly version: string }
+  /** An operator asks the leader once to enable a downgrade to that version. */
+  | { readonly fault: "enableDowngrade"; readonly version: string }
+  /**
    * The named members run and work again, and so do the links among them. All other members stay down, paused, isolated
    * or slow.
    *
@@ -156,6 +163,7 @@ const stopping: readonly string[] = [
   "fillDisk",
   "removeMember",
   "changeMembers",
+  "changeRelease",
 ];
 
 /** Whether the fault may end a process. Faults that make a member lose state do not count. */
@@ -198,6 +206,8 @@ export const drilledOn: { readonly [Name in FaultName]: "any" | "any in netns" |
   transferLeader: "any",
   defragment: "any",
   interrupt: "none",
+  changeRelease: "none",
+  enableDowngrade: "none",
   healCore: "any",
   healAll: "any",
 };
@@ -234,6 +244,8 @@ export const faultMeanings: { readonly [Name in FaultName]: string } = {
   changeMembers: "An operator adds, removes, promotes and demotes several members in one step.",
   transferLeader: "An operator asks the leader to transfer leadership to another member.",
   interrupt: "A fault waits for a critical moment, such as a vote, an append or a snapshot.",
+  changeRelease: "A member restarts and reports another release, as in an upgrade or a downgrade.",
+  enableDowngrade: "An operator enables a downgrade of the cluster version.",
   healCore: "A quorum of members is repaired; the others stay as they are.",
   healAll: "All members, links and disks are repaired.",
 };

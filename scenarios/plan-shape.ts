@@ -157,6 +157,11 @@ const linkLaw = objectOf({
   reorderPpm: partsPerMillion,
 });
 
+const version: Shape = (value, place) =>
+  typeof value === "string" && /^[1-9]\d{0,3}(\.(0|[1-9]\d{0,3})){2}$/.test(value)
+    ? undefined
+    : { place, problem: `${describeValue(value)} is not a version`, remedy: 'write three numbers, such as "3.6.0"' };
+
 const faultFields: { readonly [Name in keyof typeof faultMeanings]: Fields } = {
   kill: { target: name, powerLoss: trueOrFalse },
   killAll: { powerLoss: trueOrFalse },
@@ -201,6 +206,8 @@ const faultFields: { readonly [Name in keyof typeof faultMeanings]: Fields } = {
     delayMs: milliseconds,
     forMs: milliseconds,
   },
+  changeRelease: { target: name, version },
+  enableDowngrade: { version },
   healCore: { members: listOf(name) },
   healAll: {},
 };

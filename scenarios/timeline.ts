@@ -42,6 +42,8 @@ export interface Moment {
   transferLeader(target: FaultTarget): PlannedFault;
   /** By default at the next such moment, without delay, at the member where it occurs, and for one second. */
   interrupt(how: Pick<Interrupt, "after" | "by"> & Partial<Omit<Interrupt, "fault">>): PlannedFault;
+  changeRelease(target: FaultTarget, version: string): PlannedFault;
+  enableDowngrade(version: string): PlannedFault;
   healAll(): PlannedFault;
 }
 
@@ -85,6 +87,8 @@ export function at(ms: number): Moment {
     transferLeader: (target) => planned({ fault: "transferLeader", target }),
     interrupt: ({ after, by, ...rest }) =>
       planned({ fault: "interrupt", after, by, target: "self", count: 1, delayMs: 0, forMs: 1_000, ...rest }),
+    changeRelease: (target, version) => planned({ fault: "changeRelease", target, version }),
+    enableDowngrade: (version) => planned({ fault: "enableDowngrade", version }),
     healAll: () => planned({ fault: "healAll" }),
   };
 }

@@ -66,6 +66,8 @@ const lasting: readonly FaultName[] = [
   "changeMembers",
   "damageLog",
   "flipValue",
+  "changeRelease",
+  "enableDowngrade",
 ];
 const repairs: readonly FaultName[] = ["restart", "resume", "healNetwork", "mendDisk", "disarmAlarms"];
 

@@ -16,6 +16,7 @@ import { Interrupts, type InterruptWorld } from "./interrupts.ts";
 import type { Invariants } from "./invariants.ts";
 import type { DiskCopy } from "./machine/host-disk.ts";
 import type { MemberHost } from "./machine/member-host.ts";
+import { changeRelease, enableDowngrade } from "./machine/release-changes.ts";
 import type { SimNetwork } from "./network.ts";
 import type { Operator } from "./operator.ts";
 import { combine32 } from "./random.ts";
@@ -223,6 +224,10 @@ export class Faults {
       case "interrupt":
         this.interrupts.arm(fault);
         return { hosts: [], detail: `waits until a member ${criticalMoments[fault.after]}` };
+      case "changeRelease":
+        return this.#each(fault.target, (host) => changeRelease(host, fault.version));
+      case "enableDowngrade":
+        return this.#each("leader", (host) => enableDowngrade(host, fault.version));
       case "healCore":
         return this.#heal(
           hosts.filter((host) => fault.members.includes(host.name)),

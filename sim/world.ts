@@ -29,6 +29,7 @@ import { type PhaseOutput, PhaseSchedule } from "../scenarios/session/phase-sche
 import { Recorder } from "../scenarios/session/recorder.ts";
 import { ClientLinks } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/planned-sessions.ts";
+import { ClusterRules } from "./cluster-rules/cluster-rules.ts";
 import { Digest } from "./digest.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
 import { Faults } from "./faults.ts";
@@ -77,6 +78,7 @@ export class World implements HostWorld<MemberHost> {
   readonly links: ClientLinks;
   readonly #sessions: PlannedSessions;
   readonly #phases: PhaseSchedule;
+  readonly #rules = new ClusterRules();
   readonly #faults: Faults;
   readonly #passwords: SimPasswords;
   readonly #endUs: number;
@@ -106,7 +108,7 @@ export class World implements HostWorld<MemberHost> {
 
   /** The first broken invariant, which ended the run. */
   get broken(): BrokenInvariant | undefined {
-    return this.#broken ?? this.invariants.broken;
+    return this.#broken ?? this.invariants.broken ?? this.#rules.broken;
   }
   /** Whether the internal state of members is checked. */
   get checksInvariants(): boolean {
@@ -230,12 +232,14 @@ export class World implements HostWorld<MemberHost> {
     this.recorder.record({ type: "autoCompaction", atMs: this.#nowMs, member: host.name, revision, retention });
   }
 
-  stepped(host: MemberHost, _inputs: readonly Input[], outputs: readonly Output[]): void {
+  stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[]): void {
     if (host.member !== undefined && this.checksInvariants) this.invariants.afterStep(host.slot, host.member);
+    this.#rules.afterStep(host.slot, inputs, outputs);
     this.#faults.interrupts.beforeOutputs(host, outputs);
   }
 
   processStarted(host: MemberHost): void {
+    if (this.checksInvariants) this.#rules.processStarted(host);
     const detail = `process ${host.processNumber}`;
     this.recorder.record({ type: "life", atMs: this.#nowMs, member: host.name, event: "started", detail });
   }

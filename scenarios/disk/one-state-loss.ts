@@ -57,5 +57,12 @@ function withUndetectedLoss(
   const losses = withProbability(random, 50)
     ? [at(lossMs).wipeDisk(victim)]
     : [at(copyMs).copyDisk(victim, "early"), at(lossMs).restoreDisk("early")];
-  return [...kept, at(healMs).healAll(), ...losses, at(lossMs + 1 + random.below(1_500)).restart(victim)];
+  const startMs = lossMs + 1 + random.below(1_500);
+  const isRepeated = losses.length > 1 && withProbability(random, 70);
+  // As in stale-disk-and-clock.ts: neither disk nor clock tells these processes apart.
+  const repetitions = [
+    at(lossMs).clockJump(victim, -3_600_000),
+    ...[startMs + 200, startMs + 400].flatMap((ms) => [at(ms).restoreDisk("early"), at(ms + 1).restart(victim)]),
+  ];
+  return [...kept, at(healMs).healAll(), ...losses, at(startMs).restart(victim), ...(isRepeated ? repetitions : [])];
 }

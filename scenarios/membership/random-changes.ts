@@ -2,6 +2,12 @@
  * Generates membership changes of an operator: adds voters and learners, promotes, demotes and removes them, one at a
  * time or several in one step. Each change assumes that the earlier ones succeeded. If one was refused or is still
  * pending, the next one is refused too, which does no harm.
+ *
+ * The voters that stay must be a majority of the old configuration, even if earlier additions failed. Otherwise the
+ * cluster can stop for good, because a change takes effect when it is applied:
+ *
+ * 1. n1 and n2 commit the removal of n1. n1 applies it and ends.
+ * 2. n2 loses power before its commit index is durable. After its restart it waits for n1.
  */
 import type { Random } from "../../core/index.ts";
 import type { PlannedFault } from "../faults.ts";
@@ -16,6 +22,8 @@ interface MembersByRole {
   learners: readonly string[];
   /** Members that are not part of the cluster yet. */
   spares: readonly string[];
+  /** The number of voters if every addition and promotion failed. */
+  certainVoters: number;
 }
 
 /** Changes leave at least this many voters, so that the cluster keeps its tolerance of one failure. */
@@ -23,7 +31,12 @@ const votersMin = 3;
 
 export function membershipChanges(context: GenerationContext, options: EpisodeOptions): PlannedFault[] {
   const random = context.random.fork("comings-and-goings");
-  const roles: MembersByRole = { voters: context.members, learners: [], spares: context.spares };
+  const roles: MembersByRole = {
+    voters: context.members,
+    learners: [],
+    spares: context.spares,
+    certainVoters: context.members.length,
+  };
   return episodes(random.fork("times"), context, options).flatMap(({ fromMs }, number) => {
     const planned = oneChange(random.fork(`change/${number}`), roles, at(fromMs));
     return planned === undefined ? [] : [planned];
@@ -37,7 +50,9 @@ function oneChange(random: Random, roles: MembersByRole, moment: Moment): Planne
     ...(spare === undefined ? [] : [() => joined(roles, moment.addVoter(spare), { voters: [spare] })]),
     ...(spare === undefined ? [] : [() => joined(roles, moment.addLearner(spare), { learners: [spare] })]),
     ...(learner === undefined ? [] : [() => joined(roles, moment.promoteMember(learner), { voters: [learner] })]),
-    ...(roles.voters.length > votersMin ? [() => removed(random, roles, moment)] : []),
+    ...(roles.voters.length > votersMin && roles.certainVoters >= votersMin
+      ? [() => removed(random, roles, moment)]
+      : []),
     () => inOneStep(random, roles, moment),
   ];
   return oneOf(random, possible as [(typeof possible)[number]])();
@@ -58,6 +73,7 @@ function joined(
 function removed(random: Random, roles: MembersByRole, moment: Moment): PlannedFault {
   const name = oneOf(random, roles.voters as [string]);
   roles.voters = roles.voters.filter((other) => other !== name);
+  roles.certainVoters -= 1;
   return moment.removeMember(name);
 }
 
@@ -68,10 +84,12 @@ function inOneStep(random: Random, roles: MembersByRole, moment: Moment): Planne
   const addLearners = withProbability(random, 30) ? someOf(random, rest, 1) : [];
   const promote = withProbability(random, 60) ? someOf(random, roles.learners, 1) : [];
   const leaving = Math.max(0, roles.voters.length + add.length + promote.length - votersMin);
-  const remove = someOf(random, roles.voters, Math.min(leaving, random.below(3)));
+  const minority = Math.max(0, (roles.certainVoters - 1) >> 1);
+  const remove = someOf(random, roles.voters, Math.min(leaving, minority, random.below(3)));
   const stay = roles.voters.filter((name) => !remove.includes(name));
   const demote = leaving > remove.length && withProbability(random, 50) ? someOf(random, stay, 1) : [];
   if (add.length + addLearners.length + promote.length + remove.length + demote.length === 0) return undefined;
+  roles.certainVoters -= Math.max(0, remove.length + demote.length - add.length - promote.length);
   roles.spares = rest.filter((name) => !addLearners.includes(name));
   roles.learners = [...roles.learners.filter((name) => !promote.includes(name)), ...addLearners, ...demote];
   roles.voters = [...stay.filter((name) => !demote.includes(name)), ...add, ...promote];

@@ -7,7 +7,7 @@
 import type { MemberConfig, Random } from "../../core/index.ts";
 import { withVisiblePauses } from "../clock/visible-pauses.ts";
 import type { PlannedFault } from "../faults.ts";
-import { between, oneOf } from "../random-values.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, ShortRun, Workload } from "../scenario.ts";
 import { generateRareTuning } from "../tuning.ts";
 import { combinedMix, combinedSources } from "../workload/combined.ts";
@@ -41,7 +41,13 @@ function workloadOf(topics: readonly Topic[], random: Random): Workload {
   if (kind === "users") return usersAndRights({ operationsPerSecond });
   const own = topics.flatMap(({ sources = [] }) => sources);
   const sources = kind === "sources" ? own : [...own, ...combinedSources];
-  return combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });
+  const workload = combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });
+  if (withProbability(random, 50)) return workload;
+  // Most clients stay with their member, so that it gets requests while it is isolated and right after a restart.
+  return (context) => {
+    const { clients, watches } = workload(context);
+    return { clients: clients.map((client) => ({ ...client, failover: client.client <= 2 })), watches };
+  };
 }
 
 function faultsOf(topics: readonly Topic[], context: GenerationContext): readonly PlannedFault[] {

@@ -3,7 +3,7 @@
  * needs a short log, writes, and a follower that is away. Independent random choices rarely give all three in a hundred
  * operations, so a topic selects them together.
  */
-import type { MemberConfig, Random } from "../../core/index.ts";
+import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
 import { withOneStateLoss } from "../disk/one-state-loss.ts";
 import { mayStopMember, type PlannedFault } from "../faults.ts";
 import { membershipChanges } from "../membership/random-changes.ts";
@@ -48,9 +48,39 @@ type TopicOf = (random: Random) => Topic;
 
 const kib = 1_024;
 
+const { uncommittedBytesMax, proposalsMax, requestBytesMax } = defaultMemberConfig;
+/** The simulator checks the tasks of a leader only if no limit refuses its proposals. */
+const withoutLimits = { uncommittedBytesMax, proposalsMax, requestBytesMax };
+
+/** Each process ends after a few requests, so that answers for it reach its successor. */
+const crashLoops: FaultClass = {
+  name: "crashLoops",
+  generate: ({ fromMs }, { random }) => {
+    const after = oneOf(random, ["writeForwarded", "writeForwarded", "readForwarded", "logWritten"]);
+    const by = oneOf(random, ["kill", "powerLoss"]);
+    return [1, 2, 2, 3].map((count) => at(fromMs).interrupt({ after, by, count, forMs: 1 + random.below(20) }));
+  },
+};
+
+/** A follower returns while the leader has committed entries that are not on its own disk yet. */
+const returnsToSlowLeader: FaultClass = {
+  name: "returnsToSlowLeader",
+  generate: ({ fromMs, untilMs }, context) => [
+    at(fromMs).isolate("follower"),
+    at(untilMs).interrupt({ after: "appendSent", by: "slowDisk", forMs: electionMsOf(context) }),
+    at(untilMs + context.random.below(electionMsOf(context))).healNetwork(),
+  ],
+};
+
 const crashes: TopicOf = () => ({
   config: { segmentBytesMax: kib },
-  classes: [powerLosses, slowDisks, interruptsAfter(["segmentsChanged", "writeForwarded", "readForwarded"])],
+  classes: [
+    powerLosses,
+    slowDisks,
+    crashLoops,
+    crashLoops,
+    interruptsAfter(["segmentsChanged", "writeForwarded", "readForwarded"]),
+  ],
 });
 
 const elections: TopicOf = () => ({
@@ -63,7 +93,7 @@ const snapshots: TopicOf = (random) => ({
     snapshotCatchUpEntries: oneOf(random, [0, 0, 2]),
     snapshotChunkBytes: oneOf(random, [128, 512, 4 * kib]),
   },
-  classes: [oneOf(random, [isolation, kills, clogs]), slowDisks, interruptsAfter(snapshotMoments)],
+  classes: [oneOf(random, [isolation, kills, clogs]), returnsToSlowLeader, interruptsAfter(snapshotMoments)],
 });
 
 /**
@@ -73,11 +103,18 @@ const snapshots: TopicOf = (random) => ({
 export const mayCheckpoint = (name: string): boolean => name !== "n1";
 
 const leaseTimes: TopicOf = (random) => ({
-  config: { leaseCheckpointMs: oneOf(random, [300, 1_000]), leaseCheckMs: 100 },
+  config: { ...withoutLimits, leaseCheckpointMs: oneOf(random, [100, 300]), leaseCheckMs: 100 },
   cluster: {
     memberConfig: (own, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) && withProbability(own, 80) }),
   },
-  sources: [leases({ weight: 150, ttlSeconds: { min: 1, max: oneOf(random, [3, 10]) }, uses: { min: 3, max: 20 } })],
+  sources: [
+    leases({
+      weight: 150,
+      ttlSeconds: { min: 1, max: oneOf(random, [3, 10, 20]) },
+      uses: { min: 3, max: 20 },
+      keysUnordered: true,
+    }),
+  ],
   classes: [isolation, transfers, interruptsAfter(["renewalForwarded", "leaderElected"])],
 });
 
@@ -90,7 +127,7 @@ const clocks: TopicOf = (random) => ({
 const members: TopicOf = (random) => {
   const strictReconfig = withProbability(random, 20);
   return {
-    config: { strictReconfig, learnersMax: oneOf(random, [1, 3]) },
+    config: { ...withoutLimits, strictReconfig, learnersMax: oneOf(random, [1, 3]) },
     cluster: { voters: [3, 3, 3, 4, 2, 1], spares: [1, 2] },
     classes: [interruptsAfter(["membersChanged"])],
     editFaults: (faults, context) => [
@@ -102,11 +139,55 @@ const members: TopicOf = (random) => {
   };
 };
 
+/** A learner joins. The operator asks for its promotion shortly after the learner or the leader has failed. */
+const learners: TopicOf = (random) => ({
+  config: { ...withoutLimits, strictReconfig: false, promoteLearners: withProbability(random, 30) },
+  cluster: { voters: [3, 3, 1], spares: 1 },
+  editFaults: (faults, context) => {
+    const [learner = ""] = context.spares;
+    const electionMs = electionMsOf(context);
+    const own = context.random.fork("learner");
+    const failsMs = between(own, { min: 4 * electionMs, max: 5 * electionMs });
+    const askedMs = failsMs + between(own, { min: 200, max: electionMs + 200 });
+    return [
+      at(2 * electionMs).addLearner(learner),
+      at(failsMs).isolate(oneOf(own, [learner, "leader"])),
+      ...(context.config.promoteLearners ? [] : [at(askedMs).promoteMember(learner)]),
+      at(askedMs + electionMs).healNetwork(),
+      ...faults.filter(({ atMs }) => atMs > askedMs),
+    ];
+  },
+});
+
+/** A rolling upgrade or downgrade. Each step is planned twice, because other faults may prevent it. */
+const releases: TopicOf = () => ({
+  config: { ...withoutLimits, versionCheckMs: 200 },
+  editFaults: (faults, context) => {
+    const { members: names, safetyMs } = context;
+    const own = context.random.fork("releases");
+    const within = (from: number, to: number) => at(from * safetyMs + own.below(Math.ceil((to - from) * safetyMs)));
+    const isUpgrade = withProbability(own, 50);
+    const preparation = isUpgrade
+      ? names.map((name) => at(0).changeRelease(name, "3.6.0"))
+      : [within(0.2, 0.3).enableDowngrade("3.6.0"), within(0.3, 0.5).enableDowngrade("3.6.0")];
+    const restarts = [...names, ...names].map((name) =>
+      within(0.4, 1).changeRelease(name, isUpgrade ? "3.7.0" : "3.6.0"),
+    );
+    return [...faults, ...preparation, ...restarts];
+  },
+  safetyMsMin: 8_000,
+});
+
 const space: TopicOf = (random) => ({
   // disk/quota-reached.ts explains why only a few revisions fit this quota.
-  config: { quotaBytes: 28 * kib, autoCompactionRevisions: 3, autoCompactionCheckMs: oneOf(random, [2_000, 5_000]) },
+  config: {
+    ...withoutLimits,
+    quotaBytes: oneOf(random, [28 * kib, 28 * kib, -1]),
+    autoCompactionRevisions: 3,
+    autoCompactionCheckMs: oneOf(random, [2_000, 5_000]),
+  },
   sources: [puts(80, { valueBytes: 400 })],
-  classes: [defragments, fullDisks, interruptsAfter(["alarmsChanged"])],
+  classes: [defragments, fullDisks, fullDisks, interruptsAfter(["alarmsChanged"])],
 });
 
 const slices: TopicOf = (random) => ({
@@ -146,13 +227,23 @@ const corruption: TopicOf = () => ({
 });
 
 /** These topics leave the assumptions of all others intact. */
-const combinable = [crashes, elections, snapshots, snapshots, leaseTimes, clocks, slices, maintenance] as const;
+const combinable = [
+  crashes,
+  elections,
+  snapshots,
+  snapshots,
+  leaseTimes,
+  leaseTimes,
+  clocks,
+  slices,
+  maintenance,
+] as const;
 /** A run has at most one of these. */
-const exclusive = [members, members, members, space, users, stateLoss] as const;
+const exclusive = [members, members, learners, releases, space, users, stateLoss] as const;
 
 /** Selects one or two topics. The settings of the second override those of the first. */
 export function generateTopics(random: Random): readonly Topic[] {
   if (withProbability(random, 2)) return [corruption(random)];
   const main = oneOf(random, [...combinable, ...exclusive])(random);
-  return withProbability(random, 60) ? [oneOf(random, combinable)(random), main] : [main];
+  return withProbability(random, 80) ? [oneOf(random, combinable)(random), main] : [main];
 }

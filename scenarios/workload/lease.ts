@@ -14,6 +14,8 @@ export interface LeaseOptions {
   readonly ttlSeconds: { readonly min: number; readonly max: number };
   /** Number of uses before the client leaves the lease. Absent: 3 to 10. */
   readonly uses?: { readonly min: number; readonly max: number };
+  /** True: keys are not attached in byte order. */
+  readonly keysUnordered?: boolean;
 }
 
 /** Positive, and larger than ids that users choose by hand. */
@@ -23,6 +25,8 @@ interface HeldLease {
   readonly id: string;
   usesLeft: number;
   keys: number;
+  /** Distance between the numbers of consecutive keys. */
+  readonly keyStep: number;
 }
 
 export const leases = (options: LeaseOptions): OperationSource => ({
@@ -36,6 +40,7 @@ export const leases = (options: LeaseOptions): OperationSource => ({
           id: String(firstLeaseId + call.callId),
           usesLeft: between(call.random, options.uses ?? { min: 3, max: 10 }),
           keys: 0,
+          keyStep: options.keysUnordered === true ? 61 : 1,
         };
         return { op: "leaseGrant", lease: held.id, ttlSeconds: between(call.random, options.ttlSeconds) };
       }
@@ -49,18 +54,19 @@ export const leases = (options: LeaseOptions): OperationSource => ({
 
 function useOf(held: HeldLease, call: CallContext): PlannedOperation {
   const lease = held.id;
+  const keyAt = (position: number): string => leasedKey(lease, (position * held.keyStep) % 99);
   // Half of the leases are left to expire after their last use.
   if (held.usesLeft <= 0 && withProbability(call.random, 50)) return { op: "leaseRevoke", lease };
   const choice = held.keys === 0 ? 0 : call.random.below(100);
   if (choice < 40) {
     held.keys += 1;
-    return { op: "put", key: leasedKey(lease, held.keys), value: uniqueValue(call), lease };
+    return { op: "put", key: keyAt(held.keys), value: uniqueValue(call), lease };
   }
   if (choice < 65) return { op: "leaseKeepAlive", lease };
   if (choice < 80) return { op: "leaseTimeToLive", lease, keys: true };
   if (choice < 92) return { op: "range", key: leasedKey(lease, 0), rangeEnd: leasedKey(lease, 99) };
   // A put without a lease detaches the key, so the key must survive the end of the lease.
-  return { op: "put", key: leasedKey(lease, 1 + call.random.below(held.keys)), value: uniqueValue(call) };
+  return { op: "put", key: keyAt(1 + call.random.below(held.keys)), value: uniqueValue(call) };
 }
 
 /** A key attached to a lease. All keys of one lease form a range of their own. */

@@ -6,6 +6,7 @@ import type {
   AlarmRecord,
   ClusterId,
   Input,
+  Member,
   MemberConfig,
   MemberId,
   MemberRecord,
@@ -23,7 +24,9 @@ import type { Watched } from "../invariants.ts";
 import type { Schedule } from "../schedule.ts";
 
 /** The part of a member that the simulator uses. */
-export interface SimMember extends Watched {
+export interface SimMember
+  extends Watched,
+    Pick<Member, "alarms" | "members" | "clusterVersion" | "counts" | "isApplying" | "identity"> {
   isRemoved(memberId: MemberId): boolean;
   /** Whether a step without inputs would continue reads. */
   readonly hasPostponed: boolean;

@@ -7,6 +7,7 @@ import {
   assert,
   type Input,
   type LogOperation,
+  type MemberConfig,
   type MemberEvent,
   type MemberId,
   type MemberStart,
@@ -50,6 +51,8 @@ export class MemberHost {
   processNumber = 0;
   member: SimMember | undefined;
   paused = false;
+  /** The release that the next process runs; undefined: the default. */
+  version: string | undefined;
   /** True once the member list has contained the name and URLs of this member. A real member then opens its port. */
   hasPublished = false;
   /** Whether the machine's member belongs to the cluster. */
@@ -90,6 +93,10 @@ export class MemberHost {
       syncMs: options.syncMs,
       schedule: (afterUs, kind, number, payload) => this.#schedule(afterUs, kind, number, payload),
     });
+  }
+
+  get config(): MemberConfig {
+    return this.#options.config;
   }
 
   get isUp(): boolean {
@@ -447,7 +454,8 @@ export class MemberHost {
 
   #identity(): MemberStart["identity"] {
     const { name, memberId, clusterId } = this.#options;
-    return { name, memberId, clusterId, clientUrls: [`http://${name}:2379`] };
+    const identity = { name, memberId, clusterId, clientUrls: [`http://${name}:2379`] };
+    return this.version === undefined ? identity : { ...identity, version: this.version };
   }
 
   #guard<Result>(body: () => Result): Result | undefined {

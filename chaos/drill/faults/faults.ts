@@ -103,7 +103,9 @@ async function make(fault: Fault, context: FaultContext, capabilities: Capabilit
         return { members: [name], detail: `its clock runs ${fault.ppm} ppm faster${roleNote(fault.target)}` };
       });
     case "interrupt":
-      return skipped("only the simulator sees the outputs of a member");
+    case "changeRelease":
+    case "enableDowngrade":
+      return skipped("only the simulator can make this fault");
     case "defragment":
       return skipped("the members of a drill are far from their quota", namesIn(fault.target));
     case "disarmAlarms":

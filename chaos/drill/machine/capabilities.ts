@@ -59,6 +59,8 @@ export function abilityOf(fault: Fault): Ability | undefined {
       return "manyChanges";
     case "healNetwork":
     case "interrupt":
+    case "changeRelease":
+    case "enableDowngrade":
     case "defragment":
     case "disarmAlarms":
     case "mendDisk":

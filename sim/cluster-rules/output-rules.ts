@@ -1,0 +1,91 @@
+/*
+ * Checks snapshot chunks, lease renewals and read answers against the state of their sender, at the moment they leave.
+ */
+import {
+  bytesOfId,
+  decodeLease,
+  type Input,
+  type LeaseId,
+  type MemberId,
+  type Output,
+  type PeerMessage,
+  type SnapshotChunk,
+} from "../../core/index.ts";
+import type { WatchedProcess } from "./watched-process.ts";
+
+/** Heartbeats wait behind the chunks on a link, so a transfer may have only a few unacknowledged ones. */
+const chunksInFlightMax = 8;
+
+export class OutputRules {
+  readonly #watched: WatchedProcess;
+  /** By transfer: the number of acknowledged chunks. */
+  readonly #acknowledged = new Map<number, number>();
+  /** By sender: the last renewal that it forwarded. */
+  readonly #renewals = new Map<MemberId, Extract<PeerMessage, { type: "leaseRenew" }>>();
+  #hadOtherVoters = false;
+
+  constructor(watched: WatchedProcess) {
+    this.#watched = watched;
+  }
+
+  afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
+    const hasOtherVoters = this.#watched.member.raft.configuration.voters.length > 1;
+    for (const input of inputs) {
+      if (input.type === "peerMessage") this.#noteReceived(input.message);
+      else if (input.type === "clientRequest" && hasOtherVoters && this.#hadOtherVoters)
+        this.#checkRead(input, outputs);
+    }
+    this.#hadOtherVoters = hasOtherVoters;
+    for (const output of outputs) {
+      if (output.type !== "sendMessage") continue;
+      const { message } = output;
+      if (message.type === "snapshotChunk") this.#checkChunk(message);
+      else if (message.type === "leaseRenewReply" && (message.ttlSeconds ?? 0) > 0) {
+        const renewal = this.#renewals.get(message.to);
+        if (renewal?.callId === message.callId && renewal.incarnation === message.incarnation) {
+          this.#checkRenewed(renewal.leaseId);
+        }
+      }
+    }
+  }
+
+  #noteReceived(message: PeerMessage): void {
+    if (message.type === "leaseRenew") this.#renewals.set(message.from, message);
+    if (message.type !== "snapshotChunkReply") return;
+    const { transferId, nextChunk } = message;
+    this.#acknowledged.set(transferId, Math.max(nextChunk, this.#acknowledged.get(transferId) ?? 0));
+  }
+
+  /** Without lease reads, only a round trip that begins after the request proves that no newer leader exists. */
+  #checkRead({ request, requestId }: Extract<Input, { type: "clientRequest" }>, outputs: readonly Output[]): void {
+    const needsQuorum = request.type === "leaseTimeToLive" || (request.type === "range" && !request.serializable);
+    if (!needsQuorum || this.#watched.config.leaseReads) return;
+    if (!outputs.some((output) => output.type === "reply" && output.requestId === requestId && output.reply.ok)) return;
+    this.#watched.fail("answer-without-quorum", `it answered a ${request.type} request without asking another voter`);
+  }
+
+  #checkChunk({ snapshotIndex, snapshotTerm, chunk, transferId }: SnapshotChunk): void {
+    const { member, fail } = this.#watched;
+    const term = member.raft.termAt(snapshotIndex) ?? snapshotTerm;
+    if (snapshotIndex > member.appliedIndex || term !== snapshotTerm) {
+      const truth = `it has applied ${member.appliedIndex} entries, and that entry has term ${term}`;
+      fail(
+        "snapshot-mislabelled",
+        `its snapshot claims to end at entry ${snapshotIndex} of term ${snapshotTerm}; ${truth}`,
+      );
+    }
+    if (chunk >= (this.#acknowledged.get(transferId) ?? 0) + chunksInFlightMax) {
+      fail("snapshot-floods-link", `it sent more than ${chunksInFlightMax} snapshot chunks without an acknowledgement`);
+    }
+  }
+
+  /** The next leader continues from the stored time, so a renewal must have reset it. */
+  #checkRenewed(leaseId: LeaseId): void {
+    const stored = this.#watched.backend.get("lease", bytesOfId(leaseId));
+    if (stored === undefined) return;
+    const { remainingTtlSeconds, ttlSeconds } = decodeLease(stored);
+    if (remainingTtlSeconds === 0 || remainingTtlSeconds >= ttlSeconds) return;
+    const text = `it renewed lease ${leaseId} for ${ttlSeconds} s, but its checkpoint leaves ${remainingTtlSeconds} s`;
+    this.#watched.fail("renewal-not-replicated", text);
+  }
+}
