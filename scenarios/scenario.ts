@@ -92,15 +92,15 @@ export interface Scenario {
  * The length of a short run, and the parts of the scenario that it replaces. Quiet times between faults are shorter
  * (swarm.ts), and clients make fewer calls, in bursts (workload/mix.ts).
  */
-export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "checks">> {
+export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "workload" | "faults">> {
   readonly safetyMs: number;
 }
 
 /** Short runs of this length in 19 of 20 seeds. */
 export const inMostSeeds =
-  (safetyMs: number) =>
+  (safetyMs: number, parts?: Omit<ShortRun, "safetyMs">) =>
   (random: Random): ShortRun | undefined =>
-    withProbability(random, 95) ? { safetyMs } : undefined;
+    withProbability(random, 95) ? { safetyMs, ...parts } : undefined;
 
 /** Gives a scenario literal its type. */
 export const scenario = (definition: Scenario): Scenario => definition;

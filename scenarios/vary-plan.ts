@@ -65,7 +65,6 @@ const lasting: readonly FaultName[] = [
   "promoteMember",
   "changeMembers",
   "damageLog",
-  "flipValue",
   "changeRelease",
   "enableDowngrade",
 ];
@@ -85,8 +84,8 @@ function keptFaults(faults: readonly PlannedFault[], atMs: number): readonly Pla
 
 function fitsAfter(kept: readonly PlannedFault[], plan: Plan, { config }: GenerationContext) {
   const has = (isMatch: (fault: Fault) => boolean): boolean => kept.some(({ fault }) => isMatch(fault));
-  // See disk/one-state-loss.ts, and the topic `corruption` in mixed/topics.ts.
-  const mayStop = !has(({ fault }) => fault === "wipeDisk" || fault === "restoreDisk" || fault === "flipValue");
+  // See disk/one-state-loss.ts.
+  const mayStop = !has(({ fault }) => fault === "wipeDisk" || fault === "restoreDisk");
   // See clock/visible-pauses.ts.
   const mayPause = !config.leaseReads || !has((fault) => fault.fault === "clockJump" && fault.byMs < 0);
   const hasOperator = needsOperator(plan);

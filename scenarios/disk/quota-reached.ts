@@ -43,6 +43,6 @@ export default scenario({
     ...repeatFault(isolation, context, { quietMs: 9_000, lengthMs: 2_000 }),
   ],
   durationMs: { sim: [15_000, 30_000], real: 24_000 },
-  shortRun: inMostSeeds(8_000),
+  shortRun: inMostSeeds(8_000, { workload: standardWorkload({ operationsPerSecond: 250 }) }),
   checks: standardChecks,
 });

@@ -25,22 +25,19 @@ export function generateShortRun(random: Random): ShortRun {
     Object.assign(cluster, topic.cluster);
   }
   const lengthMs = between(random, { min: 8, max: 18 }) * timers.tickMs * timers.electionTicks;
-  const checks = topics.at(-1)?.checks;
   return {
     safetyMs: Math.max(lengthMs, ...topics.map(({ safetyMsMin = 0 }) => safetyMsMin)),
     cluster,
     workload: workloadOf(topics, random.fork("workload")),
     faults: (context) => faultsOf(topics, context),
-    ...(checks === undefined ? undefined : { checks }),
   };
 }
 
 function workloadOf(topics: readonly Topic[], random: Random): Workload {
   const operationsPerSecond = oneOf(random, [12, 20, 35]);
-  const kind = topics.at(-1)?.workload;
-  if (kind === "users") return usersAndRights({ operationsPerSecond });
+  if (topics.some(({ hasUsers }) => hasUsers)) return usersAndRights({ operationsPerSecond });
   const own = topics.flatMap(({ sources = [] }) => sources);
-  const sources = kind === "sources" ? own : [...own, ...combinedSources];
+  const sources = [...own, ...combinedSources];
   const workload = combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });
   if (withProbability(random, 50)) return workload;
   // Most clients stay with their member, so that it gets requests while it is isolated and right after a restart.
@@ -52,7 +49,7 @@ function workloadOf(topics: readonly Topic[], random: Random): Workload {
 
 function faultsOf(topics: readonly Topic[], context: GenerationContext): readonly PlannedFault[] {
   // The first leader is elected after one to two election timeouts. Root then needs time to create the users.
-  const setupMs = topics.at(-1)?.workload === "users" ? 2_000 : 0;
+  const setupMs = topics.some(({ hasUsers }) => hasUsers) ? 2_000 : 0;
   const fromMs = setupMs + electionMsOf(context) + context.random.fork("first").below(2 * electionMsOf(context));
   const classes = topics.flatMap((topic) => topic.classes ?? []);
   let faults: readonly PlannedFault[] = denseFaults(context, { fromMs, classes, isAllowed: () => true });

@@ -2,10 +2,12 @@
  * The topics of short runs. A feature shows its bugs only if settings, operations and faults fit together: a snapshot
  * needs a short log, writes, and a follower that is away. Independent random choices rarely give all three in a hundred
  * operations, so a topic selects them together.
+ *
+ * No topic flips a stored value: a compaction or a snapshot may hide it, and no check of client results would apply.
  */
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
 import { withOneStateLoss } from "../disk/one-state-loss.ts";
-import { mayStopMember, type PlannedFault } from "../faults.ts";
+import type { PlannedFault } from "../faults.ts";
 import { membershipChanges } from "../membership/random-changes.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Scenario } from "../scenario.ts";
@@ -36,13 +38,12 @@ export interface Topic {
   readonly config?: Partial<MemberConfig>;
   readonly cluster?: Partial<Pick<Scenario["cluster"], "voters" | "spares" | "memberConfig">>;
   readonly sources?: readonly OperationSource[];
-  /** Replaces the mix of all operations: users with rights, or only the `sources`. */
-  readonly workload?: "users" | "sources";
+  /** True: users with rights replace the mix of all operations. */
+  readonly hasUsers?: boolean;
   readonly classes?: readonly FaultClass[];
   /** Adds or removes faults that depend on each other. */
   readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
   readonly safetyMsMin?: number;
-  readonly checks?: readonly string[];
 }
 type TopicOf = (random: Random) => Topic;
 
@@ -67,7 +68,7 @@ const returnsToSlowLeader: FaultClass = {
   name: "returnsToSlowLeader",
   generate: ({ fromMs, untilMs }, context) => [
     at(fromMs).isolate("follower"),
-    at(untilMs).interrupt({ after: "appendSent", by: "slowDisk", forMs: electionMsOf(context) }),
+    at(untilMs).interrupt({ after: "appendSent", by: "slowDisk", forMs: 2 * electionMsOf(context) }),
     at(untilMs + context.random.below(electionMsOf(context))).healNetwork(),
   ],
 };
@@ -93,6 +94,8 @@ const snapshots: TopicOf = (random) => ({
     snapshotCatchUpEntries: oneOf(random, [0, 0, 2]),
     snapshotChunkBytes: oneOf(random, [128, 512, 4 * kib]),
   },
+  // Five voters still commit while one is away and the disk of another is slow.
+  cluster: { voters: [3, 3, 5] },
   classes: [oneOf(random, [isolation, kills, clogs]), returnsToSlowLeader, interruptsAfter(snapshotMoments)],
 });
 
@@ -103,7 +106,12 @@ const snapshots: TopicOf = (random) => ({
 export const mayCheckpoint = (name: string): boolean => name !== "n1";
 
 const leaseTimes: TopicOf = (random) => ({
-  config: { ...withoutLimits, leaseCheckpointMs: oneOf(random, [100, 300]), leaseCheckMs: 100 },
+  config: {
+    ...withoutLimits,
+    leaseCheckpointMs: oneOf(random, [100, 300]),
+    leaseCheckMs: 100,
+    keysPerStepMax: oneOf(random, [1, 1_000]),
+  },
   cluster: {
     memberConfig: (own, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) && withProbability(own, 80) }),
   },
@@ -184,9 +192,10 @@ const space: TopicOf = (random) => ({
     ...withoutLimits,
     quotaBytes: oneOf(random, [28 * kib, 28 * kib, -1]),
     autoCompactionRevisions: 3,
-    autoCompactionCheckMs: oneOf(random, [2_000, 5_000]),
+    autoCompactionCheckMs: oneOf(random, [1_500, 3_000]),
+    compactionEntriesPerTickMax: 1_000,
   },
-  sources: [puts(80, { valueBytes: 400 })],
+  sources: [puts(80, { valueBytes: 250 })],
   classes: [defragments, fullDisks, fullDisks, interruptsAfter(["alarmsChanged"])],
 });
 
@@ -206,7 +215,7 @@ const maintenance: TopicOf = (random) => ({
   },
 });
 
-const users: TopicOf = () => ({ workload: "users", safetyMsMin: 8_000 });
+const users: TopicOf = () => ({ hasUsers: true, safetyMsMin: 8_000 });
 
 const stateLoss: TopicOf = () => ({
   sources: [puts(40)],
@@ -214,16 +223,14 @@ const stateLoss: TopicOf = () => ({
   safetyMsMin: 12_000,
 });
 
-/** As maintenance/silent-corruption.ts. No member stops: the flipped value is so new that a crash could undo it. */
-const corruption: TopicOf = () => ({
-  config: { corruptCheckMs: 500, snapshotEntries: 1_000_000, autoCompactionRevisions: 0, autoCompactionPeriodMs: 0 },
-  workload: "sources",
-  sources: [puts(1)],
-  editFaults: (faults, { random, safetyMs }) => [
-    ...faults.filter(({ fault }) => !mayStopMember(fault)),
-    at(between(random, { min: safetyMs >> 1, max: safetyMs - 1 })).flipValue(oneOf(random, ["leader", "follower"])),
-  ],
-  checks: ["corruption"],
+/** Members give up on requests before their clients do. */
+const overload: TopicOf = (random) => ({
+  config: {
+    proposalsMax: oneOf(random, [1, 2, 4]),
+    applyLagEntriesMax: 3,
+    requestTimeoutMs: oneOf(random, [400, 1_200]),
+  },
+  classes: [isolation, slowDisks],
 });
 
 /** These topics leave the assumptions of all others intact. */
@@ -239,11 +246,10 @@ const combinable = [
   maintenance,
 ] as const;
 /** A run has at most one of these. */
-const exclusive = [members, members, learners, releases, space, users, stateLoss] as const;
+const exclusive = [members, members, learners, releases, space, users, stateLoss, overload] as const;
 
 /** Selects one or two topics. The settings of the second override those of the first. */
 export function generateTopics(random: Random): readonly Topic[] {
-  if (withProbability(random, 2)) return [corruption(random)];
   const main = oneOf(random, [...combinable, ...exclusive])(random);
   return withProbability(random, 80) ? [oneOf(random, combinable)(random), main] : [main];
 }

@@ -104,10 +104,10 @@ describe("over some seeds mixed-everything", () => {
     for (const plan of plans) expect(checkPlan(plan)).toMatchObject({ ok: true });
   });
 
-  test("contains every fault", () => {
+  test("contains every fault except those that would leave nothing to check", () => {
     const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault as string)));
     // Healing only a quorum belongs to the end of a run and is not a planned fault.
-    const never = ["healCore"];
+    const never = ["flipValue", "healCore"];
     expect(Object.keys(faultMeanings).filter((name) => !made.has(name))).toEqual(never);
   });
 
