@@ -159,6 +159,7 @@ export class Reads {
     this.#gathering = takeExpired(this.#gathering, expiresMs, expired);
     if (this.#round !== undefined) {
       const reads = takeExpired(this.#round.reads, expiresMs, expired);
+      if (reads.length === 0) this.#raft.cancelRead(this.#round.context);
       if (reads !== this.#round.reads) this.#round = reads.length === 0 ? undefined : { ...this.#round, reads };
     }
     this.#proven = this.#proven
