@@ -29,7 +29,7 @@ export class Interrupts {
     this.#waiting.push({ interrupt, momentsLeft: interrupt.count });
   }
 
-  /** Drops all faults and repairs that have not happened yet. */
+  /** Drops all faults and repairs that have not happened yet, except the repairs of slow disks. */
   cancel(): void {
     this.#waiting = [];
     this.#cancellations += 1;
@@ -65,7 +65,9 @@ export class Interrupts {
       host.killWithinStep({ afterOutputs, powerLoss: fault.powerLoss });
       world.record("kill", host, "");
     } else this.#makeLater(delayMs, fault);
-    this.#makeLater(delayMs + forMs, repair);
+    // A slow leader outside of a healed quorum would stay in office and delay every write.
+    if (by === "slowDisk") world.later(delayMs + forMs, () => world.makeFault(repair));
+    else this.#makeLater(delayMs + forMs, repair);
   }
 
   #makeLater(afterMs: number, fault: Fault): void {

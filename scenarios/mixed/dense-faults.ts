@@ -22,7 +22,7 @@ export interface DenseOptions {
   readonly isAllowed: (planned: PlannedFault) => boolean;
 }
 
-/** Returns faults from `fromMs` on. Repairs may lie beyond the safety phase, whose end repairs everything. */
+/** Returns faults from `fromMs` on. The caller drops those that lie beyond the safety phase. */
 export function denseFaults(context: GenerationContext, options: DenseOptions): PlannedFault[] {
   const random = context.random.fork("dense");
   const classes: readonly [FaultClass, ...FaultClass[]] = [
@@ -44,7 +44,20 @@ export function denseFaults(context: GenerationContext, options: DenseOptions): 
   };
   addSequence(options.fromMs, oneOf(random, [1, 2, 4]) * electionMs);
   if (withProbability(random, 50)) addSequence(options.fromMs + random.below(3 * electionMs), 6 * electionMs);
-  return faults;
+  return withWorkingQuorum(faults, context);
+}
+
+/**
+ * The end of the safety phase may heal only a quorum, which must then make progress. A leader outside of it prevents that
+ * if its disk is slow. Without pre-vote and check-quorum, so does a member that keeps only some of its links.
+ */
+function withWorkingQuorum(faults: readonly PlannedFault[], { safetyMs, config }: GenerationContext): PlannedFault[] {
+  const lastMs = safetyMs - 1;
+  const inTime = faults.map(({ atMs, fault }) => ({
+    atMs: fault.fault === "slowDisk" ? Math.min(atMs, lastMs) : atMs,
+    fault,
+  }));
+  return config.preVote && config.checkQuorum ? inTime : [...inTime, at(lastMs).healNetwork()];
 }
 
 /** Shorter than a round trip, shorter than an election, or long enough for another leader to commit entries. */
