@@ -24,7 +24,6 @@ import { expectSame } from "./rules/expect.ts";
 
 /** @param leader serves the calls about the time of a lease */
 export function call(member: StoreMember, step: CallStep, leader: StoreMember): void {
-  if (hasMismatchedOperand(step.operation)) return;
   const operation = resolve(member, step.operation);
   if (operation.op === "login") {
     member.logins.begin(operation);
@@ -89,14 +88,6 @@ export function mayWatch(member: StoreMember, step: WatchOptions & Caller): bool
     refusalOfWatch(member.machine.auth, caller, keyRangeOf(step)),
   );
 }
-
-/** A plan can ask to compare a number with the last seen value, which no request can express. */
-const hasMismatchedOperand = (operation: StepOperation): boolean =>
-  operation.op === "txn" &&
-  (operation.compares.some(
-    ({ target, operand }) => target !== "value" && typeof operand === "object" && operand.lastSeen === "value",
-  ) ||
-    [...operation.success, ...operation.failure].some(hasMismatchedOperand));
 
 /** Fills in the parts of an operation that depend on the state. */
 function resolve(

@@ -39,7 +39,7 @@ const absoluteRange: Shape = (value, place) =>
     ? { place: `${place}.revisionBack`, problem: "is not allowed in a filtered range", remedy: "write revision" }
     : byTag("op", { range: ofCluster })(value, place);
 
-const operation = byTag("op", {
+const anyOperation = byTag("op", {
   ...operationShapes,
   compact: either(
     { yes: objectOf({ op, revision: positive }), no: ofCluster },
@@ -78,6 +78,22 @@ const operation = byTag("op", {
   downgrade: objectOf({ op, minor }),
   endDowngrade: objectOf({ op }),
 });
+
+/** Refuses, at any depth, the two things that the shapes of a cluster plan accept but the model cannot execute. */
+const executable: Shape = (value, place) => {
+  if (!isRecord(value)) return undefined;
+  const { lease: id, target, operand } = value;
+  if (typeof id === "string" && id.startsWith("0"))
+    return { place: `${place}.lease`, problem: "begins with a zero", remedy: "remove the leading zeros" };
+  if (isRecord(operand) && operand["lastSeen"] === "value" && target !== "value") {
+    return { place: `${place}.operand`, problem: "compares a value with a number", remedy: "write the target value" };
+  }
+  return ["compares", "success", "failure"]
+    .map((field) => listOf(executable)(value[field] ?? [], `${place}.${field}`))
+    .find((issue) => issue !== undefined);
+};
+
+const operation: Shape = (value, place) => anyOperation(value, place) ?? executable(value, place);
 
 const ofMember = { step: name, member: oneOfTexts(memberNames) };
 const ofStream = { ...ofMember, stream: positive };

@@ -1,5 +1,5 @@
 /*
- * Compares a result of core with that of the model, and describes the first difference.
+ * Names the rules, compares a result of core with that of the model, and describes the first difference.
  */
 import { isRecord } from "../../../scenarios/shape.ts";
 import { BrokenRule } from "../../steps/small-scope.ts";

@@ -57,6 +57,7 @@ test.each([
   [{ step: "crash", member: "n3" }, "step.member"],
   [{ step: "tick", ms: 0 }, "step.ms"],
   [call({ op: "leaseRevoke", lease: "x" }), "step.operation.lease"],
+  [call(txn({ ...put("a"), lease: "01" })), "step.operation.success[0].lease"],
 ])("the invalid step %j is refused at %s", (step, place) => {
   expect(storeScope.stepShape(step, "step")?.place).toBe(place);
 });
