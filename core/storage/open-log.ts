@@ -80,6 +80,7 @@ function newLog({ applied, identity, config, segments }: LogOpening): OpenedLog 
     };
   }
   const { store, operations } = createLog(identity, config, segments);
+  store.persisted({ sequence: 0, offset: 0 });
   return {
     ok: true,
     store,
@@ -101,6 +102,8 @@ function oldLog(opening: LogOpening): OpenedLog | Refused {
   }
   const wrong = refusalOf(opening, recovered);
   if (wrong !== undefined) return wrong;
+  // Otherwise the second write would state that the first is durable, and a crash during both would look like damage.
+  recovered.store.persisted(recovered.store.end);
   const log = { ...recovered, isDamaged: false };
   const found =
     applied.index === log.base.index ? log.base.term : log.entries.at(applied.index - log.base.index - 1)?.term;
