@@ -8,8 +8,8 @@
  * Source: Viewstamped Replication Revisited §4.3.
  */
 import { reached } from "../../coverage/reached.ts";
-import { indexOf, type MemberId, noIndex, noTerm } from "../../ids.ts";
-import { membersOf, votersOf } from "../cluster-configuration.ts";
+import { indexOf, type MemberId, noIndex, noTerm, type Term } from "../../ids.ts";
+import { isSameConfiguration, membersOf, votersOf } from "../cluster-configuration.ts";
 import { withRegistration } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
 import type { Append, AppliedConfiguration, Configuration, HelloReply, RegisterReply } from "../message.ts";
@@ -49,6 +49,10 @@ export function tickRecovery(state: MemberState, procedure: RecoveryProcedure): 
   // A checking member asks all voters, even after enough have answered: each answer may reveal a loss.
   if (state.recovery.procedure !== undefined && (isChecking || missingVoters(state, procedure) > 0))
     askAll(state, procedure);
+  else if (!isChecking && !containsChange(state, procedure, procedure)) {
+    // A voter may apply the change later. Its answer then shows that its log is sufficient.
+    for (const id of votersToAsk(state, procedure)) if (id !== state.id) ask(state, procedure, id);
+  }
 }
 
 /**
@@ -95,9 +99,33 @@ function learnConfiguration(state: MemberState, procedure: RecoveryProcedure, ap
   if (procedure.applied === undefined || applied.index > procedure.applied.index) procedure.applied = applied;
 }
 
+/**
+ * Records the least up-to-date log that is known to contain the entry of the newest reported configuration.
+ *
+ * @param lastTerm at least the term of the last entry that the sender has applied
+ */
+function recordChange(
+  procedure: RecoveryProcedure,
+  { index, configuration }: AppliedConfiguration,
+  lastTerm: Term,
+): void {
+  const { applied, change } = procedure;
+  if (applied === undefined || !isSameConfiguration(configuration, applied.configuration)) return;
+  const reported = { configuration, lastIndex: index, lastTerm };
+  const isFirst = change === undefined || !isSameConfiguration(configuration, change.configuration);
+  if (isFirst || isAtLeastAsUpToDate(change, reported)) procedure.change = reported;
+}
+
+/** Whether a log is known to contain the membership changes that this member has only heard of (counterexample 6). */
+function containsChange(state: MemberState, procedure: RecoveryProcedure, log: LogEnd): boolean {
+  if (procedure.change === undefined || isAtLeastAsUpToDate(log, procedure.change)) return true;
+  return isSameConfiguration(newestConfiguration(state, procedure), state.cluster.configuration);
+}
+
 export function handleHelloReply(state: MemberState, procedure: RecoveryProcedure, message: HelloReply): void {
   if (message.incarnation !== state.incarnation || provesDivergence(state, message)) return;
   learnConfiguration(state, procedure, message.applied);
+  recordChange(procedure, message.applied, message.term);
   // Once a loss is known, only the configuration of later answers matters.
   if (state.recovery.status !== "checking") return;
   addRegistrations(state, message.registrations, message.applied);
@@ -127,6 +155,7 @@ export function handleRegisterReply(state: MemberState, message: RegisterReply):
   learnConfiguration(state, procedure, message.applied);
   addRegistrations(state, message.registrations, message.applied);
   reached("recovery/two-members-at-once", procedure.alsoRecovering.size > 0);
+  recordChange(procedure, message.applied, message.lastTerm);
   procedure.alsoRecovering.delete(message.from);
   if (message.term > procedure.highestTerm) procedure.highestTerm = message.term;
   // Learners do not count. A learner's log can be ahead of every voter's, and then no candidate would get this vote.
@@ -165,6 +194,7 @@ function maybeRegistered(state: MemberState, procedure: RecoveryProcedure): void
  * of the voters that registered it, and of its own log only the committed part (counterexample 4).
  */
 export function isUpToDate(state: MemberState, procedure: RecoveryProcedure, candidate: LogEnd): boolean {
+  if (!containsChange(state, procedure, candidate)) return false;
   return (
     missingVoters(state, procedure) === 0 &&
     isAtLeastAsUpToDate(candidate, procedure) &&

@@ -6,8 +6,8 @@ import type { MemberConfig } from "../../config.ts";
 import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../../ids.ts";
 import type { ClusterConfiguration } from "../cluster-configuration.ts";
 import type { Leadership } from "../leadership.ts";
-import type { RaftLog } from "../log.ts";
-import type { AppliedConfiguration, ImmediateMessage, RaftMessage, Registration } from "../message.ts";
+import type { LogEnd, RaftLog } from "../log.ts";
+import type { AppliedConfiguration, Configuration, ImmediateMessage, RaftMessage, Registration } from "../message.ts";
 
 /** What recovery uses of the Raft state. */
 export interface MemberState {
@@ -63,6 +63,8 @@ export class RecoveryProcedure {
   ticks = 0;
   /** Other voters that answered in the current status and round. */
   answered: Set<MemberId> = new Set();
+  /** A log that is at least as up to date as this contains the entry of that configuration (counterexample 6). */
+  change: (LogEnd & { readonly configuration: Configuration }) | undefined;
   /** Registration round, from 0. Counterexample 5 needs at least two. */
   round = 0;
   /** Voters that answered the previous round. */
