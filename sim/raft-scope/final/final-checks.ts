@@ -74,6 +74,10 @@ function checkRequests(cluster: Cluster, leader: Member): void {
   const members = cluster.members.filter(({ id }) => isListed(leader.state.configuration, id));
   for (const member of members) {
     const { reads } = history.of(member.id);
+    if (member !== leader) {
+      cluster.read(member);
+      cluster.network.inFlight = [];
+    }
     // A follower repeats the reads whose request to the leader was lost. A leader has lost none.
     for (const readContext of member === leader ? [] : [...reads.keys()]) {
       cluster.request(member, { type: "read", readContext });

@@ -2,11 +2,10 @@
  * Waits until a cluster without new faults works again.
  */
 
-import type { MemberId } from "../../../core/raft-only.ts";
 import { BrokenRule } from "../../steps/small-scope.ts";
-import { LimitReached } from "../failure.ts";
-import { hasMajority, isListed } from "../member/configuration.ts";
+import { isListed } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
+import { checkRecoveryIsPossible } from "../rules/limits.ts";
 import type { Cluster } from "../world/cluster.ts";
 import { runRounds, settle } from "../world/rounds.ts";
 
@@ -27,9 +26,10 @@ export function runUntilWorking(cluster: Cluster, cutOff: readonly Member[] = []
     if (cluster.setup.recovery && round % 10 === 3) reconnect(cluster);
     runRounds(cluster, 1);
     const { leader } = cluster;
-    if (round % 20 === 19) checkRecoveryIsPossible(cluster);
+    if (round % 20 === 19) checkRecoveryIsPossible(members, history);
     if (leader === undefined || cutOff.includes(leader)) continue;
-    if (history.committedCommands.size === commandsBefore) {
+    // A restored sole voter can compare its log only once the cluster has as many entries.
+    if (history.committedCommands.size === commandsBefore || round % 10 === 9) {
       cluster.write(leader);
       settle(cluster);
     }
@@ -68,16 +68,5 @@ function reconnect(cluster: Cluster): void {
     for (const other of cluster.members) {
       if (other !== member && other.process !== undefined) cluster.request(member, { type: "connect", to: other.id });
     }
-  }
-}
-
-/** Recovering members cannot register each other, so they wait forever if they are a majority. */
-function checkRecoveryIsPossible({ members, history }: Cluster): void {
-  const isMissing = (id: MemberId): boolean => history.of(id).member.mayLackState || history.of(id).member.isStopped;
-  for (const { configuration } of [history.state, ...members.map(({ state }) => state)]) {
-    if (configuration.voters.length === 1 && members.some(({ ownHistory }) => ownHistory !== undefined)) continue;
-    if (!members.some(({ mayLackState }) => mayLackState)) return;
-    if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
-      throw new LimitReached("a majority of the voters has lost state");
   }
 }

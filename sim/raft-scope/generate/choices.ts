@@ -1,6 +1,7 @@
 /*
  * Random choices of members, messages and changes that fit the current state of a cluster. They never change the cluster.
  */
+
 import type { Random } from "../../../core/raft-only.ts";
 import { oneOf, someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { slotOfName } from "../member/configuration.ts";

@@ -23,6 +23,51 @@ export function* restart(choose: Choices, member = choose.oftenLeading()): Itera
   yield { step: "start", member };
 }
 
+/** The member connects to the others, as a real one does when it starts. */
+export function* connectAll({ cluster }: Choices, member: string): Iterable<RaftStep> {
+  for (const { name, process } of cluster.members)
+    if (process !== undefined && name !== member) yield { step: "connect", member, to: name };
+}
+
+export const deliverAll = ({ cluster }: Choices, member: string): RaftStep[] =>
+  cluster.network.inFlight
+    .filter(({ to }) => to.name === member)
+    .map(({ type, from }) => ({ step: "deliver", type, from: from.name, to: member, skip: 0 }));
+
+/** A leader handles its messages and then loses its quorum, all in one step. */
+export function* deposeInOneStep(choose: Choices): Iterable<RaftStep> {
+  if (!choose.cluster.config.checkQuorum) return;
+  const member = choose.leading();
+  const deliveries = deliverAll(choose, member);
+  const ticks = 2 * choose.cluster.config.electionTicks;
+  yield { step: "batch", member, inputs: deliveries.length + ticks };
+  yield* deliveries;
+  yield { step: "tick", member, ticks };
+}
+
+/** Members join and leave. Then a member starts from a disk that may not know it, next to new members that know nothing. */
+export function* missChanges(choose: Choices): Iterable<RaftStep> {
+  const { cluster } = choose;
+  yield* elect(choose);
+  const member = choose.running(cluster.leader?.name);
+  const losesState = cluster.setup.recovery && choose.below(3) > 0;
+  if (losesState) {
+    yield { step: "copyDisk", member };
+    yield choose.write(choose.leading());
+    yield { step: "run", ticks: 2 + choose.below(3) };
+  }
+  if (choose.below(2) === 0) yield { step: "partition", members: [choose.running(cluster.leader?.name)] };
+  const spare = choose.find(({ incarnations }) => incarnations.length === 0)?.name;
+  if (spare !== undefined)
+    yield { step: "change", member: choose.leading(), changes: [{ change: "addVoter", member: spare }] };
+  if (choose.below(2) === 0) yield choose.change(choose.leading());
+  yield { step: "settle" };
+  yield losesState ? { step: "restoreDisk", member, back: 0 } : { step: "crash", member, seed: 0 };
+  yield { step: "heal" };
+  yield* startAll(choose);
+  if (cluster.setup.recovery) yield* connectAll(choose, member);
+}
+
 /** A member is cut off while the others continue. If it leads, it gets entries that will be replaced. */
 export function* fallBehind(choose: Choices, member = choose.oftenLeading()): Iterable<RaftStep> {
   yield { step: "partition", members: choose.below(4) === 0 ? [member, choose.running(member)] : [member] };
@@ -81,8 +126,13 @@ export function* restoreSoleVoter(choose: Choices): Iterable<RaftStep> {
     yield { step: "settle" };
     yield* startAll(choose);
     yield { step: "run", ticks: 1 };
+    if (choose.below(8) === 0) {
+      yield* restart(choose, member);
+      yield* connectAll(choose, member);
+      yield* elect(choose);
+    }
   }
-  for (let count = choose.below(3); count > 0; count--) {
+  for (let count = oneOf(choose.random, [0, 0, 1, 2]); count > 0; count--) {
     yield { step: "transfer", member: choose.leading(), to: choose.running() };
     yield { step: "settle" };
   }
@@ -97,7 +147,7 @@ export function* restoreSoleVoter(choose: Choices): Iterable<RaftStep> {
 function* leadAlone(choose: Choices, member: string): Iterable<RaftStep> {
   for (let count = 0; count < 10 && choose.cluster.members[slotOfName(member)]?.isLeader === false; count++)
     yield { step: "tick", member, ticks: 2 };
-  for (let count = choose.below(6); count > 0; count--) {
+  for (let count = oneOf(choose.random, [0, 1, 1, 2, 4, 6]); count > 0; count--) {
     yield oneOf<RaftStep>(choose.random, [
       choose.write(member),
       choose.write(member),
@@ -106,7 +156,10 @@ function* leadAlone(choose: Choices, member: string): Iterable<RaftStep> {
     ]);
     yield { step: "sync", member, writes: 3 };
   }
-  for (const { name } of choose.cluster.members.slice(0, 3))
-    if (choose.below(name === member ? 2 : 4) === 0) yield* restart(choose, name);
+  const { members } = choose.cluster;
+  // Members that restart no longer know what n1 has acknowledged.
+  for (const { name } of members.slice(0, oneOf(choose.random, [0, 0, 1, 1, 1, 2, 3]))) yield* restart(choose, name);
   yield { step: "heal" };
+  yield { step: "read", member: choose.running(member) };
+  if (choose.below(2) === 0) yield* connectAll(choose, member);
 }

@@ -36,9 +36,9 @@ export function generateActions({ random, cluster: { setup } }: Choices): Weight
     maybe((choose) => choose.message("duplicate"), 3, 10),
     maybe((choose) => choose.message("redeliver"), 2, 6),
     maybe((choose) => ({ step: "batch", member: choose.oftenLeading(), inputs: 2 + choose.below(6) }), 3, 12),
-    maybe((choose) => ({ step: "compact", member: choose.oftenLeading() }), 2, 6),
+    maybe(compact, 2, 10),
     maybe(sendEntries, 1, 4),
-    maybe((choose) => toOther(choose, "sendSnapshot", choose.leading()), 0, 2),
+    maybe((choose) => toOther(choose, "sendSnapshot", choose.leading()), 1, 3),
     maybe((choose) => toOther(choose, "transfer", choose.leading()), 1, 3),
     maybe((choose) => ({ step: "pause", member: choose.leading(), ticks: 1 + choose.below(10) }), 0, 1),
     maybe(crash, 1, 3),
@@ -47,7 +47,7 @@ export function generateActions({ random, cluster: { setup } }: Choices): Weight
     ...(setup.recovery
       ? [maybe(connect, 2, 8), always((choose) => ({ step: "copyDisk", member: choose.running() }), 1)]
       : []),
-    ...(setup.logFormat ? [always(probe, 2, 5)] : []),
+    ...(setup.logFormat ? [always(probe, 3, 8), maybe(compact, 6)] : []),
   ].filter(({ weight }) => weight > 0);
 }
 
@@ -78,6 +78,8 @@ const timeout: Action = (choose) => ({
   member: choose.running(),
   ticks: choose.cluster.config.electionTicks,
 });
+
+const compact: Action = (choose) => ({ step: "compact", member: choose.oftenLeading() });
 
 const read: Action = (choose) => ({ step: "read", member: choose.oftenLeading() });
 

@@ -1,14 +1,15 @@
 /*
  * Generates the setup of a run. Limits are often tiny, so that a few entries reach them.
  */
+
 import type { Random } from "../../../core/raft-only.ts";
 import { oneOf, withProbability } from "../../../scenarios/random-values.ts";
 import { finalChecks, memberNames, type RaftSetup } from "../plan/setup.ts";
 
 export function generateSetup(random: Random): RaftSetup {
   const hasSpares = withProbability(random, 45);
-  const voters = hasSpares ? oneOf(random, [1, 1, 2, 3, 3, 4]) : oneOf(random, [2, 3, 3, 3, 3, 4, 4, 5]);
-  const learners = voters < 5 ? oneOf(random, [0, 0, 0, 1]) : 0;
+  const voters = hasSpares ? oneOf(random, [1, 1, 1, 2, 3, 3, 4]) : oneOf(random, [2, 3, 3, 3, 3, 4, 4, 5]);
+  const learners = voters < 5 ? oneOf(random, [0, 0, 1]) : 0;
   const leaseReads = withProbability(random, 15);
   const clocks = leaseReads || withProbability(random, 5);
   return {
@@ -17,8 +18,8 @@ export function generateSetup(random: Random): RaftSetup {
     spares: hasSpares ? Math.min(3, memberNames.length - voters - learners) : 0,
     slowDisks: withProbability(random, 60),
     clocks,
-    recovery: withProbability(random, voters === 1 ? 85 : 45),
-    logFormat: withProbability(random, 12),
+    recovery: withProbability(random, voters === 1 ? 90 : 50),
+    logFormat: withProbability(random, 15),
     finalCheck: oneOf(random, finalChecks),
     config: {
       tickMs: oneOf(random, [100, 400, 400]),
@@ -34,7 +35,7 @@ export function generateSetup(random: Random): RaftSetup {
       proposalsMax: oneOf(random, [1, 3, 1_000, 1_000]),
       snapshotCatchUpEntries: oneOf(random, [0, 0, 1, 3]),
       snapshotChunkBytes: oneOf(random, [8, 32, 100, 100]),
-      segmentBytesMax: oneOf(random, [200, 400, 2_000]),
+      segmentBytesMax: oneOf(random, [200, 200, 400, 2_000]),
     },
   };
 }

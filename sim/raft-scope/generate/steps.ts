@@ -8,7 +8,16 @@ import type { RaftStep } from "../plan/step.ts";
 import type { Cluster } from "../world/cluster.ts";
 import { Choices } from "./choices.ts";
 import { reactTo } from "./critical-moments.ts";
-import { type Episode, elect, fallBehind, loseState, restart, restoreSoleVoter } from "./episodes.ts";
+import {
+  deposeInOneStep,
+  type Episode,
+  elect,
+  fallBehind,
+  loseState,
+  missChanges,
+  restart,
+  restoreSoleVoter,
+} from "./episodes.ts";
 import { generateActions, itemAt, type Weighted } from "./mix.ts";
 
 export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () => boolean): Iterable<RaftStep> {
@@ -18,16 +27,21 @@ export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () =>
   const actionsWeight = actions.reduce((sum, { weight }) => sum + weight, 0);
   const episodes: Weighted<Episode>[] = [
     { item: restart, weight: oneOf(random, [0, 0, 1, 2]) },
-    { item: fallBehind, weight: oneOf(random, [0, 1]) },
+    { item: fallBehind, weight: setup.logFormat ? 2 : oneOf(random, [0, 1]) },
+    { item: deposeInOneStep, weight: oneOf(random, [0, 0, 1]) },
+    { item: missChanges, weight: setup.spares > 0 ? oneOf(random, [0, 1]) : 0 },
     { item: loseState, weight: setup.recovery ? oneOf(random, [0, 1, 1]) : 0 },
   ];
   const totalWeight = episodes.reduce((sum, { weight }) => sum + weight, actionsWeight);
   const reactionPercent = oneOf(random, [0, 5, 20]);
-  const length = withProbability(random, 1) ? 3_000 : oneOf(random, [150, 300, 300, 600]);
+  let length = withProbability(random, 1) ? 3_000 : oneOf(random, [150, 300, 300, 600]);
 
   const isNewSoleVoter = setup.voters === 1 && history.state.index === 0;
-  if (isNewSoleVoter && setup.recovery && withProbability(random, 70)) yield* restoreSoleVoter(choose);
-  else if (withProbability(random, 70)) yield* elect(choose);
+  if (isNewSoleVoter && setup.recovery && withProbability(random, 80)) {
+    yield* restoreSoleVoter(choose);
+    // The first contacts between the two histories decide the outcome.
+    length /= 3;
+  } else if (withProbability(random, 70)) yield* elect(choose);
 
   let moment = history.lastMoment;
   // Steps count too, so that the run also ends if no member can start.
@@ -42,6 +56,6 @@ export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () =>
     steps += 1;
     if (history.lastMoment === moment) continue;
     moment = history.lastMoment;
-    if (moment !== undefined && choose.below(100) < reactionPercent) yield* reactTo(choose, moment);
+    if (moment !== undefined) yield* reactTo(choose, moment, reactionPercent);
   }
 }

@@ -8,6 +8,8 @@ import {
   type EntryList,
   equalBytes,
   type HardState,
+  indexOf,
+  type LogIndex,
   type LogPlace,
   noPlace,
   type Registration,
@@ -37,8 +39,8 @@ export class LogModel implements LogContent {
     this.entries = content === undefined ? [] : [...content.entries];
   }
 
-  get lastIndex(): number {
-    return this.base.index + this.entries.length;
+  get lastIndex(): LogIndex {
+    return indexOf(this.base.index + this.entries.length);
   }
 
   entryAt(index: number): Entry | undefined {

@@ -7,7 +7,7 @@ import { SimRandom } from "../../random.ts";
 import { fail, LimitReached } from "../failure.ts";
 import type { RaftSetup } from "../plan/setup.ts";
 import { StateBackend } from "./backend.ts";
-import { idOfSlot } from "./configuration.ts";
+import { idOfSlot, isListed } from "./configuration.ts";
 import { Disk } from "./disk.ts";
 import { encodeChanges, type MachineState } from "./machine.ts";
 import type { ProcessObserver } from "./observer.ts";
@@ -99,6 +99,14 @@ export class Member {
       wasVoter: (id) => backend.state.voted.includes(id),
       leaveJoint: () => encodeChanges([]),
     });
+    if (
+      setup.recovery &&
+      raft.recoveryStatus === "normal" &&
+      raft.lastIndex > 0 &&
+      isListed(raft.configuration, this.id)
+    ) {
+      fail("check-ended-early", this, "trusts its disk without asking the other members");
+    }
     this.process = new Process({
       raft,
       backend,

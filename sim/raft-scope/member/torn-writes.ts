@@ -3,6 +3,7 @@
  * keep their order, but the data of each file may end anywhere: a new segment can survive while the end of the previous
  * one is lost.
  */
+
 import type { LogOperation, Random } from "../../../core/raft-only.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 

@@ -28,7 +28,7 @@ export class DivergenceRules {
       own.offeredIndex = Math.max(own.offeredIndex, message.prevIndex + message.entries.length);
     else if (message.type === "snapshotChunk") {
       own.offeredIndex = Math.max(own.offeredIndex, message.snapshotIndex);
-      own.hasDroppedEntries = true;
+      own.hasDroppedEntries ||= member.process?.isInstalling === true;
     } else if (
       message.type === "helloReply" &&
       before.status === "checking" &&
@@ -62,6 +62,7 @@ export class DivergenceRules {
         `acknowledges index ${message.matchIndex}, but leaders have sent only ${this.#own.offeredIndex}`,
       );
     }
+    if (type === "appendAccepted") this.checkComparable();
   }
 
   ready({ committed }: Ready): void {
@@ -74,11 +75,16 @@ export class DivergenceRules {
     this.#own.hasDroppedEntries ||= this.#subject.raft.firstIndex > this.#firstIndex;
   }
 
+  checkComparable(): void {
+    this.stepped();
+    if (this.#own.hasDroppedEntries)
+      throw new LimitReached(`${this.#subject.member.name} cannot compare all entries of its own history`);
+  }
+
   /** From now on the rules of plain Raft apply, which compare its entries and its state with those of the cluster. */
   recovered(): void {
     const { member } = this.#subject;
-    if (this.#own.hasDroppedEntries)
-      throw new LimitReached(`${member.name} could not compare all entries of its own history`);
+
     if (this.#own.hasWritten)
       fail("lost-without-notice", member, "rejoins its cluster, which lacks the commands that it committed alone");
     member.ownHistory = undefined;

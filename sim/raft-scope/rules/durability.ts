@@ -32,9 +32,7 @@ export function checkDurability(subject: Subject, message: RaftMessage): void {
     case "appendAccepted":
       checkAcknowledgement(subject, message);
       break;
-    case "timeoutNow":
-      checkSuccessor(subject, message);
-      break;
+
     case "register":
       if (member.isUnaware && !hardState.isRecovering)
         fail("loss-not-durable", member, "asks for registration before its disk records the loss");
@@ -77,10 +75,10 @@ function checkAcknowledgement({ member, raft, history }: Subject, { to, term, ma
   }
 }
 
-function checkSuccessor({ member, raft, history }: Subject, { to }: TimeoutNow): void {
+export function checkSuccessor({ member, raft, history }: Subject, { to }: TimeoutNow): void {
   const { disk, hasLostState } = history.of(to).member;
   // A later leader may have truncated the successor's log.
-  if (raft.transferee !== to || hasLostState || disk.log.hardState.term > raft.term || member.batchedInputs > 0) return;
+  if (raft.transferee !== to || hasLostState || disk.log.hardState.term > raft.term) return;
   if (disk.lastIndex < raft.lastIndex)
     fail("successor-is-behind", member, `tells n${to} to campaign with ${disk.lastIndex} of ${raft.lastIndex} entries`);
 }

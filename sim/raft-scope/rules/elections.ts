@@ -1,25 +1,26 @@
 /*
  * Rules for campaigns and votes. Source: Raft thesis §3.6.1 (up-to-date logs), §4.1 (membership), §6.4.1 (leases), §9.6.
  */
-
 import {
   indexOf,
   noTerm,
   type PreVote,
   type PreVoteReply,
   type Raft,
+  type RaftMessage,
   type Vote,
   type VoteReply,
 } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum, isVoter } from "../member/configuration.ts";
+import type { LogModel } from "../member/log-model.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
 export type LogEnd = Pick<Vote, "lastIndex" | "lastTerm">;
 
-export const logEndOf = (raft: Raft): LogEnd => ({
-  lastIndex: raft.lastIndex,
-  lastTerm: raft.termAt(raft.lastIndex) ?? noTerm,
+export const logEndOf = (log: Raft | LogModel): LogEnd => ({
+  lastIndex: log.lastIndex,
+  lastTerm: log.termAt(log.lastIndex) ?? noTerm,
 });
 
 export const isBehind = (log: LogEnd, other: LogEnd): boolean =>
@@ -107,5 +108,35 @@ export function checkLearnedFromVoter(
     fail("voter-ignored", member, `stays in term ${raft.term} after a refusal of n${from} in term ${term}`);
   if (raft.commitIndex < committed.index && raft.termAt(committed.index) === committed.term) {
     fail("voter-ignored", member, `does not commit index ${committed.index}, which n${from} reports as committed`);
+  }
+}
+
+/** A voter that receives no message of its term or a later one campaigns within two election timeouts. */
+export class TimeoutRule {
+  readonly #subject: Subject;
+  #quietTicks = 0;
+
+  constructor(subject: Subject) {
+    this.#subject = subject;
+  }
+
+  received({ term }: RaftMessage, before: EarlierState): void {
+    if (term >= before.term) this.#quietTicks = 0;
+  }
+
+  ticked(): void {
+    const { member, raft, config } = this.#subject;
+    const mayCampaign =
+      raft.role === "follower" &&
+      raft.recoveryStatus === "normal" &&
+      raft.appliedIndex === raft.commitIndex &&
+      isVoter(raft.configuration, raft.id);
+    this.#quietTicks = mayCampaign ? this.#quietTicks + 1 : 0;
+    if (this.#quietTicks > 2 * config.electionTicks)
+      fail(
+        "campaign-late",
+        member,
+        `has heard no leader of its term for ${this.#quietTicks} ticks, but does not campaign`,
+      );
   }
 }

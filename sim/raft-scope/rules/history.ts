@@ -1,6 +1,7 @@
 /*
  * What has happened in the whole cluster, as far as the rules need it. It outlives the processes.
  */
+
 import { assert, type Entry, type MemberId, noTerm, type Term } from "../../../core/raft-only.ts";
 import { Invariants } from "../../invariants.ts";
 import { fail, LimitReached } from "../failure.ts";
@@ -41,7 +42,9 @@ export interface Moment {
     | "replaced"
     | "reconfigured"
     | "snapshot"
-    | "registered";
+    | "registered"
+    | "recovering"
+    | "forwarded";
   readonly member: Member;
 }
 

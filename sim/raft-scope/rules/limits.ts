@@ -3,8 +3,13 @@
  * as the restart of the only member that knows of a loss, so it cannot be decided when the fault occurs. recovery.ts and
  * evidence.ts check first that the members have done what they could.
  */
+
+import type { MemberId } from "../../../core/raft-only.ts";
 import { LimitReached } from "../failure.ts";
-import { isSoleVoter } from "../member/configuration.ts";
+import { hasMajority, isSoleVoter, isVoter } from "../member/configuration.ts";
+import type { Member } from "../member/member.ts";
+import { isBehind, logEndOf } from "./elections.ts";
+import type { History } from "./history.ts";
 import type { Subject } from "./subject.ts";
 
 /** Checks a member that has lost state at some time. */
@@ -22,5 +27,32 @@ export function checkLimitsOfCounting({ member }: Subject): void {
   if (member.isUnaware) throw new LimitReached(`no answer has revealed that ${member.name} lost state`);
   if (member.incarnations.some((earlier) => earlier > member.disk.incarnation)) {
     throw new LimitReached(`no answer has revealed that ${member.name} had a higher incarnation`);
+  }
+}
+
+/** Checks a cluster that makes no progress. */
+export function checkRecoveryIsPossible(members: readonly Member[], history: History): void {
+  if (!members.some(({ mayLackState }) => mayLackState)) return;
+  for (const { name, ownHistory } of members) {
+    if (ownHistory?.hasDroppedEntries) throw new LimitReached(`${name} cannot compare all entries of its own history`);
+  }
+  if (members.some(({ ownHistory }) => ownHistory !== undefined)) return;
+  const isMissing = (id: MemberId): boolean => history.of(id).member.mayLackState;
+  for (const { configuration } of [history.state, ...members.map(({ state }) => state)]) {
+    if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
+      throw new LimitReached("a majority of the voters has lost state");
+  }
+  const { configuration, voted } = history.state;
+  const intact = members.filter(({ id }) => isVoter(configuration, id) && !isMissing(id));
+  if (intact.every(({ state }) => state.index < history.configurationIndex))
+    throw new LimitReached("no voter with intact state has applied the last membership change");
+  for (const {
+    id,
+    name,
+    disk: { log },
+  } of members) {
+    if (!voted.includes(id) || isVoter(configuration, id)) continue;
+    if (intact.every(({ disk }) => isBehind(logEndOf(disk.log), logEndOf(log))))
+      throw new LimitReached(`only the former voter ${name} has entries that may be committed`);
   }
 }

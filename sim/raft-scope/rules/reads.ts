@@ -2,7 +2,6 @@
  * Rules for linearizable reads. A read index must include everything that was committed before the request. The leader must
  * also have proof that it still leads, even if no other leader exists in this run. Source: Raft thesis §6.4.
  */
-
 import type { Heartbeat, LogIndex, RaftMessage, Ready } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum } from "../member/configuration.ts";

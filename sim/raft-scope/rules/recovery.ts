@@ -14,7 +14,7 @@ import type {
   Vote,
 } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
-import { halvesWith, hasMajority, isListed, isSoleVoter } from "../member/configuration.ts";
+import { halvesWith, hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
 import { isBehind, logEndOf } from "./elections.ts";
 import { checkLimitsOfCounting } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
@@ -156,17 +156,15 @@ export class RecoveryRules {
   /** The logs of the voters that have registered this member take the place of its own. */
   #checkVote(request: PreVote | Vote, isGranted: boolean, before: EarlierState): void {
     const { member, raft, history } = this.#subject;
-    const ahead = this.#registerReplies.filter(
-      (reply) => isBehind(request, reply) && history.state.voted.includes(reply.from),
+    if (isGranted && !this.#isRegistered())
+      fail("counted-during-recovery", member, `grants a ${request.type} before enough voters have registered it twice`);
+    // After a membership change, it depends on the order of the answers whose logs count.
+    if (history.configurationIndex > 0) return;
+    const isOutdated = this.#registerReplies.some(
+      (reply) => isBehind(request, reply) && isVoter(raft.configuration, reply.from),
     );
     if (isGranted) {
-      if (!this.#isRegistered())
-        fail(
-          "counted-during-recovery",
-          member,
-          `grants a ${request.type} before enough voters have registered it twice`,
-        );
-      if (ahead.length > 0 && history.configurationIndex === 0)
+      if (isOutdated)
         fail(
           "vote-for-outdated-log",
           member,
@@ -175,7 +173,7 @@ export class RecoveryRules {
     } else if (
       request.term > before.term &&
       raft.recovery?.missing === 0 &&
-      ahead.length === 0 &&
+      !isOutdated &&
       !isBehind(request, logEndOf(raft))
     ) {
       fail(

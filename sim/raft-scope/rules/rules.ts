@@ -8,8 +8,15 @@ import { BrokenRule } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
 import type { ProcessObserver } from "../member/observer.ts";
 import { DivergenceRules } from "./divergence.ts";
-import { checkDurability } from "./durability.ts";
-import { checkLearnedFromVoter, checkNewRole, checkVote, checkVoteRequest, recordVote } from "./elections.ts";
+import { checkDurability, checkSuccessor } from "./durability.ts";
+import {
+  checkLearnedFromVoter,
+  checkNewRole,
+  checkVote,
+  checkVoteRequest,
+  recordVote,
+  TimeoutRule,
+} from "./elections.ts";
 import { EvidenceRules } from "./evidence.ts";
 import { checkLimits } from "./limits.ts";
 import { ReadRules } from "./reads.ts";
@@ -23,6 +30,7 @@ export class Rules implements ProcessObserver {
   readonly #watched: WatchedProcess;
   readonly #replication: ReplicationRules;
   readonly #reads: ReadRules;
+  readonly #timeout: TimeoutRule;
   readonly #evidence: EvidenceRules;
   /** Present while the process is checking or recovering. */
   #recovery: RecoveryRules | undefined;
@@ -40,6 +48,7 @@ export class Rules implements ProcessObserver {
     this.#subject = subject;
     this.#watched = new WatchedProcess(subject);
     this.#replication = new ReplicationRules(subject);
+    this.#timeout = new TimeoutRule(subject);
     this.#reads = new ReadRules(subject);
     this.#evidence = new EvidenceRules(subject);
     this.#recovery = raft.recoveryStatus === "normal" ? undefined : new RecoveryRules(subject);
@@ -56,6 +65,7 @@ export class Rules implements ProcessObserver {
   received(message: RaftMessage): void {
     if (this.#isAlone) this.#cause = message;
     if (message.type === "heartbeat") this.#reads.receivedHeartbeat(message);
+    this.#timeout.received(message, this.#before);
     this.#evidence.received(message);
     this.#recovery?.received(message, this.#before);
     if (this.#divergence !== undefined) this.#divergence.received(message, this.#before);
@@ -65,6 +75,7 @@ export class Rules implements ProcessObserver {
   }
 
   ticked(): void {
+    this.#timeout.ticked();
     this.#recovery?.ticked();
   }
 
@@ -85,6 +96,7 @@ export class Rules implements ProcessObserver {
     const { raft, member } = subject;
     const seen = this.#seen;
     if (this.#recovery !== undefined && raft.recoveryStatus === "normal") {
+      if (seen.status === "recovering") this.#divergence?.checkComparable();
       this.#recovery.ended(seen.status);
       this.#recovery = undefined;
       if (seen.status === "recovering") {
@@ -92,6 +104,8 @@ export class Rules implements ProcessObserver {
         this.#divergence = undefined;
       }
     }
+    if (seen.status === "checking" && raft.recoveryStatus === "recovering")
+      subject.history.lastMoment = { kind: "recovering", member };
     if (member.hasLostState) checkLimits(subject);
     if (this.#divergence === undefined) {
       if (raft.role !== seen.role || raft.term !== seen.term) checkNewRole(subject, seen);
@@ -161,6 +175,14 @@ export class Rules implements ProcessObserver {
       case "preVote":
       case "vote":
         if (this.#isAlone) checkVoteRequest(this.#subject, message);
+        break;
+      case "propose":
+      case "readIndex":
+        this.#subject.history.lastMoment = { kind: "forwarded", member: this.#subject.member };
+        break;
+      case "timeoutNow":
+        if (this.#isAlone) checkSuccessor(this.#subject, message);
+        this.#reads.created(message);
         break;
       case "preVoteReply":
       case "voteReply":

@@ -1,6 +1,7 @@
 /*
  * Rules for the chunks of snapshots. ../member/backend.ts checks the content that a receiver installs.
  */
+
 import type { SnapshotChunk, SnapshotChunkReply } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import type { Subject } from "./subject.ts";

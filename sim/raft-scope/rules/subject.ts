@@ -1,6 +1,7 @@
 /*
  * The process that the rules check, and its state at an earlier moment.
  */
+
 import type { MemberConfig, Raft } from "../../../core/raft-only.ts";
 import type { Watched } from "../../invariants.ts";
 import type { StateBackend } from "../member/backend.ts";

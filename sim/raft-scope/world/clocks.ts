@@ -2,6 +2,7 @@
  * The monotonic clocks of the members. Each tick advances a member's clock by one tick interval. With the setting `clocks`,
  * members tick in the order of a common time, and drift apart as far as read leases allow.
  */
+
 import { assert, type MemberConfig, type Random } from "../../../core/raft-only.ts";
 import type { Member } from "../member/member.ts";
 

@@ -25,6 +25,13 @@ export class DiskFaults {
     if (member.ownHistory !== undefined || !member.disk.isCertain) return;
     const disk = member.disk.copy();
     disk.losePower(0, undefined);
+    // A world may commit the backend at any time. Without that, the copy of an added member would seldom list it.
+    if (
+      member.process !== undefined &&
+      member.disk.unfinished.length + member.batchedInputs === 0 &&
+      member.slot >= this.#cluster.setup.voters
+    )
+      disk.backend = member.process.backend.image;
     this.#copies.push({ member, disk });
     this.#cluster.tracer?.line(`the disk of ${member.name} is copied: ${disk.log.describe()}`);
   }

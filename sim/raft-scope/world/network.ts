@@ -1,6 +1,7 @@
 /*
  * The links between members: messages in flight, links that are cut, and delivered messages that may arrive once more.
  */
+
 import type { RaftMessage } from "../../../core/raft-only.ts";
 import { slotOfName } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";

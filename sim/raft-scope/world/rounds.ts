@@ -1,7 +1,6 @@
 /*
  * Drives a cluster without new faults: in each round every member ticks once, and then all messages and writes finish.
  */
-
 import { BrokenRule } from "../../steps/small-scope.ts";
 import type { Cluster } from "./cluster.ts";
 
