@@ -9,7 +9,7 @@
 
 import { assert, unreachable } from "../assert.ts";
 import { reached } from "../coverage/reached.ts";
-import { type Term, termOf } from "../ids.ts";
+import { indexOf, type Term, termOf } from "../ids.ts";
 import { registeredIncarnation } from "./hard-state.ts";
 import { becomeLeader } from "./leader.ts";
 import type { PreVoteReply, RaftMessage, VoteReply } from "./message.ts";
@@ -57,9 +57,11 @@ export function maybeCampaignAsAsked(state: RaftState): void {
 export function stepCandidate(state: RaftState, message: RaftMessage): void {
   switch (message.type) {
     case "preVoteReply":
+      maybeReportCommitted(state, message);
       handlePreVoteReply(state, message);
       return;
     case "voteReply":
+      maybeReportCommitted(state, message);
       handleVoteReply(state, message);
       return;
     case "timeoutNow":
@@ -102,6 +104,24 @@ function becomeCandidate(state: RaftState, transfer: boolean): void {
     state.messagesAfterPersist.push({ type: "vote", from: state.id, to, term, lastIndex, lastTerm, transfer });
   }
   if (state.cluster.isSoleVoter) becomeLeader(state);
+}
+
+/**
+ * Tells a voter that refused of a committed membership change, because it may not know that it can campaign:
+ * 1. n1 is the sole voter and promotes n2. n2 receives that entry and the next one, but not the commit index.
+ * 2. n1 crashes and loses the second entry. It needs the vote of n2, whose log is longer. n2 is a learner by its own
+ *    configuration, so neither could ever lead.
+ * Vote requests contain no commit index. A refused pre-vote does, and members of every version understand it.
+ */
+function maybeReportCommitted(state: RaftState, reply: PreVoteReply | VoteReply): void {
+  if (reply.granted) return;
+  const { id: from, term, committed, log } = state;
+  for (let index = committed.index; index > reply.committed.index; index = indexOf(index - 1)) {
+    // A compacted entry may have been a change.
+    if (index >= log.firstIndex && log.entryAt(index)?.kind !== "configuration") continue;
+    state.sendOnTerm({ type: "preVoteReply", from, to: reply.from, term, granted: false, committed });
+    return;
+  }
 }
 
 function handlePreVoteReply(state: RaftState, message: PreVoteReply): void {
