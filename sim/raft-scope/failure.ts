@@ -1,6 +1,7 @@
 /*
  * The two ways in which a run ends early: a member breaks a rule, or the faults exceed what core tolerates.
  */
+
 import { BrokenRule } from "../steps/small-scope.ts";
 
 export interface Named {

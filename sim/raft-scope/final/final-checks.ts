@@ -12,7 +12,7 @@ import { isListed, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import type { Cluster } from "../world/cluster.ts";
 import { partition } from "../world/perform.ts";
-import { exchange, runRounds, settle } from "../world/rounds.ts";
+import { exchange, runRounds, settle, tickAll } from "../world/rounds.ts";
 import { runUntilWorking } from "./progress.ts";
 
 /** A cluster that works, with at least three voters. */
@@ -111,9 +111,11 @@ function checkDisturbance({ cluster, leader, follower, random }: Working): void 
   const term = leader.raft?.term;
   if (withProbability(random, 50)) partition(cluster, [follower]);
   else for (const other of cluster.members) cluster.network.cut(other, follower);
-  for (let round = 0; round < 5 * electionTicks && leader.isLeader; round++) {
+  for (let round = 0; round < 5 * electionTicks; round++) {
     if (round === 4 * electionTicks) cluster.network.heal();
-    runRounds(cluster, 1);
+    tickAll(cluster);
+    if (!leader.isLeader) return;
+    settle(cluster);
     if (leader.raft?.term !== term)
       fail("leader-disturbed", leader, `loses its term ${term} because ${follower.name} received no messages`);
   }

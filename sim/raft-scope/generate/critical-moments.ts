@@ -1,6 +1,7 @@
 /*
  * Faults that directly follow a critical moment of a member, while its messages and writes are still in progress.
  */
+
 import { oneOf } from "../../../scenarios/random-values.ts";
 import type { RaftStep } from "../plan/step.ts";
 import type { Moment } from "../rules/history.ts";

@@ -2,6 +2,7 @@
  * Short sequences of steps that bring a cluster into a state which single random steps seldom reach, such as a member with
  * a conflicting log or an old disk. Random steps continue from there.
  */
+
 import { oneOf } from "../../../scenarios/random-values.ts";
 import { slotOfName } from "../member/configuration.ts";
 import type { RaftStep } from "../plan/step.ts";

@@ -2,6 +2,7 @@
  * The frequency of each action in a run. Each mix switches half of the faults off, because a cluster that suffers all of
  * them at once makes little progress. Source: Groce et al., Swarm Testing (ISSTA 2012).
  */
+
 import { oneOf } from "../../../scenarios/random-values.ts";
 import type { Member } from "../member/member.ts";
 import type { RaftStep } from "../plan/step.ts";

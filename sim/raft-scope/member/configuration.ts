@@ -2,6 +2,7 @@
  * Member ids and questions about configurations. The rules count quorums with these functions and not with those of core,
  * so that a bug there cannot hide itself.
  */
+
 import { type Configuration, type MemberId, memberIdOf } from "../../../core/raft-only.ts";
 
 /** Member n1 has slot 0 and id 1. */

@@ -1,6 +1,7 @@
 /*
  * The content of a log as objects. The rules read it to learn what is durable, and core's log format is compared with it.
  */
+
 import {
   assert,
   blankHardState,

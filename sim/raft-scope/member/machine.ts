@@ -3,6 +3,7 @@
  * small and immutable. Commands are numbers. Membership changes are relative ("add n4"), so each applies to the
  * configuration of the moment.
  */
+
 import {
   type Configuration,
   compareIds,

@@ -1,6 +1,7 @@
 /*
  * The moments at which a process lets the rules check it.
  */
+
 import type { MemberId, RaftMessage, Ready } from "../../../core/raft-only.ts";
 
 export interface ProcessObserver {

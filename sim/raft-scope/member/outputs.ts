@@ -2,6 +2,7 @@
  * Collects the messages and writes of one step. It is the outbox and the log of core's log writer, so that it can attach
  * the change of the log model to each write.
  */
+
 import {
   assert,
   type HardState,

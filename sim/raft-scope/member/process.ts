@@ -38,6 +38,7 @@ export interface ProcessParts {
   readonly observer: ProcessObserver;
 }
 
+const refusedFromRemoved: readonly RaftMessage["type"][] = ["hello", "helloReply", "register", "preVote", "vote"];
 const idleHub = { isNotifying: false, reset: () => undefined };
 const idleApplier = { isBusy: false };
 
@@ -109,7 +110,7 @@ export class Process {
 
   receive(message: RaftMessage): void {
     const { type } = message;
-    if (this.#ignores(message)) return;
+    if (type === "append" ? this.isInstalling : this.#isFromRemoved(message)) return;
     if (type === "snapshotChunk") {
       this.#advance();
       this.#snapshots.receive(message);
@@ -157,20 +158,9 @@ export class Process {
     }
   }
 
-  #ignores(message: RaftMessage): boolean {
-    switch (message.type) {
-      case "append":
-        return this.isInstalling;
-      case "hello":
-      case "helloReply":
-      case "register":
-      case "preVote":
-      case "vote":
-        return this.backend.state.removed.includes(message.from);
-      default:
-        // All other messages reach Raft.
-        return false;
-    }
+  #isFromRemoved(message: RaftMessage): boolean {
+    const { removed } = this.backend.state;
+    return removed.length > 0 && refusedFromRemoved.includes(message.type) && removed.includes(message.from);
   }
 
   // ---- results of Raft

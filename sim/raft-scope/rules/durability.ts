@@ -1,6 +1,7 @@
 /*
  * A message must not leave before the state that it reports is durable. Source: Raft thesis §3.8, §3.10 (transfer).
  */
+
 import type {
   AppendAccepted,
   MemberId,

@@ -1,6 +1,7 @@
 /*
  * Rules for campaigns and votes. Source: Raft thesis §3.6.1 (up-to-date logs), §4.1 (membership), §6.4.1 (leases), §9.6.
  */
+
 import {
   indexOf,
   noTerm,

@@ -2,6 +2,7 @@
  * Rules for what a member tells a starting one. A loss of state can be detected only through these answers.
  * Source: core/raft/recovery/README.md.
  */
+
 import type { MemberId, RaftMessage } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { isListed, slotOfId } from "../member/configuration.ts";

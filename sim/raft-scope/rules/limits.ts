@@ -6,7 +6,7 @@
 
 import type { MemberId } from "../../../core/raft-only.ts";
 import { LimitReached } from "../failure.ts";
-import { hasMajority, isSoleVoter, isVoter } from "../member/configuration.ts";
+import { hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import { isBehind, logEndOf } from "./elections.ts";
 import type { History } from "./history.ts";
@@ -30,6 +30,15 @@ export function checkLimitsOfCounting({ member }: Subject): void {
   }
 }
 
+/** A recovering member votes for that candidate. */
+export function checkLimitsOfVoting(subject: Subject, candidate: Member): void {
+  checkLimitsOfCounting(subject);
+  const { configurationIndex, previousQuorumIndex, committedTerms } = subject.history;
+  const holds = (index: number): boolean => candidate.disk.holds(index, committedTerms[index]);
+  if (holds(configurationIndex) && !holds(previousQuorumIndex))
+    throw new LimitReached(`${candidate.name} lacks entries that were committed together with a membership change`);
+}
+
 /** Checks a cluster that makes no progress. */
 export function checkRecoveryIsPossible(members: readonly Member[], history: History): void {
   if (!members.some(({ mayLackState }) => mayLackState)) return;
@@ -37,10 +46,22 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
     if (ownHistory?.hasDroppedEntries) throw new LimitReached(`${name} cannot compare all entries of its own history`);
   }
   if (members.some(({ ownHistory }) => ownHistory !== undefined)) return;
-  const isMissing = (id: MemberId): boolean => history.of(id).member.mayLackState;
+  // A voter registers only members of its own configuration.
+  const isMissing = (id: MemberId): boolean => {
+    const { mayLackState, state } = history.of(id).member;
+    return (
+      mayLackState ||
+      members.some(
+        (other) =>
+          other.mayLackState &&
+          isVoter(history.state.configuration, other.id) &&
+          !isListed(state.configuration, other.id),
+      )
+    );
+  };
   for (const { configuration } of [history.state, ...members.map(({ state }) => state)]) {
     if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
-      throw new LimitReached("a majority of the voters has lost state");
+      throw new LimitReached("too few voters can register a recovering member");
   }
   const { configuration, voted } = history.state;
   const intact = members.filter(({ id }) => isVoter(configuration, id) && !isMissing(id));

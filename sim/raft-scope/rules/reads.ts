@@ -2,6 +2,7 @@
  * Rules for linearizable reads. A read index must include everything that was committed before the request. The leader must
  * also have proof that it still leads, even if no other leader exists in this run. Source: Raft thesis §6.4.
  */
+
 import type { Heartbeat, LogIndex, RaftMessage, Ready } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum } from "../member/configuration.ts";
@@ -41,13 +42,14 @@ export class ReadRules {
   }
 
   created(message: RaftMessage): void {
+    const { type } = message;
     const { member, history, config } = this.#subject;
-    if (message.type === "heartbeatReply" && !message.isRecovering) {
+    if (type === "heartbeatReply" && !message.isRecovering) {
       this.#own.confirmedAt = ++history.time;
       if (message.promisedMs > 0)
         this.#own.promisedUntilTick = this.#heartbeatTick + message.promisedMs / config.tickMs;
-    } else if (message.type === "timeoutNow") this.#transferTerm = message.term;
-    else if (message.type === "readIndexReply" && member.ownHistory === undefined) {
+    } else if (type === "timeoutNow") this.#transferTerm = message.term;
+    else if (type === "readIndexReply" && member.ownHistory === undefined) {
       const reader = history.of(message.to);
       const read = reader.reads.get(message.readContext);
       if (read !== undefined && reader.member.disk.incarnation === message.incarnation) read.isConfirmed = true;

@@ -2,6 +2,7 @@
  * Rules for a member that is checking or recovering: which members it must ask, and which answers it needs before it counts
  * again. They are the premises of the proof in core/raft/recovery/README.md, checked on the messages alone.
  */
+
 import type {
   AppliedConfiguration,
   Configuration,
@@ -16,7 +17,7 @@ import type {
 import { fail } from "../failure.ts";
 import { halvesWith, hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
 import { isBehind, logEndOf } from "./elections.ts";
-import { checkLimitsOfCounting } from "./limits.ts";
+import { checkLimitsOfVoting } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
 export class RecoveryRules {
@@ -86,7 +87,7 @@ export class RecoveryRules {
     if (counts) fail("counted-during-recovery", member, `sends ${type} to n${to} as if it had recovered`);
     if (type !== "voteReply" && type !== "preVoteReply") return;
     if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
-    if (message.granted) checkLimitsOfCounting(this.#subject);
+    if (message.granted) checkLimitsOfVoting(this.#subject, this.#subject.history.of(to).member);
   }
 
   stepped(): void {

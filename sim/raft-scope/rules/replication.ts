@@ -2,6 +2,7 @@
  * Rules for appending and committing entries. Source: Raft thesis §3.5 (log matching), §3.6.2 (commit), §4.1 (one change at
  * a time), §10.2 (pipelining).
  */
+
 import {
   type Append,
   type AppendAccepted,

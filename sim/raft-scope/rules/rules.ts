@@ -63,14 +63,15 @@ export class Rules implements ProcessObserver {
   }
 
   received(message: RaftMessage): void {
+    const { type } = message;
     if (this.#isAlone) this.#cause = message;
-    if (message.type === "heartbeat") this.#reads.receivedHeartbeat(message);
+    if (type === "heartbeat") this.#reads.receivedHeartbeat(message);
     this.#timeout.received(message, this.#before);
     this.#evidence.received(message);
     this.#recovery?.received(message, this.#before);
     if (this.#divergence !== undefined) this.#divergence.received(message, this.#before);
-    else if (message.type === "append") this.#replication.receivedAppend(message, this.#before);
-    else if (message.type === "voteReply" || message.type === "preVoteReply")
+    else if (type === "append") this.#replication.receivedAppend(message, this.#before);
+    else if (type === "voteReply" || type === "preVoteReply")
       checkLearnedFromVoter(this.#subject, message, this.#before);
   }
 
@@ -125,10 +126,10 @@ export class Rules implements ProcessObserver {
   }
 
   sent(message: RaftMessage): void {
+    const { type } = message;
     if (this.#divergence === undefined) checkDurability(this.#subject, message);
-    if (message.type === "voteReply" && message.granted) recordVote(this.#subject, message);
-    else if (message.type === "snapshotChunk" || message.type === "snapshotChunkReply")
-      checkSnapshotMessage(this.#subject, message);
+    if (type === "voteReply" && message.granted) recordVote(this.#subject, message);
+    else if (type === "snapshotChunk" || type === "snapshotChunkReply") checkSnapshotMessage(this.#subject, message);
   }
 
   stepped(): void {

@@ -1,6 +1,7 @@
 /*
  * Carries out the steps of a plan. A step that is impossible in the current state has no effect.
  */
+
 import { type Append, type Entry, indexOf, type MemberId, noTerm, type Raft } from "../../../core/raft-only.ts";
 import { idOfSlot, isListed, isSoleVoter, slotOfName } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";

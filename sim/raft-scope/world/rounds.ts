@@ -1,6 +1,7 @@
 /*
  * Drives a cluster without new faults: in each round every member ticks once, and then all messages and writes finish.
  */
+
 import { BrokenRule } from "../../steps/small-scope.ts";
 import type { Cluster } from "./cluster.ts";
 
@@ -8,9 +9,13 @@ const exchangesMax = 100_000;
 
 export function runRounds(cluster: Cluster, rounds: number): void {
   for (let round = 0; round < rounds; round++) {
-    for (const member of cluster.members) cluster.tick(cluster.setup.clocks ? cluster.clocks.next : member);
+    tickAll(cluster);
     settle(cluster);
   }
+}
+
+export function tickAll(cluster: Cluster): void {
+  for (const member of cluster.members) cluster.tick(cluster.setup.clocks ? cluster.clocks.next : member);
 }
 
 /** Delivers all messages and finishes all writes, until nothing is left to do. */

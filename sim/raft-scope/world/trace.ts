@@ -2,6 +2,7 @@
  * The lines of a trace. An input begins a line. Its outputs and the new state of the member follow, indented. Log
  * positions are printed as term/index.
  */
+
 import { describeConfiguration, describeMessage, type Raft, unreachable } from "../../../core/raft-only.ts";
 import type { DiskWrite } from "../member/disk.ts";
 import { decodeNumber } from "../member/machine.ts";
