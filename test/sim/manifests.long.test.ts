@@ -51,7 +51,7 @@ test.each(manifests)(
     const [finished, killed, next] = [machine(), machine(), machine()];
     const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, killAfter?: string) =>
       job(cwd, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(index), ...own }, killAfter);
-    const few = { SEEDS: String(shards), SCENARIOS: "--from holds.ts" };
+    const few = { SEEDS: String(shards), SEARCH_S: "1", SCENARIOS: "--from holds.ts" };
 
     expect(await shard(finished, 0, few)).toMatchObject({ code: 0 });
     expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, "violated")).toMatchObject({ code: null });
@@ -61,12 +61,12 @@ test.each(manifests)(
     }
     const merged = await job(merging, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(
-      /^unknown 1 runs of 1 shards, 0 failed.*known\/mine\S+ \(new\).*shards 2, 3, .* are missing/s,
+      /^unknown \d+ runs of 1 shards, 0 failed.*known\/mine\S+ \(new\).*shards 2, 3, .* are missing/s,
     );
     expect(merged.code).toBe(2);
 
     if (carried !== undefined) cpSync(join(merging, carried.save), join(next, carried.restore), { recursive: true });
     const again = await shard(next, 0, { ...few, CAMPAIGN: "second" });
-    expect(again).toMatchObject({ code: 1, output: expect.stringMatching(/known +mine.*2 runs, 1 failed/s) });
+    expect(again).toMatchObject({ code: 1, output: expect.stringMatching(/known +mine.* runs, 1 failed/s) });
   },
 );

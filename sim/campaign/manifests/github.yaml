@@ -6,6 +6,8 @@ permissions:
 concurrency: faultline
 env:
   SEEDS: "1000000"
+  # Seconds of guided search on each shard, after its seeds.
+  SEARCH_S: "600"
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
 
@@ -32,7 +34,7 @@ jobs:
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: faultline-known-
       - run: >-
-          npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --shard "$((INDEX + 1))/$TOTAL"
+          npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --shard "$((INDEX + 1))/$TOTAL"
           --known campaign/known --out "campaign/results/$INDEX"
         # Below the limit of the job, so that the failures found so far are uploaded.
         timeout-minutes: 330
@@ -60,7 +62,7 @@ jobs:
       - run: npm exec --no -- faultline merge campaign/results --known campaign/known --out campaign/results
       - uses: actions/cache/save@v4
         # Without any artifact, an empty directory would replace the known failures.
-        if: always() && hashFiles('campaign/known/*/plan.json') != ''
+        if: always() && hashFiles('campaign/known/**/*.json') != ''
         with:
           path: campaign/known
           key: faultline-known-${{ github.run_id }}-${{ github.run_attempt }}

@@ -5,6 +5,8 @@ workflow:
 stages: [simulate, merge]
 variables:
   SEEDS: "1000000"
+  # Seconds of guided search on each shard, after its seeds.
+  SEARCH_S: "600"
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
 default:
@@ -22,7 +24,7 @@ shard:
   retry: { max: 2, when: runner_system_failure }
   cache: { key: faultline-known, paths: [campaign/known], policy: pull }
   script:
-    - npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --known campaign/known --out "campaign/results/$CI_NODE_INDEX"
+    - npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --known campaign/known --out "campaign/results/$CI_NODE_INDEX"
   artifacts: { when: always, paths: [campaign] }
 
 merge:

@@ -7,6 +7,8 @@ data:
   # Give each campaign a new name, so that the merge cannot find results of an earlier one.
   CAMPAIGN: first
   SEEDS: "1000000"
+  # Seconds of guided search on each shard, after its seeds.
+  SEARCH_S: "600"
   # Names or --from FILE. Empty: all built-in scenarios.
   SCENARIOS: ""
 ---
@@ -50,7 +52,7 @@ spec:
           command:
             - sh
             - -c
-            - exec faultline sim $SCENARIOS --seeds "$SEEDS" --jobs 2 --known known --out "$CAMPAIGN/$JOB_COMPLETION_INDEX"
+            - exec faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --jobs 2 --known known --out "$CAMPAIGN/$JOB_COMPLETION_INDEX"
           envFrom: [{ configMapRef: { name: faultline-campaign } }]
           # Must equal `completions`. Kubernetes sets only JOB_COMPLETION_INDEX.
           env: [{ name: JOB_COMPLETIONS, value: "100" }]
