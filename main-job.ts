@@ -20,7 +20,7 @@ import { scenarioNamed, scenarios } from "./scenarios/index.ts";
 import type { Scenario } from "./scenarios/scenario.ts";
 import { at } from "./scenarios/timeline.ts";
 import { defaultMode } from "./sim/campaign/any-scope.ts";
-import { Pool, runsPerSecond } from "./sim/campaign/pool.ts";
+import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";
 import { writeRun } from "./sim/commands/write-run-command.ts";
@@ -102,7 +102,7 @@ async function simulate(flags: Flags, signal: AbortSignal, rows: CampaignRun[]):
   );
   const progress = new Progress();
   const jobs = availableParallelism();
-  const pool = new Pool({ jobs, mode: defaultMode, expectedS: tasks.length / runsPerSecond.cluster / jobs, signal });
+  const pool = new Pool({ jobs, mode: defaultMode, signal });
   try {
     for await (const { result } of pool.run(tasks.map((task) => [task]))) {
       const { plan } = result;

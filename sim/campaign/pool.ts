@@ -13,8 +13,6 @@ export interface PoolOptions {
   /** Number of threads; 1 runs everything on the current thread. */
   readonly jobs: number;
   readonly mode: RunMode;
-  /** An estimate of the time that each thread will work. */
-  readonly expectedS: number;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
 }
@@ -23,11 +21,12 @@ export interface FinishedTask extends TaskOutcome {
   readonly task: RunTask;
 }
 
-/** The rough speed of one thread, to estimate `expectedS`. */
-export const runsPerSecond = { raft: 500, store: 500, cluster: 10 } as const;
-
-/** Inlining makes V8's optimizing compiler much slower. It pays only after about this time. */
-const inliningSMin = 30;
+/**
+ * Node 20 has only V8's slow optimizing compiler, which takes half of the CPU time of a short search. These flags make it
+ * compile later and less. Newer versions are faster without them.
+ */
+const node20Flags =
+  "--max-inlined-bytecode-size-cumulative=300 --no-use-osr --no-turbo-loop-peeling --interrupt-budget=1000000";
 
 /** Batches that are requested before their results are needed. Few let a search react soon; many keep all threads busy. */
 const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2), 512);
@@ -39,7 +38,7 @@ export class Pool {
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    if (options.expectedS < inliningSMin) setFlagsFromString("--no-turbo-inlining");
+    if (process.version.startsWith("v20.")) setFlagsFromString(node20Flags);
   }
 
   /** Yields the runs in the order of the batches. A batch ends at its first failed run. */

@@ -11,7 +11,6 @@ import { scenarios as allScenarios } from "../../scenarios/index.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/step-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
-import { runsPerSecond } from "../campaign/pool.ts";
 import { mixedBatches, seedsOfShard, smallBatches, smallRunsPerSeed } from "../campaign/seed-batches.ts";
 import {
   type ChosenRun,
@@ -52,8 +51,6 @@ export interface Campaign {
   readonly search: (Omit<SearchOptions, "inherited"> & { readonly durationMs: number }) | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
-  /** A rough estimate of the duration. */
-  readonly expectedS: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
   readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
   /** Directory of known failures. */
@@ -102,7 +99,6 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
-    expectedS: seeds.count / runsPerSecond[seeds.scope] / jobs + (flags.searchS ?? 0),
     shard: shard && { ...shard, config: configOf(scenarios, files, flags), blob: blobPathOf(flags, shard) },
     known: flags.known,
     shrinkMs: (flags.shrinkS ?? shrinkSDefault) * 1_000,
