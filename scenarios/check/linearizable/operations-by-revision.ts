@@ -54,9 +54,10 @@ function addAt(lists: (Op[] | undefined)[], revision: number, op: Op): void {
 export function lastRevisionsOfLeases(history: CompactHistory): Map<string, number> {
   const found = new Map<string, number>();
   const grants = new Map<string, number>();
-  const note = ({ kind, lease, txn }: Step, op: Op): void => {
-    if (txn !== undefined && op.answer?.op === "txn") {
-      for (const inner of op.answer.succeeded ? txn.success : txn.failure) note(inner, op);
+  const note = ({ kind, lease, txn }: Step, op: Op, answer: Op["answer"]): void => {
+    if (txn !== undefined && answer?.op === "txn") {
+      const branch = answer.succeeded ? txn.success : txn.failure;
+      for (const [position, inner] of branch.entries()) note(inner, op, answer.responses[position]);
     } else if ((kind === "put" || kind === "revoke") && lease !== "0" && op.revision > (found.get(lease) ?? 0)) {
       found.set(lease, op.revision);
     }
@@ -64,7 +65,7 @@ export function lastRevisionsOfLeases(history: CompactHistory): Map<string, numb
   for (const op of history.ops) {
     const { kind, lease } = op.step;
     if (kind === "grant" && op.outcome !== "failed") grants.set(lease, (grants.get(lease) ?? 0) + 1);
-    if (op.role === "ordered" && op.outcome === "ok") note(op.step, op);
+    if (op.role === "ordered" && op.outcome === "ok") note(op.step, op, op.answer);
   }
   for (const [lease, count] of grants) if (count > 1) found.delete(lease);
   return found;

@@ -110,3 +110,15 @@ test("the checks of a cluster accept that a stranger is refused an empty range a
   ];
   expect(violationsInCluster(planOf([...enableAuthentication, ...refused]))).toEqual([]);
 });
+
+test("the checks of a cluster accept an expired lease in a nested branch that does not run", () => {
+  const attach = { ...put("a"), lease: "1" };
+  const exists = { target: "version", result: "greater", key: "a", operand: 0 } as const;
+  const steps: StoreStep[] = [
+    call({ op: "leaseGrant", lease: "1", ttlSeconds: 2 }),
+    call(attach),
+    { step: "tick", ms: 5_000 },
+    call(txn({ op: "txn", compares: [exists], success: [attach], failure: [put("b")] })),
+  ];
+  expect(violationsInCluster(planOf(steps))).toEqual([]);
+});
