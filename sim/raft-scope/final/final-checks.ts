@@ -71,6 +71,10 @@ function stop(cluster: Cluster, member: Member): void {
 /** Every member answers its reads, and each write is committed or refused. */
 function checkRequests(cluster: Cluster, leader: Member): void {
   const { history } = cluster;
+  // Earlier reads may wait for the next heartbeat, and leave no space for more.
+  cluster.tick(leader);
+  settle(cluster);
+  if (!leader.isLeader) return;
   const members = cluster.members.filter(({ id }) => isListed(leader.state.configuration, id));
   for (const member of members) {
     const { reads } = history.of(member.id);

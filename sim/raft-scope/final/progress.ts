@@ -38,6 +38,7 @@ export function runUntilWorking(cluster: Cluster, cutOff: readonly Member[] = []
       member.isStopped || cutOff.includes(member) || !isListed(configuration, member.id) || follows(member, leader);
     if (
       leader.isLeader &&
+      leader.raft?.holdsProposals === false &&
       history.committedCommands.size > commandsBefore &&
       configuration.outgoing.length === 0 &&
       members.every(isDone)

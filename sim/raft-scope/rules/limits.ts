@@ -30,11 +30,17 @@ export function checkLimitsOfCounting({ member }: Subject): void {
   }
 }
 
-/** A recovering member votes for that candidate. */
-export function checkLimitsOfVoting(subject: Subject, candidate: Member): void {
+/**
+ * A recovering member votes for a candidate, or begins to count for a leader.
+ *
+ * @param knownIndex index of the newest configuration that it knows
+ */
+export function checkLimitsOfSupport(subject: Subject, candidate: Member, knownIndex: number): void {
   checkLimitsOfCounting(subject);
-  const { configurationIndex, previousQuorumIndex, committedTerms } = subject.history;
+  const { configurationIndex, previousQuorumIndex, committedTerms, state } = subject.history;
   const holds = (index: number): boolean => candidate.disk.holds(index, committedTerms[index]);
+  if (knownIndex < configurationIndex && !holds(state.index))
+    throw new LimitReached(`no answer has told ${subject.member.name} of the last membership change`);
   if (holds(configurationIndex) && !holds(previousQuorumIndex))
     throw new LimitReached(`${candidate.name} lacks entries that were committed together with a membership change`);
 }

@@ -17,7 +17,7 @@ import type {
 import { fail } from "../failure.ts";
 import { halvesWith, hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
 import { isBehind, logEndOf } from "./elections.ts";
-import { checkLimitsOfVoting } from "./limits.ts";
+import { checkLimitsOfSupport } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
 export class RecoveryRules {
@@ -87,7 +87,7 @@ export class RecoveryRules {
     if (counts) fail("counted-during-recovery", member, `sends ${type} to n${to} as if it had recovered`);
     if (type !== "voteReply" && type !== "preVoteReply") return;
     if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
-    if (message.granted) checkLimitsOfVoting(this.#subject, this.#subject.history.of(to).member);
+    if (message.granted) this.#checkLimits(to);
   }
 
   stepped(): void {
@@ -108,6 +108,16 @@ export class RecoveryRules {
       fail("recovered-early", member, "counts again before enough voters have registered it twice");
     else if (raft.termAt(raft.stableIndex) !== raft.term)
       fail("recovered-early", member, "counts again before an entry of its leader's term is durable");
+    else if (raft.leaderId !== undefined) this.#checkLimits(raft.leaderId);
+  }
+
+  #checkLimits(supported: MemberId): void {
+    const { raft, history } = this.#subject;
+    checkLimitsOfSupport(
+      this.#subject,
+      history.of(supported).member,
+      Math.max(raft.appliedIndex, this.#reported?.index ?? 0),
+    );
   }
 
   /** The newest configuration that this member knows.  */
