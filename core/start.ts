@@ -82,7 +82,6 @@ export function startMember(start: MemberStart): MemberStarted {
       : opened;
   if (!log.ok) return log;
   reached("membership/started-in-joint-configuration", configuration.outgoing.length > 0);
-  reached("membership/new-cluster-forced", start.forceNewCluster === true);
   return { ok: true, ...Member.start(start, machine, log), doubtful: log.doubtful };
 }
 

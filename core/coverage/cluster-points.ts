@@ -17,7 +17,6 @@ export const clusterPoints = {
   "membership/change-overwritten": "A follower dropped an uncommitted membership change.",
   "membership/removal-learned-from-peer": "A peer told a member that it was removed.",
   "membership/started-in-joint-configuration": "A member started from a backend that holds a joint configuration.",
-  "membership/new-cluster-forced": "A member started as a forced new cluster.",
   "membership/forwarded-promotion-refused": "A leader refused a promotion that another member had forwarded.",
   "membership/learner-promoted-by-leader": "A leader proposed to promote a learner that had caught up.",
   "membership/learner-refused-request": "A learner refused a client request.",

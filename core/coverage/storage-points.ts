@@ -13,7 +13,6 @@ export const storagePoints = {
   "disk/write-spanned-segments": "The entries of one write were divided between segments.",
   "disk/entries-of-earlier-segment-replaced": "A write replaced entries of an earlier segment.",
   "disk/segments-removed": "A member removed segments that it no longer needs.",
-  "disk/log-ended-before-backend": "A member started with a log that lacks applied entries.",
   "disk/log-salvaged": "A member replaced a damaged log and began to recover.",
   "disk/salvage-kept-entries": "A member kept unapplied entries from before the damage in its log.",
   "disk/replaced-entries-replayed": "A member read a log in which later records replace earlier entries.",

@@ -158,7 +158,6 @@ function brokenOff(
       reason: `the backend ends with entry ${applied.index} of term ${applied.term}, and in the write-ahead log entry ${applied.index} is of term ${found}: they do not belong together; restore both from one backup, or remove the data directory and add this member anew`,
     };
   }
-  reached("disk/log-ended-before-backend");
   const lastIndex = log.base.index + log.entries.length;
   const text = `the write-ahead log ends at index ${lastIndex}, in segment ${log.store.lastSegment}, but the backend holds entries up to index ${applied.index}: the end of the log is missing`;
   return damagedLog(opening, missingEnd(segments, log, text), `${text}. ${restoreAdvice}`);
