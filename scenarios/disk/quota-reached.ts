@@ -31,12 +31,13 @@ export default scenario({
   cluster: {
     voters: 3,
     config: (random) => ({
-      quotaBytes: oneOf(random, [28 * kib, 32 * kib, 40 * kib]),
+      quotaBytes: oneOf(random, [28 * kib, 28 * kib, 32 * kib]),
       autoCompactionRevisions: retainedRevisions,
       autoCompactionCheckMs: oneOf(random, [1_000, 3_000]),
     }),
   },
-  workload: standardWorkload(),
+  // With a random mix, most short runs write too little to reach the quota.
+  workload: standardWorkload({ operationsPerSecond: 200, swarm: false }),
   faults: (context) => [
     ...repeatFault(defragments, context, { quietMs: 1_500, lengthMs: 1_500 }),
     ...repeatFault(kills, context, { quietMs: 7_000, lengthMs: 1_000 }),
