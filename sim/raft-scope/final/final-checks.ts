@@ -51,7 +51,11 @@ export function runFinalCheck(cluster: Cluster): void {
     return;
   }
   const leader = runUntilWorking(cluster);
-  if (members.some(({ isStopped }) => isStopped)) return;
+  // Earlier reads and membership changes may wait for the leader's next tick.
+  const { state } = leader;
+  cluster.tick(leader);
+  settle(cluster);
+  if (!leader.isLeader || leader.raft?.lastIndex !== state.index || members.some(({ isStopped }) => isStopped)) return;
   const followers = members.filter(({ id }) => id !== leader.id && isVoter(leader.state.configuration, id));
   const [follower] = someOf(random, followers, 1);
   if (finalCheck === "requests") checkRequests(cluster, leader);
@@ -71,10 +75,7 @@ function stop(cluster: Cluster, member: Member): void {
 /** Every member answers its reads, and each write is committed or refused. */
 function checkRequests(cluster: Cluster, leader: Member): void {
   const { history } = cluster;
-  // Earlier reads may wait for the next heartbeat, and leave no space for more.
-  cluster.tick(leader);
-  settle(cluster);
-  if (!leader.isLeader) return;
+
   const members = cluster.members.filter(({ id }) => isListed(leader.state.configuration, id));
   for (const member of members) {
     const { reads } = history.of(member.id);

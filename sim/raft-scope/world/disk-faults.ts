@@ -113,6 +113,8 @@ export class DiskFaults {
       other.disk.unfinished.length === 0;
     return (
       removed.length === 0 &&
+      // Of two sole voters, either may be the one that stops.
+      configuration.voters.length > 1 &&
       hasQuorum(configuration, (id) => id !== member.id) &&
       members.every((other) => !isListed(configuration, other.id) || isCurrent(other))
     );
