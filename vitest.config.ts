@@ -37,7 +37,7 @@ export default defineConfig({
     // A test ends before inlining has paid for its compile time. A larger young generation saves a tenth of the time.
     execArgv: ["--no-turbo-inlining", "--min-semi-space-size=32", "--max-semi-space-size=32"],
     // Tests with real processes mostly wait, so more of them than cores run at a time.
-    maxWorkers: 5,
+    maxWorkers: 6,
     sequence: { sequencer: LongestFirst },
     reporters: ["default", "./test/kit/plain-reporter.ts"],
     projects: [

@@ -22,7 +22,8 @@ suite(`etcdctl 3.4 check${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, 
     expect(stdout).toMatch(/(PASS: Slowest request took|Slowest request took too long:) [\d.]+s/);
     expect(stdout).toMatch(/(PASS: Stddev is|Stddev too high:) [\d.]+s/);
     expect(stdout).not.toContain("FAIL: too many errors");
-    expect([0, 4]).toContain(exitCode);
+    // A slow machine gets the verdict FAIL, for which etcdctl exits with 1.
+    expect(exitCode).toBe(stdout.endsWith("\nPASS\n") ? 0 : 1);
   });
 
   test("check datascale prints the member's memory use and deletes its keys", async () => {

@@ -157,8 +157,9 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     // The leader remembers the follower's log and tells it to commit entries that the copy lacks.
     const faults: readonly PlannedFault[] = [
       { atMs: 200, fault: { fault: "copyDisk", target: "follower", label: "early" } },
-      { atMs: 1_000, fault: { fault: "restoreDisk", label: "early" } },
-      { atMs: 1_100, fault: { fault: "restart", target: "all" } },
+      // Copying etcd's preallocated log takes about a second, and the follower must acknowledge writes after that.
+      { atMs: 3_000, fault: { fault: "restoreDisk", label: "early" } },
+      { atMs: 3_100, fault: { fault: "restart", target: "all" } },
     ];
     const onEtcd = async (plan: Plan) => {
       rmSync(out, { recursive: true, force: true });
@@ -170,7 +171,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
       const printed = await ended;
       return { ...printed, ...runIn(join(out, "steady-11-etcd")) };
     };
-    const { code, stdout } = await atMachineSpeed(drillPlanOf(faults, 2_000), onEtcd, (run) =>
+    const { code, stdout } = await atMachineSpeed(drillPlanOf(faults, 5_000), onEtcd, (run) =>
       run.stdout.includes("by itself"),
     );
     const panic =
