@@ -3,28 +3,14 @@
  */
 import { expect, test } from "vitest";
 import type { PlannedFault } from "../../scenarios/faults.ts";
-import type { Plan } from "../../scenarios/plan.ts";
 import { parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
-import steady from "../../scenarios/steady.ts";
 import { at } from "../../scenarios/timeline.ts";
-import { planOf, worldOf } from "../../sim/runner.ts";
+import { worldOf } from "../../sim/runner.ts";
 import type { World } from "../../sim/world.ts";
-
-function planWith(faults: readonly PlannedFault[]): Plan {
-  const cluster = { voters: 3, swarm: false, config: { electionTicks: 4, versionCheckMs: 200 } };
-  const link = { minDelayMs: 1, maxDelayMs: 3, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
-  const plan = planOf({ ...steady, cluster, link }, 1);
-  return {
-    ...plan,
-    faults,
-    clients: [],
-    watches: [],
-    phases: { safetyMs: 8_000, progressBoundMs: 0, settleMs: 2_000 },
-  };
-}
+import { quietPlan } from "./quiet-plan.ts";
 
 function ran(...faults: PlannedFault[]): World {
-  const world = worldOf(planWith(faults));
+  const world = worldOf(quietPlan(faults));
   world.run();
   expect([world.broken, world.missing]).toEqual([undefined, []]);
   return world;
@@ -63,7 +49,7 @@ test("healing cancels an interrupt that waits for its moment or for its delay", 
 
 const names = ["n1", "n2", "n3"];
 const allTo = (version: string, ms: number) => names.map((name) => at(ms).changeRelease(name, version));
-const versionsOf = ({ hosts }: World) => [...new Set(hosts.map(({ member }) => member?.clusterVersion))];
+const versionsOf = ({ hosts }: World) => [...new Set(hosts.slice(0, 3).map(({ member }) => member?.clusterVersion))];
 
 test("the cluster version rises only when all members are upgraded", () => {
   expect(versionsOf(ran(...allTo("3.6.0", 0), ...allTo("3.7.0", 3_000).slice(1)))).toEqual(["3.6.0"]);
@@ -85,7 +71,7 @@ test.each([
   ['"self"', '"n9"', /faults\[0\]\.fault\.target.*self/],
   ['"3.6.0"', '"3.6"', /faults\[1\]\.fault\.version.*"3\.6\.0"/],
 ])("a plan in which %s became %s is refused with place and remedy", (right, wrong, error) => {
-  const plan = planWith([at(0).interrupt({ after: "appendSent", by: "kill" }), at(1).enableDowngrade("3.6.0")]);
+  const plan = quietPlan([at(0).interrupt({ after: "appendSent", by: "kill" }), at(1).enableDowngrade("3.6.0")]);
   const text = serialisePlan(plan);
   expect(parsePlan(text)).toEqual({ ok: true, plan });
   expect(parsePlan(text.replace(right, wrong))).toEqual({ ok: false, error: expect.stringMatching(error) });
