@@ -16,6 +16,6 @@ export default scenario({
   workload: readersAndWriters,
   faults: clocksApart,
   durationMs: { sim: 40_000, real: 20_000 },
-  shortRun: inMostSeeds(8_000),
+  shortRun: inMostSeeds(20_000),
   checks: standardChecks,
 });

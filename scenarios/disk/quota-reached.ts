@@ -11,7 +11,8 @@ import { standardChecks } from "../checks.ts";
 import { oneOf } from "../random-values.ts";
 import { inMostSeeds, scenario } from "../scenario.ts";
 import { defragments, isolation, kills, repeatFault } from "../swarm.ts";
-import { standardWorkload } from "../workload/mix.ts";
+import { standardSources, standardWorkload } from "../workload/mix.ts";
+import { puts } from "../workload/register.ts";
 
 const kib = 1_024;
 
@@ -44,6 +45,9 @@ export default scenario({
     ...repeatFault(isolation, context, { quietMs: 9_000, lengthMs: 2_000 }),
   ],
   durationMs: { sim: [15_000, 30_000], real: 24_000 },
-  shortRun: inMostSeeds(8_000, { workload: standardWorkload({ operationsPerSecond: 250 }) }),
+  // With fewer calls, only larger values reach the quota.
+  shortRun: inMostSeeds(8_000, {
+    workload: standardWorkload({ keys: 4, sources: [puts(200, { valueBytes: 250 }), ...standardSources] }),
+  }),
   checks: standardChecks,
 });

@@ -41,6 +41,6 @@ export default scenario({
     ];
   },
   durationMs: { sim: 45_000, real: 24_000 },
-  shortRun: inMostSeeds(20_000),
+  shortRun: inMostSeeds(22_000),
   checks: standardChecks,
 });

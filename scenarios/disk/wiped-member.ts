@@ -22,7 +22,7 @@ export default scenario({
     const [wiped, lagging, dying] = members.map((_, turn) => members[(first + turn) % members.length] ?? "");
     if (wiped === undefined || lagging === undefined || dying === undefined) return [];
     // Before it is isolated, the lagging member must learn from a leader that the wiped one has served.
-    const [early, late] = context.isShort === true ? [0.4, 0.5] : [0.1, 0.3];
+    const [early, late] = context.isShort === true ? [0.33, 0.4] : [0.1, 0.3];
     const cutMs = between(random, { min: Math.floor(safetyMs * early), max: Math.floor(safetyMs * late) });
     const wipeMs = cutMs + between(random, { min: 1_000, max: 4_000 });
     // In half of the runs, the only member that holds everything acknowledged is down for a while.
@@ -37,6 +37,6 @@ export default scenario({
     ];
   },
   durationMs: { sim: 45_000, real: 20_000 },
-  shortRun: inMostSeeds(14_000),
+  shortRun: inMostSeeds(18_000),
   checks: standardChecks,
 });

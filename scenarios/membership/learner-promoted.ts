@@ -17,7 +17,8 @@ export default scenario({
   cluster: { voters: [3, 2, 1], spares: 1, config: catchingUp },
   workload: standardWorkload(),
   faults: ({ random, spares, safetyMs }) => {
-    const addedMs = Math.floor(safetyMs / 8) + between(random.fork("added"), { min: 0, max: 3_000 });
+    // The cluster refuses an addition until its members have been connected for 5 s.
+    const addedMs = Math.max(5_000, Math.floor(safetyMs / 8)) + between(random.fork("added"), { min: 0, max: 3_000 });
     const promotedMs = addedMs + between(random.fork("promoted"), { min: 0, max: 12_000 });
     const troubles = [0, 1, 2].flatMap((number) => {
       const own = random.fork(`trouble/${number}`);
@@ -32,6 +33,6 @@ export default scenario({
   },
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
-  shortRun: inMostSeeds(20_000),
+  shortRun: inMostSeeds(24_000),
   checks: standardChecks,
 });
