@@ -55,7 +55,10 @@ export interface Interrupt {
   readonly target: FaultTarget | "self";
   /** Time from the moment to the fault. With 0, a crash of "self" loses the remaining outputs of the same step. */
   readonly delayMs: number;
-  /** Time from the fault to its repair; for `slowDisk` also the delay of each sync. A repair of links heals all links. */
+  /**
+   * Time from the fault to its repair. A repair of links heals all links. `slowDisk` delays each sync by this time, but at
+   * most by 500 ms.
+   */
   readonly forMs: number;
 }
 

@@ -92,7 +92,7 @@ export interface Scenario {
  * The length of a short run, and the parts of the scenario that it replaces. Quiet times between faults are shorter
  * (swarm.ts), and clients make fewer calls, in bursts (workload/mix.ts).
  */
-export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "workload" | "faults">> {
+export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "workload" | "faults">> {
   readonly safetyMs: number;
 }
 

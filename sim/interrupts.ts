@@ -15,6 +15,9 @@ export interface InterruptWorld {
   record(fault: Fault["fault"], host: MemberHost, detail: string): void;
 }
 
+/** Healing does not shorten a sync that has begun, so a longer one would use up the time for catching up. */
+const syncDelayMsMax = 500;
+
 export class Interrupts {
   readonly #world: InterruptWorld;
   /** Bounded by the faults of the plan. */
@@ -93,7 +96,10 @@ function faultsOf(
     case "clogLinks":
       return { fault: { fault: by, target }, repair: { fault: "healNetwork" } };
     case "slowDisk":
-      return { fault: { fault: by, target, byMs: forMs }, repair: { fault: by, target, byMs: 0 } };
+      return {
+        fault: { fault: by, target, byMs: Math.min(forMs, syncDelayMsMax) },
+        repair: { fault: by, target, byMs: 0 },
+      };
     default:
       return unreachable(by);
   }

@@ -25,9 +25,11 @@ export function generateShortRun(random: Random): ShortRun {
     Object.assign(cluster, topic.cluster);
   }
   const lengthMs = between(random, { min: 8, max: 18 }) * timers.tickMs * timers.electionTicks;
+  const link = topics.find((topic) => topic.link !== undefined)?.link;
   return {
     safetyMs: Math.max(lengthMs, ...topics.map(({ safetyMsMin = 0 }) => safetyMsMin)),
     cluster,
+    ...(link === undefined ? undefined : { link }),
     workload: workloadOf(topics, random.fork("workload")),
     faults: (context) => faultsOf(topics, context),
   };

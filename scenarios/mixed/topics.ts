@@ -7,11 +7,12 @@
  */
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
 import { withOneStateLoss } from "../disk/one-state-loss.ts";
-import type { PlannedFault } from "../faults.ts";
+import type { LinkParameters, PlannedFault } from "../faults.ts";
 import { membershipChanges } from "../membership/random-changes.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Scenario } from "../scenario.ts";
 import {
+  badLinks,
   clockDrifts,
   clockJumps,
   clogs,
@@ -37,6 +38,7 @@ import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.t
 export interface Topic {
   readonly config?: Partial<MemberConfig>;
   readonly cluster?: Partial<Pick<Scenario["cluster"], "voters" | "spares" | "memberConfig">>;
+  readonly link?: LinkParameters;
   readonly sources?: readonly OperationSource[];
   /** True: users with rights replace the mix of all operations. */
   readonly hasUsers?: boolean;
@@ -94,9 +96,11 @@ const snapshots: TopicOf = (random) => ({
     snapshotCatchUpEntries: oneOf(random, [0, 0, 2]),
     snapshotChunkBytes: oneOf(random, [128, 512, 4 * kib]),
   },
+  // Only faults lose messages. Each lost chunk costs half an election timeout, and a snapshot may have a hundred.
+  link: { minDelayMs: 1, maxDelayMs: oneOf(random, [2, 10]), lossPpm: 0, duplicatePpm: 10_000, reorderPpm: 10_000 },
   // Five voters still commit while one is away and the disk of another is slow.
   cluster: { voters: [3, 3, 5] },
-  classes: [oneOf(random, [isolation, kills, clogs]), returnsToSlowLeader, interruptsAfter(snapshotMoments)],
+  classes: [oneOf(random, [isolation, kills, clogs, badLinks]), returnsToSlowLeader, interruptsAfter(snapshotMoments)],
 });
 
 /**
