@@ -33,6 +33,7 @@ import { gets, puts } from "../workload/register.ts";
 import type { OperationSource } from "../workload/source.ts";
 import { readOnlyTxns, wideTxns } from "../workload/txn.ts";
 import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
+import { crashLoops, returnsToSlowLeader, slowCrashLoops } from "./fault-sequences.ts";
 
 /** What a topic adds to a short run. */
 export interface Topic {
@@ -55,33 +56,14 @@ const { uncommittedBytesMax, proposalsMax, requestBytesMax } = defaultMemberConf
 /** The simulator checks the tasks of a leader only if no limit refuses its proposals. */
 const withoutLimits = { uncommittedBytesMax, proposalsMax, requestBytesMax };
 
-/** Each process ends after a few requests, so that answers for it reach its successor. */
-const crashLoops: FaultClass = {
-  name: "crashLoops",
-  generate: ({ fromMs }, { random }) => {
-    const after = oneOf(random, ["writeForwarded", "writeForwarded", "readForwarded", "logWritten"]);
-    const by = oneOf(random, ["kill", "powerLoss"]);
-    return [1, 2, 2, 3].map((count) => at(fromMs).interrupt({ after, by, count, forMs: 1 + random.below(20) }));
-  },
-};
-
-/** A follower returns while the leader has committed entries that are not on its own disk yet. */
-const returnsToSlowLeader: FaultClass = {
-  name: "returnsToSlowLeader",
-  generate: ({ fromMs, untilMs }, context) => [
-    at(fromMs).isolate("follower"),
-    at(untilMs).interrupt({ after: "appendSent", by: "slowDisk", forMs: 2 * electionMsOf(context) }),
-    at(untilMs + context.random.below(electionMsOf(context))).healNetwork(),
-  ],
-};
-
 const crashes: TopicOf = () => ({
   config: { segmentBytesMax: kib },
   classes: [
     powerLosses,
     slowDisks,
     crashLoops,
-    crashLoops,
+    slowCrashLoops,
+    slowCrashLoops,
     interruptsAfter(["segmentsChanged", "writeForwarded", "readForwarded"]),
   ],
 });

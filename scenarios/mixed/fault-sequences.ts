@@ -1,0 +1,42 @@
+/*
+ * Fault classes that consist of several faults in an order that independent episodes rarely produce.
+ */
+import { between, oneOf, someOf } from "../random-values.ts";
+import type { FaultClass } from "../swarm.ts";
+import { at } from "../timeline.ts";
+import { electionMsOf } from "./dense-faults.ts";
+
+/** Each process ends after a few requests, so that answers for it reach its successor. */
+export const crashLoops: FaultClass = {
+  name: "crashLoops",
+  generate: ({ fromMs }, { random }) => {
+    const after = oneOf(random, ["writeForwarded", "writeForwarded", "readForwarded", "logWritten"]);
+    const by = oneOf(random, ["kill", "powerLoss"]);
+    return [1, 2, 2, 3].map((count) => at(fromMs).interrupt({ after, by, count, forMs: 1 + random.below(20) }));
+  },
+};
+
+/** A follower returns while the leader has committed entries that are not on its own disk yet. */
+export const returnsToSlowLeader: FaultClass = {
+  name: "returnsToSlowLeader",
+  generate: ({ fromMs, untilMs }, context) => [
+    at(fromMs).isolate("follower"),
+    at(untilMs).interrupt({ after: "appendSent", by: "slowDisk", forMs: 2 * electionMsOf(context) }),
+    at(untilMs + context.random.below(electionMsOf(context))).healNetwork(),
+  ],
+};
+
+/** One member with a slow disk crashes again and again, so each process inherits the unfinished work of the last. */
+export const slowCrashLoops: FaultClass = {
+  name: "slowCrashLoops",
+  generate: ({ fromMs }, { random, members }) => {
+    const [name = "follower"] = someOf(random, members, 1);
+    const everyMs = between(random, { min: 300, max: 700 });
+    const crashesMs = [0, 1, 2, 3].map((turn) => fromMs + turn * everyMs);
+    return [
+      at(fromMs).slowDisk(name, between(random, { min: 100, max: 300 })),
+      ...crashesMs.flatMap((ms) => [at(ms).powerLoss(name), at(ms + 1).restart(name)]),
+      at(fromMs + 4 * everyMs).slowDisk(name, 0),
+    ];
+  },
+};
