@@ -51,6 +51,17 @@ export function operationsByLease(ops: readonly Op[]): LeaseOperations[] {
   return [...leases.values()].sort((a, b) => compareText(a.lease, b.lease));
 }
 
+/**
+ * Returns the answered grants and renewals that still guarantee their time at this position of the history. An id can be
+ * revoked and granted again for a shorter time, which ends the earlier guarantees.
+ */
+export function guaranteesAt({ grants, renewals, revokes }: LeaseOperations, position: number): readonly Op[] {
+  const ends = grants.length > 1 ? revokes.filter(({ call }) => call < position) : [];
+  return [...grants, ...renewals].filter(
+    ({ outcome, call }) => outcome === "ok" && ends.every(({ ret }) => ret < call),
+  );
+}
+
 export function touchedRevisions(log: RevisionLog): Map<string, number[]> {
   const touched = new Map<string, number[]>();
   const note = (lease: string | undefined, revision: number): void => {

@@ -8,6 +8,7 @@ import { type LeaseEvent, leaseWindow } from "../model/lease.ts";
 import { type CheckContext, resultOf } from "./context.ts";
 import {
   clockFaultOf,
+  guaranteesAt,
   type LeaseOperations,
   operationsByLease,
   type Restart,
@@ -190,8 +191,8 @@ class LeaseCheck {
     const event = this.#context.events[seen];
     if (event === undefined || event.type === "meta") return;
     if (event.atMs >= this.#clockFaultMs) return;
-    for (const renewal of [...operations.grants, ...operations.renewals]) {
-      if (renewal.outcome !== "ok" || renewal.call >= seen) continue;
+    for (const renewal of guaranteesAt(operations, seen)) {
+      if (renewal.call >= seen) continue;
       const early = renewal.callMs + ttlMsOf(renewal) - this.#context.options.leaseEarlySlackMs - event.atMs;
       if (early <= 0) continue;
       yield {
@@ -260,8 +261,8 @@ class LeaseCheck {
       if (answer?.op !== "leaseTimeToLive" || query.retMs >= this.#clockFaultMs) continue;
       // Members report whole seconds, rounded down.
       const reportedMs = (answer.ttlSeconds + 1) * 1_000;
-      for (const renewal of [...operations.grants, ...operations.renewals]) {
-        if (renewal.outcome !== "ok" || renewal.ret > query.call) continue;
+      for (const renewal of guaranteesAt(operations, query.ret)) {
+        if (renewal.ret > query.call) continue;
         const guaranteedMs = renewal.callMs + ttlMsOf(renewal) - leaseEarlySlackMs;
         if (query.retMs + reportedMs >= guaranteedMs) continue;
         yield {

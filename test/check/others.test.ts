@@ -226,6 +226,19 @@ describe("leases", () => {
     rejects("leases", asked(granted(), 4_000, 7), "lease-time-left");
   });
 
+  test("a lease that is revoked and granted again has only the time of its second grant", () => {
+    const grant = (recorder: Recorder, id: number, ttlSeconds: number): Recorder => {
+      const lease = { op: "leaseGrant", lease: "7", ttlSeconds } as const;
+      return recorder.call(id, lease).ok(id, 2, lease);
+    };
+    const again = (): Recorder => {
+      const first = grant(new Recorder().put(1, "k", "v", 2), 2, 60);
+      return grant(first.call(3, { op: "leaseRevoke", lease: "7" }).ok(3, 2, { op: "leaseRevoke" }), 4, 5);
+    };
+    expect(check("leases", asked(again(), 2_000, 3))?.verdict).toBe("holds");
+    rejects("leases", asked(again(), 2_000, 1), "lease-time-left");
+  });
+
   test("with checkpoints a new leader does not restart the time of a lease", () => {
     const history = granted();
     for (const atMs of [4_000, 8_000, 12_000]) {
