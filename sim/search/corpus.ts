@@ -22,10 +22,10 @@ interface KeptRun {
   readonly at: number;
 }
 
-/** Of so many kept runs, chosen at random, the one with the rarest pair is varied. */
-const candidates = 4;
+/** Of so many kept runs, chosen at random, one is varied: rare pairs and early moments are preferred. */
+const candidates = 8;
 /** Each variation may make a run longer. */
-const variationsMax = 4;
+const variationsMax = 2;
 
 export class Corpus {
   /** Number of runs for each pair of points. A single point counts as a pair with itself. */
@@ -52,7 +52,7 @@ export class Corpus {
     if (this.#kept.length === 0) return undefined;
     const { recipe, at } = Array.from({ length: candidates })
       .flatMap(() => this.#kept[random.below(this.#kept.length)] ?? [])
-      .reduce((a, b) => (this.#runsOf(b.pair) < this.#runsOf(a.pair) ? b : a));
+      .reduce((a, b) => (this.#runsOf(b.pair) * b.at < this.#runsOf(a.pair) * a.at ? b : a));
     const before = recipe.variations.filter((variation) => variation.at < at);
     return { ...recipe, variations: [...before, { at, seed: random.nextUint32() }] };
   }

@@ -33,11 +33,11 @@ interface Share {
   readonly variedPercent: number;
 }
 
-/** Chosen by the CPU time to find planted bugs. */
+/** Variations find rare bugs of the store several times faster. In Raft they help with some bugs and delay others. */
 const shares: { readonly [Scope in ScopeName]: Share } = {
-  raft: { runs: 20, variedPercent: 50 },
+  raft: { runs: 24, variedPercent: 25 },
   store: { runs: 6, variedPercent: 50 },
-  cluster: { runs: 1, variedPercent: 30 },
+  cluster: { runs: 1, variedPercent: 20 },
 };
 /** The small scopes find most bugs in the time that V8 needs to compile a whole cluster. */
 const roundsWithoutCluster = 8;

@@ -26,6 +26,9 @@ export interface StepObserver {
   readonly onStep?: (number: number | undefined) => void;
 }
 
+/** A variation explores the steps right after its moment. Later steps find no more bugs than a new seed does. */
+const variationStepsMax = 80;
+
 /** @param options.variations in ascending order of `at` */
 export function runSeed<Setup, Step>(
   scope: SmallScope<Setup, Step>,
@@ -36,7 +39,7 @@ export function runSeed<Setup, Step>(
   const parts = [{ at: 0, seed }, ...(options.variations ?? [])];
   return run(scope, { setup, seed, ...options }, (world, perform) => {
     for (const [position, part] of parts.entries()) {
-      const until = parts[position + 1]?.at ?? Number.POSITIVE_INFINITY;
+      const until = parts[position + 1]?.at ?? (position > 0 ? part.at + variationStepsMax : Number.POSITIVE_INFINITY);
       for (const step of world.generateSteps(new SimRandom(part.seed).fork("steps"))) if (perform(step) >= until) break;
     }
   });

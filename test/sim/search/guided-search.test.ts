@@ -19,10 +19,13 @@ test("a run is kept when it is the first to reach a point or a pair of points du
 });
 
 test("a variation starts at the interesting moment, and replaces the variations after it", () => {
-  const corpus = new Corpus();
-  const variations = [3, 20].map((at) => ({ at, seed: 7 }));
-  corpus.add({ ...recipeOf(1), variations }, { points: [1], moments: [9] });
-  expect(corpus.vary(new SimRandom(1))).toMatchObject({ seed: 1, variations: [{ at: 3, seed: 7 }, { at: 9 }] });
+  const variedAfter = (at: number) => {
+    const corpus = new Corpus();
+    corpus.add({ ...recipeOf(1), variations: [{ at, seed: 7 }] }, { points: [1], moments: [9] });
+    return corpus.vary(new SimRandom(1))?.variations;
+  };
+  expect(variedAfter(3)).toMatchObject([{ at: 3, seed: 7 }, { at: 9 }]);
+  expect(variedAfter(20)).toMatchObject([{ at: 9 }]);
 });
 
 test("a search runs each inherited run once", () => {
