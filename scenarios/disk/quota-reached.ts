@@ -37,8 +37,7 @@ export default scenario({
       autoCompactionCheckMs: oneOf(random, [1_000, 3_000]),
     }),
   },
-  // With a random mix, most short runs write too little to reach the quota.
-  workload: standardWorkload({ operationsPerSecond: 200, swarm: false }),
+  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(defragments, context, { quietMs: 1_500, lengthMs: 1_500 }),
     ...repeatFault(kills, context, { quietMs: 7_000, lengthMs: 1_000 }),
