@@ -3,10 +3,10 @@
  * is fixed. So neither the output nor a guided search depends on the number of threads, or on which one finishes first.
  */
 import { setImmediate } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { RunMode } from "./any-scope.ts";
+import { setV8Flags } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 
 export interface PoolOptions {
@@ -21,13 +21,6 @@ export interface FinishedTask extends TaskOutcome {
   readonly task: RunTask;
 }
 
-/**
- * Node 20 has only V8's slow optimizing compiler, which takes half of the CPU time of a short search. These flags make it
- * compile later and less. Newer versions are faster without them.
- */
-const node20Flags =
-  "--max-inlined-bytecode-size-cumulative=300 --no-use-osr --no-turbo-loop-peeling --interrupt-budget=1000000";
-
 /** Batches that are requested before their results are needed. Few let a search react soon; many keep all threads busy. */
 const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2), 512);
 
@@ -38,7 +31,7 @@ export class Pool {
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    if (process.version.startsWith("v20.")) setFlagsFromString(node20Flags);
+    setV8Flags();
   }
 
   /** Yields the runs in the order of the batches. A batch ends at its first failed run. */

@@ -1,0 +1,26 @@
+/*
+ * The runs that test a legal change. legal.test.ts bundles this file with the change.
+ */
+import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
+import { jsonOfRun } from "../../reports/verdict.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
+import { planOf, runPlan } from "../../sim/runner.ts";
+import { runSeed } from "../../sim/steps/run-steps.ts";
+import { smallScopes } from "../../sim/steps/scopes.ts";
+import { stepResultOf } from "../../sim/steps/step-result.ts";
+
+/** The first scenario runs at its full length, because some changes act only after seconds. */
+export function* runsOf([own = "", common = ""]: readonly string[]): Generator<RunResult<unknown>> {
+  yield runPlan(planOf(builtInScenario(common), 1));
+  yield runPlan(planOf({ ...builtInScenario(own), shortRun: undefined }, 2));
+  for (const scope of Object.values(smallScopes)) {
+    for (let seed = 1; seed <= 10; seed++) yield stepResultOf(() => runSeed(scope, seed), false);
+  }
+}
+
+export function run(scenarios: readonly string[]): number {
+  setV8Flags();
+  for (const result of runsOf(scenarios)) process.stdout.write(`${JSON.stringify(jsonOfRun(result, undefined))}\n`);
+  return 0;
+}
