@@ -8,6 +8,7 @@
 import type { CheckResult } from "../scenarios/check/verdict.ts";
 import type { RunSummary } from "../scenarios/run.ts";
 import { escapeXml } from "./html.ts";
+import { missedPoints } from "./shards/coverage.ts";
 import { type OtherRuns, runsIn } from "./shards/totals.ts";
 import { repeatLine } from "./verdict.ts";
 
@@ -51,6 +52,10 @@ function casesOfCampaign(listed: number, planned: number | undefined, others: Ot
   }
   if (others.missingShards !== undefined) {
     cases.push({ name: "all shards", result: { element: "skipped", message: others.missingShards } });
+  }
+  const missed = others.coverage === undefined ? [] : missedPoints(others.coverage);
+  if (missed.length > 0) {
+    cases.push({ name: "coverage", result: { element: "error", message: escapeXml(missed.join("; ")) } });
   }
   return cases;
 }

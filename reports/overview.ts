@@ -6,7 +6,7 @@ import { type VerdictWord, worstVerdict } from "../scenarios/check/verdict.ts";
 import type { RunSummary } from "../scenarios/run.ts";
 import { style } from "./assets/style.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "./html.ts";
-import { type Coverage, missedPoints, mixText, rarestFirst } from "./shards/coverage.ts";
+import { type Coverage, limitsText, missedPoints, mixText, rarestFirst } from "./shards/coverage.ts";
 import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "./shards/totals.ts";
 import { findingOf, repeatLine, worstFirst } from "./verdict.ts";
 
@@ -96,7 +96,14 @@ function coverageSection(coverage: Coverage): string {
   const columns = [{ title: "runs", look: "number" }, { title: "point", look: "name" }, { title: "meaning" }] as const;
   const rows = rarestFirst(coverage).map(({ runs, name, meaning }) => [countText(runs), name, meaning].map(escapeHtml));
   const reached = `${points.filter(({ runs }) => runs > 0).length} of ${points.length} points reached`;
-  return `<h2>Coverage</h2><p>Scopes: ${escapeHtml(mixText(coverage))}.</p><details><summary>${reached}</summary>${htmlTable(columns, rows)}</details>`;
+  const limits = coverage.limits.map(({ runs, name }) => [countText(runs), escapeHtml(name)]);
+  return [
+    `<h2>Coverage</h2><p>Scopes: ${escapeHtml(mixText(coverage))}.</p>`,
+    `<details><summary>${reached}</summary>${htmlTable(columns, rows)}</details>`,
+    limits.length === 0
+      ? ""
+      : `<details><summary>${limitsText(coverage)}</summary>${htmlTable([columns[0], { title: "limit" }], limits)}</details>`,
+  ].join("\n");
 }
 
 function runTable(sorted: readonly OverviewRow[], done: number): string {

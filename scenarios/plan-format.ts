@@ -7,7 +7,7 @@ import type { Fault, LinkParameters } from "./faults.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "./shape.ts";
-import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
+import { type StepPlan, stepPlanFormat } from "./steps/step-plan.ts";
 
 export type PlanReading<Kind = Plan> =
   | { readonly ok: true; readonly plan: Kind }

@@ -4,7 +4,7 @@
 import type { CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { HistoryEvent } from "./history.ts";
 import type { Plan } from "./plan.ts";
-import type { SmallScopeName } from "./step-plan.ts";
+import type { SmallScopeName } from "./steps/step-plan.ts";
 
 export interface RunResult<Kind = Plan> {
   /** Absent: a whole cluster. The run of a small scope has no history, and its operations are its steps. */
@@ -32,6 +32,8 @@ export interface RunResult<Kind = Plan> {
   readonly known?: string;
   /** A guided search has changed the plan of the seed. */
   readonly varied?: true;
+  /** The documented limit of core at which the run of a small scope ended early. Nothing was checked after it. */
+  readonly limit?: string;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
   /** Longest time without an acknowledged write; drills only. */

@@ -13,21 +13,18 @@ import { needsOperator } from "./session/operator.ts";
 import { isolation, powerLosses } from "./swarm.ts";
 import { at } from "./timeline.ts";
 
-/** The faults of other scenarios depend on each other in ways that a plan does not show. */
-export const canVary = (scenario: Scenario): boolean => scenario === mixedEverything;
-
 /**
  * Returns a plan whose run is identical up to and including `atMs`. Its first new fault follows within a few round
  * trips. No fault can follow the safety phase, so a later `atMs` stands for two election timeouts before its end.
  *
- * @throws InvariantViolation unless {@link canVary} accepts the scenario
+ * @param scenario only `mixed-everything`: the faults of others depend on each other in ways that a plan does not show
  */
 export function varyPlan(
   scenario: Scenario,
   plan: Plan,
   variation: { readonly atMs: number; readonly random: Random },
 ): Plan {
-  assert(canVary(scenario), "only plans of mixed-everything can be varied");
+  assert(scenario === mixedEverything, "only plans of mixed-everything can be varied");
   const { random } = variation;
   const context = contextOf(plan, random.fork(`variation/${random.nextUint32()}`));
   const lastMs = context.safetyMs - 1;

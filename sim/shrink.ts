@@ -5,8 +5,8 @@
 
 import type { Plan } from "../scenarios/plan.ts";
 import { checkPlan } from "../scenarios/plan-format.ts";
-import type { StepPlan } from "../scenarios/step-plan.ts";
 import { type AnyPlan, isStepPlan } from "../scenarios/steps/any-plan.ts";
+import type { StepPlan } from "../scenarios/steps/step-plan.ts";
 import { shrinkItems } from "./shrink-items.ts";
 
 export interface ShrinkOptions<Kind = Plan> {

@@ -5,6 +5,8 @@ import { countText, durationText } from "../html.ts";
 
 export interface Coverage {
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
+  /** Runs that ended early at a documented limit of core, for each limit. */
+  readonly limits: readonly { readonly name: string; readonly runs: number }[];
   /** Every point, with the number of runs that reached it. Empty if points were not recorded. */
   readonly points: readonly { readonly name: string; readonly meaning: string; readonly runs: number }[];
   /** For each scenario, the points that it exists for and that none of its runs reached. */
@@ -20,6 +22,10 @@ export function mergeCoverage(all: readonly Coverage[]): Coverage {
     scopes: addRuns(
       all.flatMap(({ scopes }) => scopes),
       (a, b) => ({ wallMs: a.wallMs + b.wallMs }),
+    ),
+    limits: addRuns(
+      all.flatMap(({ limits }) => limits),
+      () => ({}),
     ),
     points: addRuns(
       all.flatMap(({ points }) => points),
@@ -58,6 +64,9 @@ export function missedPoints({ scenarios }: Coverage): readonly string[] {
 export const mixText = ({ scopes }: Coverage): string =>
   scopes.map(({ name, runs, wallMs }) => `${name} ${countText(runs)} runs in ${durationText(wallMs)}`).join(", ");
 
+export const limitsText = ({ limits }: Coverage): string =>
+  `${countText(limits.reduce((sum, { runs }) => sum + runs, 0))} runs ended early at a documented limit of recovery`;
+
 export function linesOfCoverage(coverage: Coverage): readonly string[] {
   const { scopes, points } = coverage;
   const never = points.filter(({ runs }) => runs === 0).map(({ name }) => name);
@@ -65,6 +74,7 @@ export function linesOfCoverage(coverage: Coverage): readonly string[] {
   const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
   return [
     ...(scopes.length > 1 ? [`scopes   ${mixText(coverage)}`] : []),
+    ...(coverage.limits.length > 0 ? [`limits   ${limitsText(coverage)}`] : []),
     ...(points.length > 0 ? [`points   ${reached}`] : []),
   ];
 }

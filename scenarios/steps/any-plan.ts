@@ -5,7 +5,7 @@
 import type { Plan } from "../plan.ts";
 import { checkPlan, type PlanReading, parseJson } from "../plan-format.ts";
 import { describeValue, isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../shape.ts";
-import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "../step-plan.ts";
+import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
 
 export type AnyPlan = Plan | StepPlan;
 

@@ -4,12 +4,13 @@
 import { coveragePoints } from "../../core/index.ts";
 import type { Coverage } from "../../reports/shards/coverage.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
-import { scopeNames } from "../../scenarios/step-plan.ts";
+import { scopeNames } from "../../scenarios/steps/step-plan.ts";
 import { arePointsRecorded, pointNames } from "../search/points.ts";
 import type { FinishedTask } from "./pool.ts";
 
 export class CoverageCounter {
   readonly #scopes = scopeNames.map((name) => ({ name, runs: 0, wallMs: 0 }));
+  readonly #limits = new Map<string, number>();
   readonly #points = Object.entries(coveragePoints).map(([name, meaning]) => ({ name, meaning, runs: 0 }));
   readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
 
@@ -19,8 +20,9 @@ export class CoverageCounter {
 
   get coverage(): Coverage {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
-    if (!arePointsRecorded) return { scopes, points: [], scenarios: [] };
-    return { scopes, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
+    const limits = [...this.#limits].map(([name, runs]) => ({ name, runs }));
+    if (!arePointsRecorded) return { scopes, limits, points: [], scenarios: [] };
+    return { scopes, limits, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
   }
 
   add({ task, result, reached: { points } }: FinishedTask): void {
@@ -29,6 +31,8 @@ export class CoverageCounter {
       scope.runs += 1;
       scope.wallMs += result.wallMs;
     }
+    const limit = result.limit?.replace(/\bn\d+\b/g, "nX");
+    if (limit !== undefined) this.#limits.set(limit, (this.#limits.get(limit) ?? 0) + 1);
     for (const number of points) {
       const point = this.#points[number];
       if (point !== undefined) point.runs += 1;

@@ -10,7 +10,7 @@ import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
-import { type ScopeName, scopeNames } from "../../scenarios/step-plan.ts";
+import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
 import { noSeeds, searchExhaustively, searchSeeds } from "../bugs/bug-search.ts";
 import { type BugReport, markdownOf } from "../bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../bugs/planted-bugs.ts";

@@ -9,7 +9,7 @@ import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
 import { scenarios as allScenarios } from "../../scenarios/index.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
-import { type ScopeName, scopeNames } from "../../scenarios/step-plan.ts";
+import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
 import { mixedBatches, seedsOfShard, smallBatches, smallRunsPerSeed } from "../campaign/seed-batches.ts";
 import {

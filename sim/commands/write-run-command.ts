@@ -9,8 +9,8 @@ import { createStepDirectory, writeStepVerdict } from "../../reports/steps/step-
 import { shellWord, worstFirst } from "../../reports/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { StepPlan } from "../../scenarios/step-plan.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/steps/any-plan.ts";
+import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
 import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
 import { clusterAttempts, traceOf, tryInCluster } from "../steps/explain.ts";
 

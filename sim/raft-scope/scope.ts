@@ -27,7 +27,7 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
 class RaftWorld implements StepWorld<RaftStep> {
   readonly #cluster: Cluster;
   readonly #disks: DiskFaults;
-  #hasEnded = false;
+  limit: string | undefined;
 
   constructor(options: WorldStart<RaftSetup>) {
     this.#cluster = new Cluster(options);
@@ -42,12 +42,12 @@ class RaftWorld implements StepWorld<RaftStep> {
   }
 
   generateSteps(random: Random): Iterable<RaftStep> {
-    return generateSteps(this.#cluster, random, () => this.#hasEnded);
+    return generateSteps(this.#cluster, random, () => this.limit !== undefined);
   }
 
   perform(step: RaftStep): void {
     try {
-      if (!this.#hasEnded) performStep(this.#cluster, this.#disks, step);
+      if (this.limit === undefined) performStep(this.#cluster, this.#disks, step);
     } catch (error) {
       this.#endAtLimit(error);
     }
@@ -55,7 +55,7 @@ class RaftWorld implements StepWorld<RaftStep> {
 
   finish(): void {
     try {
-      if (!this.#hasEnded) runFinalCheck(this.#cluster);
+      if (this.limit === undefined) runFinalCheck(this.#cluster);
     } catch (error) {
       this.#endAtLimit(error);
     }
@@ -64,6 +64,6 @@ class RaftWorld implements StepWorld<RaftStep> {
   #endAtLimit(error: unknown): void {
     if (!(error instanceof LimitReached)) throw error;
     this.#cluster.tracer?.line(`the run ends at a limit of recovery: ${error.message}`);
-    this.#hasEnded = true;
+    this.limit = error.message;
   }
 }

@@ -8,7 +8,7 @@ import type { Fault, PlannedFault } from "../../scenarios/faults.ts";
 import { generatePlan } from "../../scenarios/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import { scenario } from "../../scenarios/scenario.ts";
-import type { StepPlan } from "../../scenarios/step-plan.ts";
+import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
 import { mix } from "../../scenarios/workload/mix.ts";
 import { gets, puts } from "../../scenarios/workload/register.ts";
 import { combine32, SimRandom } from "../random.ts";

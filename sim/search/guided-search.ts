@@ -6,7 +6,7 @@ import type { Random } from "../../core/index.ts";
 import { scenarios } from "../../scenarios/index.ts";
 import mixedEverything from "../../scenarios/mixed/mixed-everything.ts";
 import { withProbability } from "../../scenarios/random-values.ts";
-import type { ScopeName } from "../../scenarios/step-plan.ts";
+import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
 import { SimRandom } from "../random.ts";
 import { Corpus, type Recipe } from "./corpus.ts";
 import type { ReachedPoints } from "./points.ts";

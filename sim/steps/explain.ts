@@ -2,7 +2,7 @@
  * Collects what the report of a small scope shows: the events of each step, and a whole cluster under similar faults.
  */
 import type { RunResult } from "../../scenarios/run.ts";
-import type { StepPlan, StepTrace } from "../../scenarios/step-plan.ts";
+import type { StepPlan, StepTrace } from "../../scenarios/steps/step-plan.ts";
 import { runPlan } from "../runner.ts";
 import { runSteps } from "./run-steps.ts";
 import { smallScopes } from "./scopes.ts";

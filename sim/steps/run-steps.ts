@@ -2,7 +2,7 @@
  * Runs a small scope, either from a seed, which produces a plan, or from such a plan.
  */
 import { InvariantViolation } from "../../core/index.ts";
-import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../scenarios/step-plan.ts";
+import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../scenarios/steps/step-plan.ts";
 import { SimRandom } from "../random.ts";
 import { BrokenRule, type SmallScope, type StepWorld, type WorldStart } from "./small-scope.ts";
 
@@ -11,6 +11,8 @@ export interface StepRun<Setup = unknown, Step = unknown> {
   readonly plan: StepPlan<Setup, Step>;
   readonly events: number;
   readonly digest: number;
+  /** See {@link StepWorld.limit}. */
+  readonly limit: string | undefined;
   readonly broken: { readonly rule: string; readonly text: string } | undefined;
 }
 
@@ -79,6 +81,7 @@ function run<Setup, Step>(
     plan: { format: stepPlanFormat, version: stepPlanVersion, scope: scope.name, seed, setup, steps },
     events: world?.events ?? 0,
     digest: (world?.digest ?? 0) >>> 0,
+    limit: world?.limit,
     broken,
   };
 }

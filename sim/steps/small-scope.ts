@@ -4,7 +4,7 @@
 import type { Random } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import type { Shape } from "../../scenarios/shape.ts";
-import type { SmallScopeName, StepPlan } from "../../scenarios/step-plan.ts";
+import type { SmallScopeName, StepPlan } from "../../scenarios/steps/step-plan.ts";
 
 export interface SmallScope<Setup = unknown, Step = unknown> {
   readonly name: SmallScopeName;
@@ -29,6 +29,8 @@ export interface StepWorld<Step> {
   readonly events: number;
   /** 32-bit hash of all events. */
   readonly digest: number;
+  /** Set when the faults have exceeded a documented limit of core. The world then ignores all further steps. */
+  readonly limit?: string | undefined;
   /**
    * Chooses a mix of faults and generates the remaining steps. Each step is performed before the next one is requested.
    * The generator may read the world, but must not change it, because a replay has no generator. A variation of a run

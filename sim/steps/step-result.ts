@@ -3,7 +3,7 @@
  */
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { StepPlan } from "../../scenarios/step-plan.ts";
+import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
 import { runSteps, type StepRun } from "./run-steps.ts";
 import { smallScopes } from "./scopes.ts";
 
@@ -11,7 +11,7 @@ import { smallScopes } from "./scopes.ts";
 export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<StepPlan> {
   const startedMs = performance.now();
   const first = run();
-  const { plan, events, digest, broken } = first;
+  const { plan, events, digest, limit, broken } = first;
   const checks = [checkOf("rules", events, broken, "no rule was broken")];
   if (verify) checks.push(checkOf("repeatable", events, differenceOf(first), "two runs of the plan agree"));
   return {
@@ -28,6 +28,7 @@ export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<Ste
     events,
     wallMs: Math.round(performance.now() - startedMs),
     operations: plan.steps.length,
+    ...(limit === undefined ? {} : { limit }),
   };
 }
 

@@ -14,7 +14,7 @@ import {
   planFormat,
   planVersion,
 } from "../../scenarios/plan.ts";
-import type { StepPlan } from "../../scenarios/step-plan.ts";
+import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
 import { txnOfFill } from "./calls.ts";
 import { isEmptyRange } from "./model/users.ts";
 import type { Caller, CallStep, MemberName, Settings, StepOperation, StoreSetup, StoreStep } from "./plan.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { run as runReports } from "../../../reports/cli.ts";
 import { loadBundled } from "../../../reports/start/bundles.ts";
-import { smallScopeNames } from "../../../scenarios/step-plan.ts";
+import { smallScopeNames } from "../../../scenarios/steps/step-plan.ts";
 import { readBugs } from "../../../sim/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../../sim/bugs/planted-copy.ts";
 import { printedBy } from "../../kit/printed.ts";
@@ -103,4 +103,9 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
 test("faultline bugs names the scope and the rule that find a bug", async () => {
   const { runs } = await faultline("bugs vote-granted-before-durable --by seeds --budget-s 280 --json");
   expect(runs).toMatchObject([{ found: true, scope: "raft", rule: "vote-not-durable", planSize: expect.any(Number) }]);
+});
+
+test("runs that end at a limit of recovery are marked and counted", async () => {
+  const { runs, stderr } = await faultline("sim --scope raft --seeds 60 --jobs 1 --json");
+  expect(stderr).toContain(`limits   ${runs.filter(({ limit }) => limit !== undefined).length} runs ended early`);
 });

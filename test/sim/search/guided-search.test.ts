@@ -60,7 +60,12 @@ test.each([1, 3, 200])("%i shards of a small scope together run each seed once",
 });
 
 test("a scenario fails for a point that no shard reached, once it had enough runs", () => {
-  const shard = (...missed: string[]) => ({ scopes: [], points: [], scenarios: [{ name: "mine", runs: 60, missed }] });
+  const shard = (...missed: string[]) => ({
+    scopes: [],
+    limits: [],
+    points: [],
+    scenarios: [{ name: "mine", runs: 60, missed }],
+  });
   expect(missedPoints(shard("a"))).toEqual([]);
   expect(missedPoints(mergeCoverage([shard("a"), shard("b")]))).toEqual([]);
   expect(missedPoints(mergeCoverage([shard("a", "b"), shard("b")]))).toEqual([
