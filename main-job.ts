@@ -2,6 +2,7 @@
  * faultline all, which `npm start` runs: simulates every scenario, runs three drills on real processes, and writes one
  * report. It is in the top folder because no other file imports both the simulator and the drills.
  */
+
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
@@ -13,6 +14,7 @@ import { Progress, runVerb, wholeNumber } from "./reports/command.ts";
 import { exitCodes } from "./reports/exit-code.ts";
 import { countText, durationText } from "./reports/html.ts";
 import { runNameOf, summaryOf } from "./reports/run-directory.ts";
+import { requireWritableDirectory } from "./reports/text-file.ts";
 import { exitCodeOfRuns, linesOfRun } from "./reports/verdict.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
@@ -66,6 +68,7 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function mainJob(flags: Flags): Promise<number> {
+  requireWritableDirectory("--out", flags.out);
   const interruption = new Interruption();
   const { signal } = interruption;
   const rows: CampaignRun[] = [];

@@ -2,7 +2,7 @@
  * Reads and replaces the text files that users give to commands: plans, histories, verdicts and results of shards.
  */
 import { randomUUID } from "node:crypto";
-import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { accessSync, constants, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { decodeText, textBytesMax } from "../scenarios/check/formats/format.ts";
 import { UsageError } from "./exit-code.ts";
@@ -27,4 +27,14 @@ export function replaceTextFile(path: string, text: string): void {
   const temporary = `${path}.${randomUUID()}.tmp`;
   writeFileSync(temporary, text, { flush: true });
   renameSync(temporary, path);
+}
+
+/** Creates the directory that an option names. @throws UsageError when it cannot be written */
+export function requireWritableDirectory(option: `--${string}`, path: string): void {
+  try {
+    mkdirSync(path, { recursive: true });
+    accessSync(path, constants.W_OK);
+  } catch (cause) {
+    throw new UsageError(`${option} ${path}: ${String(cause)}; give a directory that can be written`, { cause });
+  }
 }

@@ -5,13 +5,13 @@
  * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
  */
 import { createHash } from "node:crypto";
-import { accessSync, constants, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { serialisePlan } from "../../scenarios/plan-format.ts";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/steps/any-plan.ts";
 import { UsageError } from "../exit-code.ts";
 import { isStepDirectory } from "../steps/step-directory.ts";
-import { readTextFile, replaceTextFile } from "../text-file.ts";
+import { readTextFile, replaceTextFile, requireWritableDirectory } from "../text-file.ts";
 
 export interface SettledFailure {
   /** `faultline replay` accepts it. */
@@ -26,12 +26,7 @@ export class KnownFailures {
   /** Creates the directory if necessary. @throws UsageError when it cannot be written, or contains runs */
   constructor(path: string) {
     this.#path = path;
-    try {
-      mkdirSync(path, { recursive: true });
-      accessSync(path, constants.W_OK);
-    } catch (cause) {
-      throw new UsageError(`--known ${path}: ${String(cause)}; give a directory that can be written`, { cause });
-    }
+    requireWritableDirectory("--known", path);
     // `settle` would replace the plan of a run by its shrunk.json.
     const run = this.names().find(
       (name) => existsSync(join(path, name, "history.jsonl")) || isStepDirectory(join(path, name)),

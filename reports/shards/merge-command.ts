@@ -2,6 +2,7 @@
  * faultline merge writes one report over the shards of a campaign. A shard without a result has neither passed nor
  * failed: the report names it, and the verdict is at best "unknown".
  */
+
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
@@ -10,6 +11,7 @@ import { writeCampaign } from "../campaign.ts";
 import { runVerb } from "../command.ts";
 import { exitCodes, UsageError } from "../exit-code.ts";
 import { countText } from "../html.ts";
+import { requireWritableDirectory } from "../text-file.ts";
 import { exitCodeOfVerdict, repeatLine } from "../verdict.ts";
 import { mergeBlobs, readBlob } from "./blob.ts";
 import { linesOfCoverage, missedPoints } from "./coverage.ts";
@@ -61,6 +63,7 @@ function merge(paths: readonly string[], flags: Flags): number {
   // Shards without any run have proved nothing: worstVerdict returns "unknown" for an empty list.
   const ofRuns = unseen.length > 0 ? "violated" : worstVerdict(verdictsOf(summaries, unlisted));
   const verdict = gap === undefined ? ofRuns : worstVerdict([ofRuns, "unknown"]);
+  requireWritableDirectory("--out", flags.out);
   const page = writeCampaign(flags.out, runs, { unlisted, coverage, missingShards: gap });
   const total = runs.length + runsIn(unlisted);
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));

@@ -3,12 +3,14 @@
  * the copy until a check is violated or the time is over. For a bug that names a small scenario, it also searches that
  * scenario exhaustively.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
+
+import { writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { requireWritableDirectory } from "../../reports/text-file.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
 import { noSeeds, searchExhaustively, searchSeeds } from "../bugs/bug-search.ts";
@@ -90,6 +92,7 @@ async function search(names: readonly string[], given: Flags, argv: readonly str
   const waiting = [...bugsNamed(names)];
   checkCombination(waiting, given);
   const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: "cluster" } : given;
+  if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
   const planned = waiting.length;
   const reports: BugReport[] = [];
   const progress = new Progress();
@@ -138,7 +141,6 @@ function checkCombination(bugs: readonly PlantedBug[], { withoutInvariants, by, 
 }
 
 function writeResults(folder: string, reports: readonly BugReport[], argv: readonly string[]): void {
-  mkdirSync(folder, { recursive: true });
   const model = cpus()[0]?.model ?? "unknown CPU";
   const measurement = {
     commit: commitOf(),

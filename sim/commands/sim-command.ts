@@ -1,9 +1,11 @@
 /*
  * `faultline sim` runs scenarios with many seeds in the simulator. It prints the runs that fail, and a summary.
  */
+
 import { Option } from "commander";
 import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { requireWritableDirectory } from "../../reports/text-file.ts";
 import { scopeNames } from "../../scenarios/steps/step-plan.ts";
 import { type CampaignFlags, chooseCampaign, shrinkSDefault, smallSeedsDefault } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
@@ -91,6 +93,7 @@ export function run(argv: readonly string[]): Promise<number> {
           "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
       )
       .action(async (names: readonly string[], flags: Flags) => {
+        if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
         const search = flags.exhaustive ? exhaustive : campaign;
         setExit(await search(names, flags));
       });

@@ -19,3 +19,11 @@ test.each(plans)("the earlier failure %s does not return", (file) => {
   expect(checks.filter((check) => check.verdict !== "holds")).toEqual([]);
   expect(verdict).toBe("holds");
 });
+
+test("a documented limit: a voter that crashes while the only other voter is removed stays without a quorum", () => {
+  const reading = parsePlan(readFileSync(join(folder, "limits/one-of-two-voters-removed.json"), "utf8"));
+  if (!reading.ok) throw new Error(reading.error);
+  expect(runPlan(reading.plan).checks.filter(({ verdict }) => verdict === "violated")).toMatchObject([
+    { name: "final-reads" },
+  ]);
+});

@@ -45,6 +45,7 @@ test.each([
   ["--scope raft steady", "--scope raft has no scenarios"],
   ["--scope store --without-invariants", "needs its invariants"],
   ["steady --search-s 1", "chooses its own scenarios"],
+  ["--out /dev/null/runs", "give a directory that can be written"],
   ["--budget-s 1", "use --search-s"],
 ])("faultline sim refuses %s", async (typed, text) => {
   expect(await faultline(`sim ${typed}`)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
