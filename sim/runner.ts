@@ -15,7 +15,7 @@ import type { Verification } from "./replay.ts";
 import { World, type WorldOptions } from "./world.ts";
 
 export interface RunOptions {
-  /** Every n-th message is encoded and decoded. */
+  /** See {@link WorldOptions.recodeEvery}. */
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;

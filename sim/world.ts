@@ -30,6 +30,7 @@ import { Recorder } from "../scenarios/session/recorder.ts";
 import { ClientLinks } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/planned-sessions.ts";
 import { ClusterRules } from "./cluster-rules/cluster-rules.ts";
+import { changedField, frequentTypes } from "./codec-round-trip.ts";
 import { Digest } from "./digest.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
 import { Faults } from "./faults.ts";
@@ -46,7 +47,7 @@ export interface WorldOptions {
   readonly startMember: StartMember;
   /** Encodes and decodes a message. */
   readonly recode?: ((message: PeerMessage) => PeerMessage | { readonly malformed: string }) | undefined;
-  /** Every n-th delivered message is encoded and decoded; 1: all. */
+  /** A message of a frequent type is encoded and decoded at every n-th event; 1: all. Other messages always are. */
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;
@@ -301,7 +302,7 @@ export class World implements HostWorld<MemberHost> {
     let message = event.payload as PeerMessage;
     this.digest.addMessage(message);
     const { recode, recodeEvery = 64 } = this.#options;
-    if (recode !== undefined && this.events % recodeEvery === 0) {
+    if (recode !== undefined && (this.events % recodeEvery === 0 || !frequentTypes.has(message.type))) {
       const recoded = this.#recode(recode, message);
       if (recoded === undefined) return;
       message = recoded;
@@ -312,14 +313,13 @@ export class World implements HostWorld<MemberHost> {
   /** Encodes and decodes the message, and ends the run when the result differs. */
   #recode(recode: NonNullable<WorldOptions["recode"]>, message: PeerMessage): PeerMessage | undefined {
     const recoded = recode(message);
-    if (!("malformed" in recoded)) {
-      const sent = new Digest();
-      const got = new Digest();
-      sent.addMessage(message);
-      got.addMessage(recoded);
-      if (sent.equals(got) && recoded.from === message.from && recoded.to === message.to) return recoded;
+    let why: string;
+    if ("malformed" in recoded) why = recoded.malformed;
+    else {
+      const field = changedField(message, recoded);
+      if (field === undefined) return recoded;
+      why = `its field "${field}" differs`;
     }
-    const why = "malformed" in recoded ? recoded.malformed : "it arrives as another message";
     this.#broken ??= {
       rule: "message-bytes",
       text: `a message of type ${message.type} changes when it is encoded and decoded: ${why}`,
