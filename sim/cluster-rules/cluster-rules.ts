@@ -5,6 +5,7 @@
 import type { Input, Output } from "../../core/index.ts";
 import type { BrokenInvariant } from "../invariants.ts";
 import type { MemberHost } from "../machine/member-host.ts";
+import { HeldWrites } from "./held-writes.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LostLinks } from "./lost-links.ts";
 import { OutputRules } from "./output-rules.ts";
@@ -14,6 +15,7 @@ import type { WatchedProcess } from "./watched-process.ts";
 interface ProcessRules {
   readonly outputs: OutputRules;
   readonly links: LostLinks;
+  readonly writes: HeldWrites;
   readonly duties: LeaderDuties;
   readonly state: ReplicatedState;
 }
@@ -33,9 +35,11 @@ export class ClusterRules {
       this.broken ??= { rule, text: `${name}: ${text}` };
     };
     const watched: WatchedProcess = { name, member, config, backend: disk.backend, fail };
+    const links = new LostLinks(watched);
     this.#rules[slot] = {
       outputs: new OutputRules(watched),
-      links: new LostLinks(watched),
+      links,
+      writes: new HeldWrites(watched, links.lost),
       duties: new LeaderDuties(watched),
       state: new ReplicatedState(watched, this.#states),
     };
@@ -51,6 +55,7 @@ export class ClusterRules {
     if (rules === undefined) return;
     rules.outputs.afterStep(inputs, outputs);
     rules.links.afterStep(inputs, outputs);
+    rules.writes.afterStep(inputs, outputs);
     for (const input of inputs) {
       if (input.type === "diskSpace") rules.duties.noteDisk(input.isFull);
       if (input.type !== "tick") continue;

@@ -1,12 +1,12 @@
 /*
  * Checks that a leader does the work that no client requests: it raises the alarm for its full disk, promotes learners,
- * decides the cluster version, and writes lease checkpoints.
+ * reports its release, decides the cluster version, and writes lease checkpoints.
  *
  * A duty is overdue if it was due at every tick of its time limit and the leader has no entry in flight. So a slow disk
  * or a lost quorum cannot cause a report. Each time limit allows for one proposal that is dropped and repeated.
  */
-import { decodeLease, defaultMemberConfig, indexOf, Raft } from "../../core/index.ts";
-import { downgradeTarget, reportedVersion } from "../machine/stored-versions.ts";
+import { decodeLease, defaultMemberConfig, indexOf, Raft, versionOf } from "../../core/index.ts";
+import { downgradeTarget, reportedVersion, withoutPatch } from "../machine/stored-versions.ts";
 import { entriesOf, type WatchedProcess } from "./watched-process.ts";
 
 interface Duty {
@@ -105,12 +105,15 @@ export class LeaderDuties {
   #version(): Duty[] {
     const { config, member, backend } = this.#watched;
     if (config.versionCheckMs === 0) return [];
+    const limitMs = 2 * (config.versionCheckMs + versionRetryMs);
+    const own = withoutPatch(versionOf(member.identity));
+    if (reportedVersion(backend, member.identity.memberId) !== own)
+      return [{ rule: "release-overdue", text: `report its release ${own}`, limitMs }];
     const reports = new Set(member.members.map(({ memberId }) => reportedVersion(backend, memberId)));
     const [version] = reports;
     if (version === undefined || reports.size > 1) return [];
     const target = downgradeTarget(backend);
     const expected = target ?? version;
-    const limitMs = 2 * (config.versionCheckMs + versionRetryMs);
     const rule = "version-overdue";
     if (member.clusterVersion !== expected) return [{ rule, text: `set the cluster version to ${expected}`, limitMs }];
     return target === version ? [{ rule, text: `end the completed downgrade to ${target}`, limitMs }] : [];

@@ -16,6 +16,10 @@ export class LostLinks {
     this.#watched = watched;
   }
 
+  get lost(): ReadonlySet<MemberId> {
+    return this.#lost;
+  }
+
   afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
     for (const input of inputs) {
       if (input.type === "peerLink") {

@@ -50,6 +50,25 @@ function withOwnRecord(start: MemberStart) {
   return startMember(start);
 }
 
+/** The member is not told that a lost connection is back. */
+function withoutReconnects(start: MemberStart) {
+  const started = startMember(start);
+  if (!started.ok) return started;
+  const stepAll = started.member.stepAll.bind(started.member);
+  const isReconnect = (input: Input) =>
+    input.type === "peerLink" && input.connected && input.nowMs > start.nowMs + 2_000;
+  started.member.stepAll = (inputs) => stepAll(inputs.filter((input) => !isReconnect(input)));
+  return started;
+}
+
+/** n1 runs that release, but reports the default one to its cluster. */
+const withUnreportedRelease = (version: string) => (start: MemberStart) => {
+  const started = startMember(start);
+  if (started.ok && start.identity.name === "n1")
+    Object.defineProperty(started.member, "identity", { value: { ...start.identity, version } });
+  return started;
+};
+
 const put: PlannedOperation = { op: "put", key: "k", value: "v" };
 const snapshot = {
   config: { snapshotEntries: 1, snapshotCatchUpEntries: 0 },
@@ -65,6 +84,14 @@ const cases: readonly Case[] = [
     rule: "version-overdue",
     faults: [at(2_000).killAll(), at(2_001).restart("all"), at(3_500).enableDowngrade("3.6.0")],
     faulty: (start) => withConfig(start.segments.length > 0 ? { versionCheckMs: 0 } : {})(start),
+  },
+  { rule: "version-too-high", faulty: withUnreportedRelease("3.5.0") },
+  { rule: "release-overdue", faults: [at(2_000).transferLeader("n1")], faulty: withUnreportedRelease("3.99.0") },
+  {
+    rule: "writes-not-forwarded",
+    faults: [at(1_000).disarmAlarms(), at(2_150).isolate("follower"), at(2_250).healNetwork()],
+    operation: put,
+    faulty: withoutReconnects,
   },
   { rule: "answer-without-quorum", operation: { op: "range", key: "k" }, faulty: withConfig({ leaseReads: true }) },
   { rule: "snapshot-mislabelled", ...snapshot, faulty: withSteps({ chunk: { snapshotIndex: indexOf(99) } }) },
