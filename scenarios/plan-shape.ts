@@ -29,12 +29,16 @@ const partsPerMillion = wholeNumber({ min: 0, max: 1_000_000 });
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const number = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
-const leaseMax = 2n ** 63n - 1n;
-/** 1..2^63−1. With 0 the member would choose the id, but the plan has to know it. */
+const isLeaseId = (id: bigint): boolean => id !== 0n && id === BigInt.asIntN(64, id);
+/** A signed 64-bit integer. With 0 the member would choose the id, but the plan has to know it. */
 export const lease: Shape = (value, place) =>
-  typeof value === "string" && /^[0-9]{1,19}$/.test(value) && BigInt(value) > 0n && BigInt(value) <= leaseMax
+  typeof value === "string" && /^-?[0-9]{1,19}$/.test(value) && isLeaseId(BigInt(value))
     ? undefined
-    : { place, problem: `${describeValue(value)} is not a lease id`, remedy: "write a decimal string in 1..2^63−1" };
+    : {
+        place,
+        problem: `${describeValue(value)} is not a lease id`,
+        remedy: "write a decimal string in −2^63..2^63−1, other than 0",
+      };
 
 // ---- operations ------------------------------------------------------------------------------------------------
 

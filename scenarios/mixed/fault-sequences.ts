@@ -40,3 +40,19 @@ export const slowCrashLoops: FaultClass = {
     ];
   },
 };
+
+/** One member restarts faster than the others commit, so each process sees the results of its predecessors' writes. */
+export const restartsDuringCommits: FaultClass = {
+  name: "restartsDuringCommits",
+  generate: ({ fromMs }, { random, members, config }) => {
+    const [name = "follower"] = someOf(random, members, 1);
+    const others = members.filter((other) => other !== name);
+    const everyMs = between(random, { min: 2 * config.tickMs, max: 3 * config.tickMs });
+    const crashesMs = [0, 1, 2, 3, 4].map((turn) => fromMs + turn * everyMs);
+    return [
+      ...others.map((other) => at(fromMs).slowDisk(other, everyMs)),
+      ...crashesMs.flatMap((ms) => [at(ms).kill(name), at(ms + 1).restart(name)]),
+      ...others.map((other) => at(fromMs + 5 * everyMs).slowDisk(other, 0)),
+    ];
+  },
+};

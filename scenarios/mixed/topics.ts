@@ -33,7 +33,7 @@ import { gets, puts } from "../workload/register.ts";
 import type { OperationSource } from "../workload/source.ts";
 import { readOnlyTxns, wideTxns } from "../workload/txn.ts";
 import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
-import { crashLoops, returnsToSlowLeader, slowCrashLoops } from "./fault-sequences.ts";
+import { crashLoops, restartsDuringCommits, returnsToSlowLeader, slowCrashLoops } from "./fault-sequences.ts";
 
 /** What a topic adds to a short run. */
 export interface Topic {
@@ -58,10 +58,13 @@ const withoutLimits = { uncommittedBytesMax, proposalsMax, requestBytesMax };
 
 const crashes: TopicOf = () => ({
   config: { segmentBytesMax: kib },
+  sources: [puts(80)],
   classes: [
     powerLosses,
     slowDisks,
     crashLoops,
+    restartsDuringCommits,
+    restartsDuringCommits,
     slowCrashLoops,
     slowCrashLoops,
     interruptsAfter(["segmentsChanged", "writeForwarded", "readForwarded"]),
@@ -107,6 +110,8 @@ const leaseTimes: TopicOf = (random) => ({
       ttlSeconds: { min: 1, max: oneOf(random, [3, 10, 20]) },
       uses: { min: 3, max: 20 },
       keysUnordered: true,
+      // A client may choose any signed 64-bit id, including those that a double cannot hold.
+      firstId: oneOf(random.fork("ids"), [1n, 2n ** 62n, -(2n ** 31n), -(2n ** 63n)]),
     }),
   ],
   classes: [isolation, transfers, interruptsAfter(["renewalForwarded", "leaderElected"])],
@@ -133,24 +138,30 @@ const members: TopicOf = (random) => {
   };
 };
 
-/** A learner joins. The operator asks for its promotion shortly after the learner or the leader has failed. */
+/** A learner joins. The operator asks for its promotion while the learner, the leader or both are cut off. */
 const learners: TopicOf = (random) => ({
   config: { ...withoutLimits, strictReconfig: false, promoteLearners: withProbability(random, 30) },
   cluster: { voters: [3, 3, 1], spares: 1 },
+  sources: [puts(60)],
   editFaults: (faults, context) => {
     const [learner = ""] = context.spares;
     const electionMs = electionMsOf(context);
     const own = context.random.fork("learner");
     const failsMs = between(own, { min: 4 * electionMs, max: 5 * electionMs });
-    const askedMs = failsMs + between(own, { min: 200, max: electionMs + 200 });
+    const askedMs = failsMs + between(own, { min: 200, max: 2 * electionMs });
+    // The operator repeats a refused request, so it also asks members that have just lost their leader.
+    const leaderFailsMs = askedMs + own.below(electionMs);
     return [
       at(2 * electionMs).addLearner(learner),
-      at(failsMs).isolate(oneOf(own, [learner, "leader"])),
+      at(failsMs).isolate(oneOf(own, [learner, learner, learner, "leader"])),
+      ...(withProbability(own, 70) ? [at(leaderFailsMs).isolate("leader")] : []),
       ...(context.config.promoteLearners ? [] : [at(askedMs).promoteMember(learner)]),
-      at(askedMs + electionMs).healNetwork(),
-      ...faults.filter(({ atMs }) => atMs > askedMs),
+      at(leaderFailsMs + 2 * electionMs).healNetwork(),
+      ...faults.filter(({ atMs }) => atMs > leaderFailsMs),
     ];
   },
+  // Ten of the longest election timeouts: the links are healed within the safety phase.
+  safetyMsMin: 10_000,
 });
 
 /** A rolling upgrade or downgrade. Each step is planned twice, because other faults may prevent it. */
@@ -232,7 +243,7 @@ const combinable = [
   maintenance,
 ] as const;
 /** A run has at most one of these. */
-const exclusive = [members, members, learners, releases, space, users, stateLoss, overload] as const;
+const exclusive = [members, members, learners, learners, releases, space, users, stateLoss, overload] as const;
 
 /** Selects one or two topics. The settings of the second override those of the first. */
 export function generateTopics(random: Random): readonly Topic[] {

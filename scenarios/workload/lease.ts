@@ -16,10 +16,12 @@ export interface LeaseOptions {
   readonly uses?: { readonly min: number; readonly max: number };
   /** True: keys are not attached in byte order. */
   readonly keysUnordered?: boolean;
+  /** Ids count from here. They must stay within 64 signed bits and must not reach 0. */
+  readonly firstId?: bigint;
 }
 
 /** Positive, and larger than ids that users choose by hand. */
-const firstLeaseId = 7_000_000_000;
+const firstLeaseId = 7_000_000_000n;
 
 interface HeldLease {
   readonly id: string;
@@ -37,7 +39,7 @@ export const leases = (options: LeaseOptions): OperationSource => ({
     return (call) => {
       if (held === undefined) {
         held = {
-          id: String(firstLeaseId + call.callId),
+          id: String((options.firstId ?? firstLeaseId) + BigInt(call.callId)),
           usesLeft: between(call.random, options.uses ?? { min: 3, max: 10 }),
           keys: 0,
           keyStep: options.keysUnordered === true ? 61 : 1,

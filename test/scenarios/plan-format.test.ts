@@ -184,6 +184,12 @@ const malformed: readonly (readonly [what: string, text: string, place: string, 
     "plan.clients[0].calls[2].operation.lease",
     /decimal string/,
   ],
+  [
+    "a lease below the smallest id",
+    edited(["clients", 0, "calls", 2, "operation", "lease"], "-9223372036854775809"),
+    "plan.clients[0].calls[2].operation.lease",
+    /decimal string/,
+  ],
   ["an unknown fault", edited(["faults", 0, "fault", "fault"], "explode"), "plan.faults[0].fault.fault", /isolate/],
   [
     "a fault that would never happen",
@@ -259,6 +265,11 @@ const malformed: readonly (readonly [what: string, text: string, place: string, 
   ["an unknown member in the core", edited(["phases", "core", 1], "n7"), "plan.phases.core[1]", /n1, n2, n3/],
   ["a time that is not an integer", edited(["phases", "safetyMs"], 1.5), "plan.phases.safetyMs", /integer/],
 ];
+
+test("a lease id may be negative", () => {
+  const text = edited(["clients", 0, "calls", 2, "operation", "lease"], "-9223372036854775808");
+  expect(parsePlan(text)).toMatchObject({ ok: true });
+});
 
 test("a member that joins later counts for the quorum of the core only if a fault adds it", () => {
   const fourth = { name: "n4", config: {}, clockOffsetMs: 0, clockDriftPpm: 0, joins: true } as const;

@@ -37,7 +37,10 @@ export class Choices {
     this.#world = world;
     const keys = oneOf(random, [2, 3, 4, 6, 8]);
     this.#keys = this.percent(30) ? someOf(random, borderKeys, keys) : plainKeys.slice(0, keys);
-    this.#leases = ["1", "2", "9223372036854775807", "300", "5", "6", "7", "8"].slice(0, oneOf(random, [1, 2, 3, 8]));
+    this.#leases = ["1", "2", "9223372036854775807", "300", "-5", "-9223372036854775808", "7", "8"].slice(
+      0,
+      oneOf(random, [1, 2, 3, 8]),
+    );
     this.#favourite = oneOf(random, ["n1", "n2"]);
     this.#tokenPercent = oneOf(random, [0, 50, 90]);
     this.#largeValuePercent = this.percent(10) ? 10 : 0;

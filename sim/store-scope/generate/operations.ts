@@ -86,6 +86,14 @@ export function txn(choose: Choices, depth = 0): PlannedTxn {
   });
 }
 
+/** A transaction with a single operation or comparison, at any depth and in any branch. That part alone decides a refusal. */
+export function sparseTxn(choose: Choices, depth = choose.random.below(3)): PlannedTxn {
+  const empty: PlannedTxn = { op: "txn", compares: [], success: [], failure: [] };
+  if (depth === 0 && choose.percent(25)) return { ...empty, compares: [compare(choose)] };
+  const part = depth > 0 ? sparseTxn(choose, depth - 1) : oneOf(choose.random, [put, range, deleteRange])(choose);
+  return choose.percent(50) ? { ...empty, success: [part] } : { ...empty, failure: [part] };
+}
+
 function txnOf(choose: Choices, operation: () => PlannedKvOperation): PlannedTxn {
   const compares = choose.listOf(2, () => compare(choose));
   return {

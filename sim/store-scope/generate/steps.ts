@@ -46,6 +46,7 @@ const features: readonly Feature[] = [
     actions: [
       [5, byOperator(operations.userChange)], [1, act.overtakenLogin], [1, act.agingToken],
       [2, byClient(operations.query)], [1, byClient(operations.put)], [2, act.sharedLease],
+      [2, byClient(operations.sparseTxn)],
     ],
   },
   { percent: 8, actions: [[4, byOperator(operations.alarmChange)], [2, act.changeSpace], [2, act.longTick]] },
