@@ -41,12 +41,20 @@ function* repeatRequests(choose: Choices, member: string): Iterable<RaftStep> {
   if (choose.below(2) === 0) yield { step: "drop", type: "readIndex", from: member, to: leader, skip: 1 };
 }
 
-/** Reads copies of the disk during and after its current writes. */
+/** Reads copies of the disk during and after its current writes, and in some cases after compactions. */
 function* probeDisk(choose: Choices, member: string): Iterable<RaftStep> {
   for (let count = 0; count < 3; count++) yield { step: "probeCrash", member, seed: choose.seed() };
   yield choose.write(choose.leading());
   yield { step: "run", ticks: 1 };
   for (let count = 0; count < 4; count++) yield { step: "probeDamage", member, seed: choose.seed() };
+  if (choose.below(2) === 0) return;
+  // Segments are removed only once a later write has made the compaction durable.
+  for (let count = 0; count < 2; count++) {
+    yield { step: "compact", member };
+    yield choose.write(choose.leading());
+    yield { step: "settle" };
+    yield { step: "probeCrash", member, seed: choose.seed() };
+  }
 }
 
 const reactions: { readonly [Kind in Moment["kind"]]: readonly [Reaction, ...Reaction[]] } = {

@@ -110,6 +110,25 @@ export function* loseState(choose: Choices, member = choose.oftenLeading()): Ite
   yield { step: "start", member };
 }
 
+/** A leader loses its disk when only one other member, if possible a learner, has its last entries. */
+export function* loseStateAheadOfQuorum(choose: Choices): Iterable<RaftStep> {
+  yield* elect(choose);
+  const member = choose.leading();
+  const { learners } = choose.cluster.history.state.configuration;
+  const holder = choose.find(({ id }) => learners.includes(id))?.name ?? choose.running(member);
+  yield { step: "partition", members: [member, holder] };
+  yield choose.write(member);
+  yield { step: "settle" };
+  yield { step: "wipeDisk", member };
+  yield { step: "start", member };
+  // The holder answers first: it reveals the loss, and then registers the member.
+  for (let count = 0; count < 2; count++) {
+    yield* connectAll(choose, member);
+    yield { step: "settle" };
+  }
+  yield { step: "heal" };
+}
+
 /** n1 grows its cluster to three voters. Then it gets back its first disk, and may lead alone next to the others. */
 export function* restoreSoleVoter(choose: Choices): Iterable<RaftStep> {
   const { cluster } = choose;

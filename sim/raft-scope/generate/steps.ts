@@ -14,11 +14,13 @@ import {
   elect,
   fallBehind,
   loseState,
+  loseStateAheadOfQuorum,
   missChanges,
   restart,
   restoreSoleVoter,
 } from "./episodes.ts";
 import { generateActions, itemAt, type Weighted } from "./mix.ts";
+import { disturbSnapshot } from "./snapshot-episode.ts";
 
 export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () => boolean): Iterable<RaftStep> {
   const { setup, history } = cluster;
@@ -31,6 +33,8 @@ export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () =>
     { item: deposeInOneStep, weight: oneOf(random, [0, 0, 1]) },
     { item: missChanges, weight: setup.spares > 0 ? oneOf(random, [0, 1]) : 0 },
     { item: loseState, weight: setup.recovery ? oneOf(random, [0, 1, 1]) : 0 },
+    { item: loseStateAheadOfQuorum, weight: setup.recovery && setup.voters > 2 ? oneOf(random, [0, 0, 1]) : 0 },
+    { item: disturbSnapshot, weight: setup.voters > 2 ? oneOf(random, [0, 0, 0, 1]) : 0 },
   ];
   const totalWeight = episodes.reduce((sum, { weight }) => sum + weight, actionsWeight);
   const reactionPercent = oneOf(random, [0, 5, 20]);

@@ -128,9 +128,15 @@ export class Member {
   #beginIncarnation(): void {
     this.wallClockMs += startIntervalMs;
     const previous = this.disk.incarnation;
-    const next = nextIncarnation({ previous, wallClockMs: this.wallClockMs, random: this.#random });
+    const generate = (): number => nextIncarnation({ previous, wallClockMs: this.wallClockMs, random: this.#random });
+    const next = generate();
     if (next <= previous) fail("incarnation-fell", this, `starts incarnation ${next} after ${previous}`);
-    if (this.incarnations.includes(next)) throw new LimitReached(`${this.name} repeats a random incarnation number`);
+    if (this.incarnations.includes(next)) {
+      // A random number may repeat once. It repeats twice more with a probability of at most 2^-36.
+      if (generate() === next && generate() === next)
+        fail("incarnation-repeated", this, `always starts incarnation ${next} from this disk and clock`);
+      throw new LimitReached(`${this.name} repeats a random incarnation number`);
+    }
     this.incarnations.push(next);
     this.disk.incarnation = next;
   }

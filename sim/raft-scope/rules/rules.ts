@@ -22,7 +22,7 @@ import { checkLimits } from "./limits.ts";
 import { ReadRules } from "./reads.ts";
 import { RecoveryRules } from "./recovery.ts";
 import { ReplicationRules } from "./replication.ts";
-import { checkSnapshotMessage } from "./snapshots.ts";
+import { checkSnapshotMessage, checkSnapshotsWanted } from "./snapshots.ts";
 import { EarlierState, type Subject, WatchedProcess } from "./subject.ts";
 
 export class Rules implements ProcessObserver {
@@ -116,6 +116,7 @@ export class Rules implements ProcessObserver {
   }
 
   ready(ready: Ready): void {
+    checkSnapshotsWanted(this.#subject, ready);
     for (const message of ready.messages) this.#created(message);
     for (const message of ready.messagesAfterPersist) this.#created(message);
     this.#cause = undefined;

@@ -2,7 +2,7 @@
  * Rules for the chunks of snapshots. ../member/backend.ts checks the content that a receiver installs.
  */
 
-import type { SnapshotChunk, SnapshotChunkReply } from "../../../core/raft-only.ts";
+import type { Ready, SnapshotChunk, SnapshotChunkReply } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import type { Subject } from "./subject.ts";
 
@@ -27,4 +27,10 @@ export function checkSnapshotMessage({ member, history }: Subject, message: Snap
   const { highestChunkAsked } = history.of(to);
   if (chunk >= highestChunkAsked + chunksAheadMax)
     fail("window-exceeded", member, `sends chunk ${chunk}, but n${to} has acknowledged only ${highestChunkAsked}`);
+}
+
+/** The receiver takes the sender of a chunk for the leader of its term. */
+export function checkSnapshotsWanted({ member, raft }: Subject, { snapshotsWanted }: Ready): void {
+  if (snapshotsWanted.length > 0 && raft.role !== "leader")
+    fail("snapshot-without-leadership", member, `begins a snapshot for n${snapshotsWanted[0]} as a ${raft.role}`);
 }
