@@ -124,8 +124,9 @@ export class RecoveryRules {
   get #configuration(): Configuration {
     const { member, raft } = this.#subject;
     const reported = this.#reported;
-    // The indexes of two histories cannot be compared.
-    const ownIndex = member.ownHistory !== undefined && raft.recoveryStatus === "recovering" ? -1 : raft.appliedIndex;
+    // The indexes of two histories cannot be compared, and a sole voter cannot know whether its history has diverged.
+    const mayHaveDiverged = member.ownHistory !== undefined || isSoleVoter(raft.configuration, member.id);
+    const ownIndex = mayHaveDiverged && raft.recoveryStatus === "recovering" ? -1 : raft.appliedIndex;
     return reported !== undefined && reported.index > ownIndex ? reported.configuration : raft.configuration;
   }
 
