@@ -133,6 +133,12 @@ function readFrom(
   if (missing !== undefined) return damageBehindGap(segments, live, replay) ?? refuse(missing);
   const problem = replaySegments(live, replay);
   if (typeof problem === "string") return refuse(problem);
+  if (problem?.position === 0 && problem.offset === 0 && problem.torn) {
+    // A snapshot began a new log, and a crash lost its first segment but not its second. The previous log is still valid.
+    const previous = neededFrom(segments.slice(0, -live.length), replay.owner);
+    const log = previous === undefined ? undefined : readFrom(segments, previous, newReplayOf(replay));
+    if (log?.ok === true) return log;
+  }
   const repaired = problem === undefined ? { kept: live, notes: [], operations: [] } : repair(live, problem, replay);
   if (typeof repaired === "string") {
     return {
@@ -144,10 +150,7 @@ function readFrom(
   const { identity } = replay;
   if (needed !== undefined && problem !== undefined && replay.neededFrom < needed) {
     // The record that said older segments are not needed is part of the end that is cut off, so they are needed again.
-    const again = new Replay();
-    again.identity = identity;
-    again.owner = replay.owner;
-    return readFrom(segments, replay.neededFrom, again);
+    return readFrom(segments, replay.neededFrom, newReplayOf(replay));
   }
   if (identity === undefined) return refuse(`the log has no segment that can be read. ${restoreAdvice}`);
   const last = repaired.kept[repaired.kept.length - 1] as NamedSegment;
@@ -169,6 +172,14 @@ function readFrom(
     operations,
     notes: repaired.notes,
   };
+}
+
+/** An empty replay for the same owner. */
+function newReplayOf({ identity, owner }: Replay): Replay {
+  const replay = new Replay();
+  replay.identity = identity;
+  replay.owner = owner;
+  return replay;
 }
 
 /** Describes the damage of a log that was read completely but ends too early. */
@@ -283,18 +294,16 @@ function findMissing(live: readonly NamedSegment[], needed: number | undefined):
 function damageBehindGap(
   found: readonly NamedSegment[],
   live: readonly NamedSegment[],
-  { identity, owner }: Replay,
+  earlier: Replay,
 ): RefusedLog | undefined {
   const gap = live.findLastIndex((segment, position) => segment.sequence !== (live[position - 1]?.sequence ?? -1) + 1);
   const rest = live.slice(Math.max(0, gap));
-  const replay = new Replay();
-  replay.identity = identity;
-  replay.owner = owner;
+  const replay = newReplayOf(earlier);
   const problem = replaySegments(rest, replay);
   if (problem === undefined || typeof problem === "string") return undefined;
   const text = repair(rest, problem, replay);
   if (typeof text !== "string") return undefined;
-  const damage = { text, found, position: 0, offset: 0, identity, before: undefined };
+  const damage = { text, found, position: 0, offset: 0, identity: earlier.identity, before: undefined };
   return { ok: false, reason: `${text}. ${restoreAdvice}`, damage };
 }
 
