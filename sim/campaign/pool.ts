@@ -58,7 +58,7 @@ export class Pool {
   }
 
   async close(): Promise<void> {
-    await this.#threads?.destroy();
+    if (this.#threads !== undefined) await stopThreads(this.#threads);
   }
 
   /** @returns a function that waits for the outcome. An error is thrown there, so abandoned batches report none. */
@@ -86,6 +86,14 @@ async function startThreads(jobs: number, signal: AbortSignal): Promise<Piscina<
     concurrentTasksPerWorker: 2,
     ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),
   });
-  signal.addEventListener("abort", () => void threads.destroy());
+  signal.addEventListener("abort", () => void stopThreads(threads));
   return threads;
+}
+
+function stopThreads(threads: Piscina<Batch, BatchOutcome>): Promise<void> {
+  // The result of an abandoned batch may still arrive. Piscina reports it as an error, which would end the process.
+  threads.on("error", (error: Error) => {
+    if (!error.message.startsWith("Unexpected message from Worker")) throw error;
+  });
+  return threads.destroy();
 }

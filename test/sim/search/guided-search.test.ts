@@ -44,6 +44,8 @@ test("a search has the same runs on any number of threads", async () => {
       runs.push({ ...task, digest: result.digest });
       if (runs.filter(({ variations }) => variations.length > 0).length === 20) break;
     }
+    // Results that arrive while this thread is busy must not become errors when the pool closes.
+    if (jobs > 1) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
     await pool.close();
     return runs;
   };
