@@ -1,7 +1,7 @@
 /*
- * Reads small binary forms that came from outside: a disk, a peer. It never throws and never reads past its end: a read
- * that cannot be right sets `failed` and answers with nothing, so that a decoder checks once, at the end. The forms are
- * those of core/byte-io.ts.
+ * Reads binary data from a disk or a peer, in the encoding of core/byte-io.ts. It never throws and never reads past the
+ * end. An invalid read sets `failed` and returns an empty value, so a decoder needs to check only once, after its last
+ * read.
  */
 import { readId } from "./byte-io.ts";
 import type { ByteSlab } from "./byte-slab.ts";
@@ -11,7 +11,7 @@ import { emptyBytes } from "./bytes.ts";
 const loopedBytesMax = 64;
 
 export class UntrustedReader {
-  /** Some read so far was impossible; everything read since means nothing. */
+  /** True after an invalid read. All later values are meaningless. */
   failed = false;
   position: number;
   readonly #bytes: Uint8Array;
@@ -29,7 +29,7 @@ export class UntrustedReader {
     this.#end = slice?.to ?? bytes.length;
   }
 
-  /** Begins again, with other bytes of the same: from ≤ position < to. */
+  /** Restarts on another part of the same bytes: from ≤ position < to. */
   enter(from: number, to: number): void {
     this.failed = false;
     this.position = from;
@@ -41,7 +41,7 @@ export class UntrustedReader {
     return !this.failed && this.position === this.#end;
   }
 
-  /** Bytes not yet read; 0 after a failure. A count of things that take a byte each is never larger. */
+  /** Number of unread bytes; 0 after a failure. */
   get remaining(): number {
     return this.failed ? 0 : this.#end - this.position;
   }
@@ -79,7 +79,7 @@ export class UntrustedReader {
     return first & 1 && magnitude > 0 ? -magnitude : magnitude;
   }
 
-  /** A count of things that take at least a byte each: never larger than what is left to read. */
+  /** Reads the length of a list. Each item takes at least a byte, so it must not exceed the unread bytes. */
   count(): number {
     const value = this.varint();
     return value <= this.remaining ? value : this.#fail();
@@ -95,7 +95,7 @@ export class UntrustedReader {
     return readId(this.#bytes, this.position - 8);
   }
 
-  /** Goes on behind such a number. */
+  /** Skips a 64-bit id. */
   passId(): void {
     if (this.remaining < 8) this.#fail();
     else this.position += 8;
@@ -116,7 +116,7 @@ export class UntrustedReader {
     );
   }
 
-  /** Bytes with their length in front, as a copy: what it was read from may be large, or used again. */
+  /** Reads a length and that many bytes. Returns a copy, because the input may be large or may be reused. */
   byteString(): Uint8Array {
     const length = this.count();
     if (length === 0) return emptyBytes;
@@ -130,13 +130,13 @@ export class UntrustedReader {
     return copy;
   }
 
-  /** Goes on behind such bytes. */
+  /** Skips a length and that many bytes. */
   passByteString(): void {
     const length = this.count();
     this.position += length;
   }
 
-  /** For what the reader cannot know to be wrong: the decoder read a value that has no meaning. */
+  /** A decoder calls this when it has read a value that is well-formed but invalid. */
   reject(): void {
     this.failed = true;
   }

@@ -122,7 +122,7 @@ export class SimDisk {
     return this.#sizes.get(segment) ?? 0;
   }
 
-  /** Flips a drawn bit of what is on the disk. @returns where; undefined when there is nothing on it */
+  /** Flips a random bit on the disk. @returns its place; undefined when the disk is empty */
   damage(random: Random): string | undefined {
     this.synced(this.#unsynced.length);
     const names = [...this.#durable.keys()].sort(compareNames);

@@ -71,7 +71,7 @@ function advance(cursors: KeyCursor[], first: KeyCursor): void {
   sink(cursors, 0);
 }
 
-/** Restores the heap order (earliest change first) below a position whose walk may be too late for it. */
+/** Moves the cursor at `from` down until the heap is in order again: earliest change first. */
 function sink(cursors: KeyCursor[], from: number): void {
   const cursor = at(cursors, from);
   let position = from;

@@ -1,10 +1,10 @@
 /*
- * Messages between members as bytes, for worlds whose network carries bytes: a version, a kind, then the fields in the
- * order of their types, and a checksum over all of it. Bytes that come from elsewhere are checked all through: what cannot
- * be a message, or what no member can mean, is `malformed`, never a throw and never half a message.
+ * Encodes and decodes peer messages: a version, a kind, the fields in the order of their types, and a checksum. The
+ * decoder validates all of its input. For invalid bytes or impossible values it returns `malformed`; it never throws and
+ * never returns a part of a message.
  *
- * The transport's own checksum has 16 bits, and whatever stands between two machines makes it anew: a bit that flips there
- * would be stored by one member and not by the others, each under a sound checksum of its own.
+ * TCP's checksum has only 16 bits, and a proxy computes it again. Without our own checksum, one member would store a bit
+ * that flipped on the way, and its log would look intact.
  */
 import { unreachable } from "../assert.ts";
 import type { ByteSlab } from "../byte-slab.ts";
@@ -32,7 +32,7 @@ import {
 } from "./parts.ts";
 import { MessageWriter } from "./writer.ts";
 
-/** Raised with every change of a message's form: members of different versions do not understand each other. */
+/** Increase this when the encoding of a message changes. Members of different versions cannot communicate. */
 export const peerCodecVersion = 9;
 
 const sumBytes = 4;
@@ -102,8 +102,8 @@ function isWhole(bytes: Uint8Array, end: number): boolean {
 }
 
 /**
- * The message; byte strings in it are copies, so the input may be used again. A slab, kept by the caller for all messages
- * of a connection, saves an allocation for each of them.
+ * Decodes a message. Its byte strings are copies, so the caller may reuse the input. One slab for all messages of a
+ * connection saves an allocation for each of them.
  */
 export function decodePeerMessage(bytes: Uint8Array, slab?: ByteSlab): PeerMessage | { readonly malformed: string } {
   const version = bytes[0];
@@ -133,7 +133,7 @@ function sizeGuess(message: PeerMessage): number {
   return size;
 }
 
-/** Fields are read in the order in which the object literals name them. Only meaningful unless the reader failed. */
+/** Reads the fields in the order of the object literals. The result is invalid if the reader has failed. */
 function readMessage(reader: UntrustedReader, type: ListedKind): PeerMessage {
   const from = readMember(reader);
   const to = readMember(reader);

@@ -1,7 +1,7 @@
 /*
- * What several kinds of messages between members are made of, as bytes: entries, configurations, registrations, places in
- * the log. Each part is written and read side by side. Reading refuses what no member can mean: entries that leave a gap,
- * lists out of order, a term or an index that nobody could have counted to.
+ * Reads the parts that several kinds of peer messages share: entries, configurations, registrations and log positions.
+ * It rejects values that no correct member sends: entries with a gap, unsorted lists, and terms or indexes that are
+ * too large.
  */
 import { utf8Decode } from "../bytes.ts";
 import { type RefusalName, refusals } from "../errors.ts";
@@ -27,12 +27,12 @@ import type {
 } from "../raft/message.ts";
 import type { UntrustedReader } from "../untrusted-reader.ts";
 
-/** Terms and indexes grow by ones: beyond this nobody counted to one. */
+/** Terms and indexes grow by one, so no cluster reaches a higher value. */
 const placeMax = 2 ** 52;
 
 const entryKinds: readonly EntryKind[] = ["empty", "command", "configuration"];
 
-/** Without a gap behind the entry before them, in terms that never fall and are not beyond the leader's own. */
+/** Entries must be consecutive. Their terms must not decrease or exceed the leader's term. */
 export function readEntries(
   reader: UntrustedReader,
   leader: { readonly prevIndex: LogIndex; readonly prevTerm: Term; readonly term: Term },
@@ -61,7 +61,7 @@ export function readConfiguration(reader: UntrustedReader): Configuration {
   return { voters: readIds(reader), outgoing: readIds(reader), learners: readIds(reader) };
 }
 
-/** In id order, as they are kept. */
+/** The list must be sorted by member id. */
 export function readRegistrations(reader: UntrustedReader): readonly Registration[] {
   const count = reader.count();
   if (count === 0) return noRegistrations;

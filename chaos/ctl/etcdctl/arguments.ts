@@ -16,7 +16,7 @@ export interface NormalizedArguments {
 export function normalizeArguments(program: Command, argv: readonly string[]): NormalizedArguments {
   const words: string[] = [];
   const path = [program];
-  // Flags of a command that stand before it.
+  // Flags of the command that the user typed before its name.
   const early: string[] = [];
   for (let at = 0; at < argv.length; at++) {
     const word = argv[at] ?? "";
