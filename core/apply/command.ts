@@ -120,7 +120,7 @@ const versionWithIdentity = 2;
 /** Size of version, origin, incarnation, sequence and one more number. */
 const proposalBytesMax = 1 + 8 + 8 + 8 + 8;
 
-/** These numbers follow the tags of key operations in operation-codec.ts. */
+/** These tags must differ from those of the key operations in operation-codec.ts. */
 const compactTag = 4;
 const leaseGrantTag = 5;
 const leaseRevokeTag = 6;

@@ -33,7 +33,7 @@ interface Share {
   readonly variedPercent: number;
 }
 
-/** Variations find rare bugs of the store several times faster. In Raft they help with some bugs and delay others. */
+/** Variations find rare bugs of the store several times faster. In other scopes they help with some and delay others. */
 const shares: { readonly [Scope in ScopeName]: Share } = {
   raft: { runs: 24, variedPercent: 25 },
   store: { runs: 6, variedPercent: 50 },
