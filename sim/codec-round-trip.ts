@@ -25,7 +25,6 @@ export const frequentTypes: ReadonlySet<PeerMessage["type"]> = new Set([
 
 /** Compares the objects themselves. Their digests use the encoder's list of fields, and would share its mistakes. */
 export function changedField(sent: PeerMessage, decoded: PeerMessage): string | undefined {
-  return Object.keys({ ...sent, ...decoded }).find(
-    (field) => !isDeepStrictEqual(Reflect.get(sent, field), Reflect.get(decoded, field)),
-  );
+  const differs = (field: string): boolean => !isDeepStrictEqual(Reflect.get(sent, field), Reflect.get(decoded, field));
+  return Object.keys(sent).find(differs) ?? Object.keys(decoded).find((field) => !(field in sent) && differs(field));
 }
