@@ -13,6 +13,8 @@ export interface PoolOptions {
   /** Number of threads; 1 runs everything on the current thread. */
   readonly jobs: number;
   readonly mode: RunMode;
+  /** The first seconds matter more than the speed after them. */
+  readonly favorsStart?: boolean;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
 }
@@ -31,7 +33,7 @@ export class Pool {
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    setV8Flags();
+    setV8Flags(options);
   }
 
   /** Yields the runs in the order of the batches. A batch ends at its first failed run. */

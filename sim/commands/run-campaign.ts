@@ -61,11 +61,11 @@ class CampaignRunner {
   }
 
   async run(): Promise<number> {
-    const { shard, shrinkMs, jobs, mode } = this.#campaign;
+    const { shard, shrinkMs, jobs, mode, seeds } = this.#campaign;
     const signal = this.#signal;
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) rmSync(shard.blob, { force: true });
-    const pool = new Pool({ jobs, mode, signal });
+    const pool = new Pool({ jobs, mode, signal, favorsStart: seeds.count <= 1 });
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);
