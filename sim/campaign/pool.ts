@@ -13,7 +13,7 @@ export interface PoolOptions {
   /** Number of threads; 1 runs everything on the current thread. */
   readonly jobs: number;
   readonly mode: RunMode;
-  /** The first seconds matter more than the speed after them. */
+  /** True: tune V8 for a fast start, which makes later runs slower. */
   readonly favorsStart?: boolean;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
@@ -23,7 +23,7 @@ export interface FinishedTask extends TaskOutcome {
   readonly task: RunTask;
 }
 
-/** Batches that are requested before their results are needed. Few let a search react soon; many keep all threads busy. */
+/** Length of the queue. It starts short, so that a search can use its first results, and grows to keep all threads busy. */
 const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2), 512);
 
 /** The threads live until `close`, so that their code stays optimized. */

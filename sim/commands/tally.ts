@@ -94,7 +94,8 @@ export class Tally {
     const seconds = this.#seconds();
     const rate = (this.#done / seconds).toFixed(1);
     const speed = (this.#events / seconds / 1e6).toFixed(2);
-    const done = `${wasInterrupted ? "interrupted after " : ""}${this.#done}${this.#done < this.planned ? ` of ${this.planned}` : ""}`;
+    const count = this.#done < this.planned ? `${this.#done} of ${this.planned}` : this.#done;
+    const done = wasInterrupted ? `interrupted after ${count}` : count;
     this.#print([
       `${done} runs, ${this.failed} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
     ]);

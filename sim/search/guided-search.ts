@@ -33,7 +33,7 @@ interface Share {
   readonly variedPercent: number;
 }
 
-/** Variations find rare bugs of the store several times faster. In other scopes they help with some and delay others. */
+/** Variations find rare bugs of the store faster. In the other scopes, they find some bugs sooner and others later. */
 const shares: { readonly [Scope in ScopeName]: Share } = {
   raft: { runs: 24, variedPercent: 25 },
   store: { runs: 6, variedPercent: 50 },
@@ -41,7 +41,7 @@ const shares: { readonly [Scope in ScopeName]: Share } = {
 };
 /** The small scopes find most bugs in the time that V8 needs to compile a whole cluster. */
 const roundsWithoutCluster = 8;
-/** In the first rounds nearly every run reaches something new, so that says little about the run. */
+/** Nearly every early run reaches a new point, so the search cannot yet tell which points are rare. */
 const roundsWithoutVariation = 10;
 const inheritedPercent = 30;
 /** Of the new seeds of clusters, this share runs a scenario other than `mixed-everything`. */
