@@ -126,3 +126,11 @@ test("every new leader checkpoints a lease that is not renewed", () => {
     cluster.start(old);
   }
 });
+
+test("a lease can be renewed after its checkpoint became due during a pause of the leader", () => {
+  const cluster = clusterOf();
+  grant(cluster, 60);
+  cluster.nowMs += 6_000;
+  cluster.pass(1_000);
+  expect(renew(cluster, cluster.leader)).toBe(60);
+});

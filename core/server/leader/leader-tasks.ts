@@ -15,6 +15,7 @@ import type { Outbox } from "../outbox.ts";
 import type { PeerLinks } from "../peer-links.ts";
 import type { Proposals } from "../proposals.ts";
 import { refusalOfPromote } from "../requests/cluster.ts";
+import { reusedLeaseIds } from "../unapplied-leases.ts";
 import { AutoCompaction } from "./auto-compaction.ts";
 
 export interface LeaderTasksOptions {
@@ -109,15 +110,23 @@ export class LeaderTasks {
     if (nowMs - this.#leasesCheckedMs < config.leaseCheckMs) return;
     this.#leasesCheckedMs = nowMs;
     reached("lease/expired-during-transfer", raft.transferee !== undefined && machine.lessor.hasExpired(nowMs));
-    // During a leadership transfer this member proposes nothing. The next leader runs its own check.
-    if (raft.role !== "leader" || raft.transferee !== undefined) return;
-    for (const leaseId of machine.lessor.expired(nowMs, config.leaseRevokesPerCheckMax)) {
+    // Held proposals of the member itself are dropped. A dropped checkpoint would stay in flight and block renewals.
+    if (raft.role !== "leader" || raft.holdsProposals) return;
+    const expired = machine.lessor.expired(nowMs, config.leaseRevokesPerCheckMax);
+    const due = machine.lessor.checkpointsDue(nowMs, config.leaseCheckpointsPerCheckMax);
+    if (expired.length === 0 && due.length === 0) return;
+    // If the revoke of such an id fails, the lessor reports the lease again.
+    const reused = reusedLeaseIds(raft);
+    for (const leaseId of expired) {
+      if (reused.has(leaseId)) continue;
       if (this.#propose({ type: "leaseRevoke", leaseId }, nowMs) === undefined) machine.lessor.counts.expired += 1;
     }
-    const checkpoints = machine.lessor.checkpointsDue(nowMs, config.leaseCheckpointsPerCheckMax);
-    if (checkpoints.length === 0) return;
-    if (this.#propose({ type: "leaseCheckpoint", checkpoints }, nowMs) === undefined) return;
-    for (const { leaseId } of checkpoints) machine.lessor.checkpointRefused(leaseId, nowMs);
+    const checkpoints = due.filter(({ leaseId }) => !reused.has(leaseId));
+    const isProposed =
+      checkpoints.length > 0 && this.#propose({ type: "leaseCheckpoint", checkpoints }, nowMs) === undefined;
+    for (const { leaseId } of due) {
+      if (!isProposed || reused.has(leaseId)) machine.lessor.checkpointRefused(leaseId, nowMs);
+    }
   }
 
   #compact(nowMs: number): void {

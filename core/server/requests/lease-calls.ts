@@ -8,7 +8,6 @@
  * answered in the order in which they arrived.
  */
 
-import { decodeCommand } from "../../apply/command.ts";
 import { unreachable } from "../../assert.ts";
 import { refusalOfShownKeys } from "../../auth/access.ts";
 import type { AuthStore } from "../../auth/auth-store.ts";
@@ -16,7 +15,7 @@ import { anonymous, type Identity } from "../../auth/identity.ts";
 import type { MemberConfig } from "../../config.ts";
 import { reached } from "../../coverage/reached.ts";
 import type { RefusalName } from "../../errors.ts";
-import { indexOf, type LeaseId, type MemberId, type RequestId, type Revision, type StreamId } from "../../ids.ts";
+import type { LeaseId, MemberId, RequestId, Revision, StreamId } from "../../ids.ts";
 import type { Lessor } from "../../lease/lessor.ts";
 import type { LeaseForward } from "../../peer/message.ts";
 import type { Raft } from "../../raft/raft.ts";
@@ -25,6 +24,7 @@ import type { SlicedQueue } from "../../sliced.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Proposals } from "../proposals.ts";
 import type { LeaseQuery, Read, Reads } from "../reads.ts";
+import { unappliedRevokes } from "../unapplied-leases.ts";
 import { LeaseQueries, type LeaseState } from "./lease-queries.ts";
 
 type Caller =
@@ -365,16 +365,4 @@ export class LeaseCalls {
   #endStream(streamId: StreamId, refusal: RefusalName): void {
     if (this.#streams.delete(streamId)) this.#options.outbox.endStream(streamId, refusal);
   }
-}
-
-/** The leases that committed entries revoke, as far as these are not applied yet. */
-function unappliedRevokes(raft: Raft): ReadonlySet<LeaseId> {
-  const revoked = new Set<LeaseId>();
-  for (let index = raft.appliedIndex + 1; index <= raft.commitIndex; index++) {
-    const entry = raft.entryAt(indexOf(index));
-    if (entry?.kind !== "command") continue;
-    const { request } = decodeCommand(entry.data);
-    if (request.type === "leaseRevoke") revoked.add(request.leaseId);
-  }
-  return revoked;
 }
