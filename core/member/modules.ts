@@ -75,7 +75,15 @@ export function createModules(
   });
   const outbox = new Outbox({ clusterId, memberId, term: () => raft.term, config });
   const links = new PeerLinks();
-  const proposals = new Proposals({ raft, links, config, origin: memberId, incarnation });
+  const forwardedProposals = new ForwardedProposals({ memberId, raft, links, machine, config, outbox });
+  const proposals = new Proposals({
+    raft,
+    links,
+    config,
+    origin: memberId,
+    incarnation,
+    promotions: forwardedProposals,
+  });
   const reads = new Reads({ raft, config });
   const leaseCalls = new LeaseCalls({ raft, reads, config, outbox, proposals, incarnation, state: machine });
   const hub = new WatchHub({
@@ -134,7 +142,6 @@ export function createModules(
     applier,
     hub,
   });
-  const forwardedProposals = new ForwardedProposals({ memberId, raft, links, machine, config, outbox });
   const statusEvents = new StatusEvents({ raft, outbox, alarms: machine.alarms.records });
   const attributePublisher = new AttributePublisher({ raft, config, proposals, outbox, identity: start.identity });
   const memberRemoval = new MemberRemoval({ outbox, electionTicks: config.electionTicks });

@@ -3,7 +3,7 @@
  * that forwarded it, so that the client learns at once that its request had no effect.
  */
 
-import { type CommandRequest, decodeCommand, isCommand } from "../apply/command.ts";
+import { decodeCommand, isCommand } from "../apply/command.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
@@ -52,7 +52,7 @@ export class ForwardedProposals {
   refusesConfiguration(message: ForwardedConfiguration): boolean {
     const { raft } = this.#forwarding;
     if (raft.role !== "leader" || message.term !== raft.term) return false;
-    const refusal = this.#refusalOfPromotion(decodeCommand(message.command).request);
+    const refusal = this.refusalOfPromotion(message.command);
     if (refusal === undefined) return false;
     reached("membership/forwarded-promotion-refused");
     this.refuse(message.command, refusal);
@@ -65,7 +65,9 @@ export class ForwardedProposals {
     outbox.send({ type: "proposalRefused", from, to: origin, incarnation, proposal: sequence, refusal });
   }
 
-  #refusalOfPromotion(request: CommandRequest): RefusalName | undefined {
+  /** Returns why this leader must not append the command now; undefined also if it promotes no learner. */
+  refusalOfPromotion(command: Uint8Array): RefusalName | undefined {
+    const { request } = decodeCommand(command);
     const { raft, links, machine, config } = this.#forwarding;
     if (request.type === "memberReconfigure") return refusalOfPromotions(request, { raft, links });
     if (request.type !== "memberPromote") return undefined;

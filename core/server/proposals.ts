@@ -60,6 +60,11 @@ export interface ProposeOptions {
   readonly compactTo?: number | undefined;
 }
 
+/** The leader's check that the learners of a promotion have caught up. */
+interface PromotionCheck {
+  refusalOfPromotion(command: Uint8Array): RefusalName | undefined;
+}
+
 /** Holds at most `proposalsMax` proposals, each for at most `requestTimeoutMs`. */
 export class Proposals {
   readonly #raft: Raft;
@@ -67,6 +72,7 @@ export class Proposals {
   readonly #config: MemberConfig;
   readonly #origin: MemberId;
   readonly #incarnation: number;
+  readonly #promotions: PromotionCheck;
   /** Commands are small and frequent, so they share allocations. */
   readonly #slab = new ByteSlab();
   #sequence = 0;
@@ -85,12 +91,14 @@ export class Proposals {
     readonly config: MemberConfig;
     readonly origin: MemberId;
     readonly incarnation: number;
+    readonly promotions: PromotionCheck;
   }) {
     this.#raft = options.raft;
     this.#links = options.links;
     this.#config = options.config;
     this.#origin = options.origin;
     this.#incarnation = options.incarnation;
+    this.#promotions = options.promotions;
   }
 
   /** A leader became known. Requests that started shortly before may have been lost with the previous leader. */
@@ -205,20 +213,21 @@ export class Proposals {
     }
   }
 
-  /** Sends proposals that had no leader, and returns those that timed out. */
+  /** Sends proposals that had no leader, and returns those that timed out or are refused by now. */
   tick(nowMs: number): readonly Settled[] {
     if (this.#unsentCount > 0) this.#sendUnsent();
     let ended: Settled[] | undefined;
     for (const [sequence, waiting] of this.#waiting) {
-      // A membership change waits as long as its client does.
-      if (waiting.kind === "configuration") continue;
-      if (nowMs - waiting.startedMs < this.#config.requestTimeoutMs) break;
+      const isChange = waiting.kind === "configuration";
+      if (!isChange && nowMs - waiting.startedMs < this.#config.requestTimeoutMs) break;
+      // A membership change has no timeout: it waits as long as its client does.
+      const refusal = isChange ? this.#refusalAfterWaiting(waiting) : this.#timeoutRefusal(waiting);
+      if (refusal === undefined) continue;
       this.#waiting.delete(sequence);
       if (waiting.isUnsent) this.#unsentCount -= 1;
       if (waiting.requestId === undefined) continue;
       ended ??= [];
       this.failed += 1;
-      const refusal = this.#timeoutRefusal(waiting);
       reached("proposal/lost-with-leader", refusal === "timedOutLeaderFailed");
       ended.push({ requestId: waiting.requestId, result: { ok: false, refusal }, compactTo: undefined });
     }
@@ -229,6 +238,8 @@ export class Proposals {
     if (this.#raft.leaderId === undefined) return;
     for (const waiting of this.#waiting.values()) {
       if (!waiting.isUnsent || waiting.command === undefined) continue;
+      // The next tick answers this request, unless the learner is ready by then.
+      if (this.#refusalAfterWaiting(waiting) !== undefined) continue;
       // A leader at its limit does not drop this proposal: it arrived while there was no leader, so it keeps waiting.
       const submission = this.#submit(waiting.command, waiting.kind);
       if (submission === "later" || submission === "dropped") return;
@@ -236,6 +247,16 @@ export class Proposals {
       this.#unsentCount -= 1;
       this.#noteSent(waiting, submission);
     }
+  }
+
+  /**
+   * Checks an unsent promotion again when this member could append it. The first check may be several terms old. Another
+   * leader checks the promotion when it receives it.
+   */
+  #refusalAfterWaiting({ kind, isUnsent, command }: Waiting): RefusalName | undefined {
+    if (kind !== "configuration" || !isUnsent || command === undefined) return undefined;
+    const mayAppend = this.#raft.role === "leader" && !this.#raft.holdsProposals;
+    return mayAppend ? this.#promotions.refusalOfPromotion(command) : undefined;
   }
 
   /** Keeps the command only if it is in this member's log: a forwarded one may be in another, so it is never repeated. */
