@@ -2,6 +2,7 @@
  * What a history contains about each lease: its operations, the revisions that attach or detach its keys, the keys that
  * answers show to be attached, and the events that may have stopped its clock. leases.ts checks the rules.
  */
+import type { FaultName } from "../faults.ts";
 import type { OperationAnswer } from "../history.ts";
 import type { LeaseEvent } from "../model/lease.ts";
 import type { CheckContext } from "./context.ts";
@@ -126,6 +127,15 @@ export function ttlMsOf(op: Op): number {
 
 export type Restart = Extract<LeaseEvent, { type: "restarted" }>;
 
+/** After each of these faults the leader either works or is replaced, as long as at most one member is down. */
+const cleanFaults: readonly string[] = [
+  "kill",
+  "restart",
+  "transferLeader",
+  "healCore",
+  "healAll",
+] satisfies FaultName[];
+
 /**
  * Returns leader changes, faults, starts and stops. `outageMs` of a leader change is the time since the first
  * disturbance after the previous one, during which there may have been no leader. The start of a member does not stop a
@@ -134,6 +144,7 @@ export type Restart = Extract<LeaseEvent, { type: "restarted" }>;
 export function restartsOf(context: CheckContext): Restart[] {
   const restarts: Restart[] = [];
   let disturbedMs: number | undefined = 0;
+  const down = new Set<string>();
   for (const { event } of context.history.clusterEvents) {
     if (event.type === "role" && event.role === "leader") {
       restarts.push({
@@ -143,7 +154,13 @@ export function restartsOf(context: CheckContext): Restart[] {
       });
       disturbedMs = undefined;
     } else if (event.type === "fault" || event.type === "life") {
-      restarts.push({ type: "restarted", atMs: event.atMs });
+      if (event.type === "life") {
+        if (event.event === "ended") down.add(event.member);
+        else down.delete(event.member);
+      }
+      const mayStall =
+        event.type === "life" ? down.size > 1 : event.result === "done" && !cleanFaults.includes(event.fault);
+      restarts.push({ type: "restarted", atMs: event.atMs, mayStall });
       const isStart = event.type === "fault" ? event.fault === "restart" : event.event === "started";
       if (!isStart) disturbedMs ??= event.atMs;
     }

@@ -18,15 +18,19 @@ export type LeaseEvent =
   | { readonly type: "renewed"; readonly calledMs: number; readonly answeredMs: number; readonly ttlMs: number }
   /**
    * A new leader, or another event that may have stopped the clock of the lease. For a new leader, `outageMs` is the
-   * time before it during which there may have been no leader.
+   * time before it during which there may have been no leader. `mayStall`: from now on a leader may stay in office
+   * without committing entries, so its checkpoints limit nothing.
    */
-  | { readonly type: "restarted"; readonly atMs: number; readonly outageMs?: number };
+  | { readonly type: "restarted"; readonly atMs: number; readonly outageMs?: number; readonly mayStall?: boolean };
 
 export interface LeaseRules {
   readonly electionTimeoutMs: number;
   /** Longest time between two checkpoints of a lease with that much time left. 0: no checkpoints. */
   readonly checkpointMs: number;
 }
+
+/** A checkpoint rounds the remaining time up to whole seconds, so each new leader may add this much. */
+const checkpointRoundingMs = 1_000;
 
 /** @param events renewals first, ordered by call; then restarts, ordered by time */
 export function leaseWindow(events: readonly LeaseEvent[], rules: LeaseRules): LeaseWindow | undefined {
@@ -47,8 +51,10 @@ export function leaseWindow(events: readonly LeaseEvent[], rules: LeaseRules): L
     } else if (window !== undefined) {
       const latestEndMs = Math.max(window.latestEndMs, event.atMs + window.ttlMs + rules.electionTimeoutMs);
       window = { ttlMs: window.ttlMs, earliestEndMs: window.earliestEndMs, latestEndMs };
+      if (event.mayStall === true) checkpointedEndMs = Number.POSITIVE_INFINITY;
       if (event.outageMs !== undefined && event.atMs >= renewedMs) {
-        checkpointedEndMs += event.outageMs + rules.checkpointMs + 2 * rules.electionTimeoutMs;
+        const extensionMs = rules.electionTimeoutMs + Math.max(rules.electionTimeoutMs, checkpointRoundingMs);
+        checkpointedEndMs += event.outageMs + rules.checkpointMs + extensionMs;
       }
     }
   }

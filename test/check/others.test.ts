@@ -251,6 +251,30 @@ describe("leases", () => {
     expect(result?.violations.map(({ rule }) => rule)).toEqual(["lease-late"]);
   });
 
+  test("a lease outlasts leaders whose time in office is lost in the rounding of checkpoints", () => {
+    const history = granted();
+    // Each leader starts with 5.2 s, and has 4.1 s left when it ends. Its checkpoints say 5 s.
+    for (let term = 1; term <= 30; term++) {
+      history.add({ type: "role", atMs: term * 1_100 - 1_000, member: "b", role: "leader", term });
+    }
+    history.at(33_000).get(3, "k", 2, k2);
+    expect(check("leases", history, { electionTimeoutMs: 200, leaseCheckpointMs: 300 })?.verdict).toBe("holds");
+  });
+
+  test("checkpoints limit a lease only while no fault can keep a leader from committing", () => {
+    const verdictAfter = (fault: string, down: readonly string[]) => {
+      const history = granted();
+      history.add({ type: "fault", atMs: 1_000, fault, members: ["a"], result: "done", detail: "" });
+      for (const member of down) history.add({ type: "life", atMs: 1_000, member, event: "ended", detail: "" });
+      history.add({ type: "fault", atMs: 12_000, fault: "healAll", members: [], result: "done", detail: "" });
+      history.at(12_001).get(3, "k", 2, k2);
+      return check("leases", history, { electionTimeoutMs: 200, leaseCheckpointMs: 300 })?.verdict;
+    };
+    expect(verdictAfter("kill", ["a"])).toBe("violated");
+    expect(verdictAfter("kill", ["a", "b"])).toBe("holds");
+    expect(verdictAfter("slowDisk", [])).toBe("holds");
+  });
+
   test("a lease whose end was observed cannot be renewed", () => {
     const recorder = granted().at(5_200).get(3, "k", 3).call(4, { op: "leaseKeepAlive", lease: "7" });
     rejects("leases", recorder.ok(4, 3, { op: "leaseKeepAlive", ttlSeconds: 5 }), "lease-renewed-after-end");
