@@ -41,7 +41,7 @@ function workloadOf(topics: readonly Topic[], random: Random): Workload {
   const own = topics.flatMap(({ sources = [] }) => sources);
   const sources = [...own, ...combinedSources];
   const workload = combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });
-  if (withProbability(random, 50)) return workload;
+  if (!topics.some(({ keepsClients }) => keepsClients) && withProbability(random, 50)) return workload;
   // Most clients stay with their member, so that it gets requests while it is isolated and right after a restart.
   return (context) => {
     const { clients, watches } = workload(context);

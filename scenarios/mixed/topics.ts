@@ -43,6 +43,8 @@ export interface Topic {
   readonly sources?: readonly OperationSource[];
   /** True: users with rights replace the mix of all operations. */
   readonly hasUsers?: boolean;
+  /** True: most clients stay with their member when it fails. Otherwise they do so in half of the runs. */
+  readonly keepsClients?: boolean;
   readonly classes?: readonly FaultClass[];
   /** Adds or removes faults that depend on each other. */
   readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
@@ -71,6 +73,14 @@ const crashes: TopicOf = () => ({
   ],
 });
 
+/** Members restart while their writes are in flight, and clients write to them again at once. */
+const restarts: TopicOf = () => ({
+  cluster: { voters: 3 },
+  sources: [puts(300)],
+  keepsClients: true,
+  classes: [crashLoops, slowCrashLoops, restartsDuringCommits, restartsDuringCommits, restartsDuringCommits],
+});
+
 const elections: TopicOf = () => ({
   classes: [isolation, transfers, interruptsAfter(["leaderElected", "voteAnswered", "transferStarted", "appendSent"])],
 });
@@ -89,8 +99,8 @@ const snapshots: TopicOf = (random) => ({
 });
 
 /**
- * n1 never writes checkpoints. If all members do, the check `leases` uses a bound that holds only while faults occur one
- * at a time.
+ * n1 never writes checkpoints. If all members do, the check `leases` uses a bound which assumes that checkpoints are
+ * committed in time. Lossy links and low limits delay them without any fault.
  */
 export const mayCheckpoint = (name: string): boolean => name !== "n1";
 
@@ -149,13 +159,14 @@ const learners: TopicOf = (random) => ({
     const own = context.random.fork("learner");
     const failsMs = between(own, { min: 4 * electionMs, max: 5 * electionMs });
     const askedMs = failsMs + between(own, { min: 200, max: 2 * electionMs });
-    // The operator repeats a refused request, so it also asks members that have just lost their leader.
     const leaderFailsMs = askedMs + own.below(electionMs);
+    // The second request arrives between the failure of the leader and the next election.
+    const requestsMs = context.config.promoteLearners ? [] : [askedMs, leaderFailsMs + own.below(electionMs)];
     return [
       at(2 * electionMs).addLearner(learner),
       at(failsMs).isolate(oneOf(own, [learner, learner, learner, "leader"])),
       ...(withProbability(own, 70) ? [at(leaderFailsMs).isolate("leader")] : []),
-      ...(context.config.promoteLearners ? [] : [at(askedMs).promoteMember(learner)]),
+      ...requestsMs.map((ms) => at(ms).promoteMember(learner)),
       at(leaderFailsMs + 2 * electionMs).healNetwork(),
       ...faults.filter(({ atMs }) => atMs > leaderFailsMs),
     ];
@@ -165,21 +176,39 @@ const learners: TopicOf = (random) => ({
 });
 
 /** A rolling upgrade or downgrade. Each step is planned twice, because other faults may prevent it. */
+function releaseChanges({ members: names, safetyMs, random }: GenerationContext): PlannedFault[] {
+  const own = random.fork("releases");
+  const within = (from: number, to: number) => at(from * safetyMs + own.below(Math.ceil((to - from) * safetyMs)));
+  const isUpgrade = withProbability(own, 60);
+  const preparation = isUpgrade
+    ? names.map((name) => at(0).changeRelease(name, "3.6.0"))
+    : [within(0.2, 0.3).enableDowngrade("3.6.0"), within(0.3, 0.5).enableDowngrade("3.6.0")];
+  // Some operators stop before the last member, so that releases stay mixed.
+  const changed = withProbability(own, 50) ? names.slice(0, -1) : names;
+  const steps = [...changed, ...changed].map((name) =>
+    within(0.4, 1).changeRelease(name, isUpgrade ? "3.7.0" : "3.6.0"),
+  );
+  return [...preparation, ...steps];
+}
+
 const releases: TopicOf = () => ({
   config: { ...withoutLimits, versionCheckMs: 200 },
-  editFaults: (faults, context) => {
-    const { members: names, safetyMs } = context;
-    const own = context.random.fork("releases");
-    const within = (from: number, to: number) => at(from * safetyMs + own.below(Math.ceil((to - from) * safetyMs)));
-    const isUpgrade = withProbability(own, 50);
-    const preparation = isUpgrade
-      ? names.map((name) => at(0).changeRelease(name, "3.6.0"))
-      : [within(0.2, 0.3).enableDowngrade("3.6.0"), within(0.3, 0.5).enableDowngrade("3.6.0")];
-    const restarts = [...names, ...names].map((name) =>
-      within(0.4, 1).changeRelease(name, isUpgrade ? "3.7.0" : "3.6.0"),
-    );
-    return [...faults, ...preparation, ...restarts];
-  },
+  editFaults: (faults, context) => [...faults, ...releaseChanges(context)],
+  safetyMsMin: 8_000,
+});
+
+/**
+ * Releases change in a cluster with a learner. It is a demoted voter: a new member might join only after the upgrade, and
+ * its old release would then be the operator's mistake.
+ */
+const releasesWithLearner: TopicOf = () => ({
+  config: { ...withoutLimits, versionCheckMs: 200, strictReconfig: false, promoteLearners: false },
+  cluster: { voters: 4 },
+  editFaults: (faults, context) => [
+    ...faults,
+    at(2 * electionMsOf(context)).changeMembers({ demote: context.members.slice(-1) }),
+    ...releaseChanges(context),
+  ],
   safetyMsMin: 8_000,
 });
 
@@ -233,6 +262,7 @@ const overload: TopicOf = (random) => ({
 /** These topics leave the assumptions of all others intact. */
 const combinable = [
   crashes,
+  restarts,
   elections,
   snapshots,
   snapshots,
@@ -243,7 +273,18 @@ const combinable = [
   maintenance,
 ] as const;
 /** A run has at most one of these. */
-const exclusive = [members, members, learners, learners, releases, space, users, stateLoss, overload] as const;
+const exclusive = [
+  members,
+  members,
+  learners,
+  learners,
+  releases,
+  releasesWithLearner,
+  space,
+  users,
+  stateLoss,
+  overload,
+] as const;
 
 /** Selects one or two topics. The settings of the second override those of the first. */
 export function generateTopics(random: Random): readonly Topic[] {
