@@ -244,7 +244,7 @@ describe("leases", () => {
     for (const atMs of [4_000, 8_000, 12_000]) {
       history.add({ type: "role", atMs, member: "b", role: "leader", term: atMs });
     }
-    history.at(16_500).get(3, "k", 2, k2);
+    history.at(17_000).get(3, "k", 2, k2);
     expect(check("leases", history, { electionTimeoutMs: 200 })?.verdict).toBe("holds");
     const checkpointed = { electionTimeoutMs: 200, leaseCheckpointMs: 300 };
     const result = check("leases", history, checkpointed);
