@@ -176,24 +176,27 @@ const learners: TopicOf = (random) => ({
 });
 
 /** A rolling upgrade or downgrade. Each step is planned twice, because other faults may prevent it. */
-function releaseChanges({ members: names, safetyMs, random }: GenerationContext): PlannedFault[] {
+function releaseChanges(
+  { members: names, safetyMs, random }: GenerationContext,
+  upgradePercent: number,
+): PlannedFault[] {
   const own = random.fork("releases");
   const within = (from: number, to: number) => at(from * safetyMs + own.below(Math.ceil((to - from) * safetyMs)));
-  const isUpgrade = withProbability(own, 60);
+  const isUpgrade = withProbability(own, upgradePercent);
   const preparation = isUpgrade
     ? names.map((name) => at(0).changeRelease(name, "3.6.0"))
     : [within(0.2, 0.3).enableDowngrade("3.6.0"), within(0.3, 0.5).enableDowngrade("3.6.0")];
   // Some operators stop before the last member, so that releases stay mixed.
   const changed = withProbability(own, 50) ? names.slice(0, -1) : names;
   const steps = [...changed, ...changed].map((name) =>
-    within(0.4, 1).changeRelease(name, isUpgrade ? "3.7.0" : "3.6.0"),
+    isUpgrade ? within(0.3, 0.8).changeRelease(name, "3.7.0") : within(0.4, 1).changeRelease(name, "3.6.0"),
   );
   return [...preparation, ...steps];
 }
 
 const releases: TopicOf = () => ({
   config: { ...withoutLimits, versionCheckMs: 200 },
-  editFaults: (faults, context) => [...faults, ...releaseChanges(context)],
+  editFaults: (faults, context) => [...faults, ...releaseChanges(context, 30)],
   safetyMsMin: 8_000,
 });
 
@@ -207,7 +210,7 @@ const releasesWithLearner: TopicOf = () => ({
   editFaults: (faults, context) => [
     ...faults,
     at(2 * electionMsOf(context)).changeMembers({ demote: context.members.slice(-1) }),
-    ...releaseChanges(context),
+    ...releaseChanges(context, 80),
   ],
   safetyMsMin: 8_000,
 });
