@@ -46,7 +46,7 @@ export class LostLinks {
     if (outputs.some((output) => output.type === "sendMessage" && output.message.type === "propose")) {
       fail("write-sent-to-lost-leader", "it forwarded a write although its connection to the leader is lost");
     }
-    // This member may lead next. It would then append the waiting promotion, which no leader has checked.
+    // No leader can check a promotion now, so the member must refuse it at once.
     const promotes =
       request.type === "memberPromote" || (request.type === "memberReconfigure" && request.promote.length > 0);
     if (promotes && !outputs.some((output) => output.type === "reply" && output.requestId === requestId)) {

@@ -345,8 +345,7 @@ export class RequestHandler {
   #refusalOfChange(request: ConfigurationRequest, nowMs: number): RefusalName | undefined {
     const { raft, machine, links, config, proposals } = this.#options;
     const { records } = machine.membership;
-    // A promotion is checked by the leader that receives it. If it waited here without a leader, this member could
-    // become the leader and append it unchecked.
+    // Only a leader can check a promotion. Without one it would wait indefinitely, because it has no timeout.
     const isLed = raft.leaderId !== undefined && !proposals.isLeaderLost;
     if (request.type === "memberPromote") {
       if (!isLed) return "noLeader";
