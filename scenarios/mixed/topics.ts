@@ -178,16 +178,16 @@ const learners: TopicOf = (random) => ({
 /** A rolling upgrade or downgrade. Each step is planned twice, because other faults may prevent it. */
 function releaseChanges(
   { members: names, safetyMs, random }: GenerationContext,
-  upgradePercent: number,
+  percent: { readonly upgrade: number; readonly unfinished: number },
 ): PlannedFault[] {
   const own = random.fork("releases");
   const within = (from: number, to: number) => at(from * safetyMs + own.below(Math.ceil((to - from) * safetyMs)));
-  const isUpgrade = withProbability(own, upgradePercent);
+  const isUpgrade = withProbability(own, percent.upgrade);
   const preparation = isUpgrade
     ? names.map((name) => at(0).changeRelease(name, "3.6.0"))
     : [within(0.2, 0.3).enableDowngrade("3.6.0"), within(0.3, 0.5).enableDowngrade("3.6.0")];
   // Some operators stop before the last member, so that releases stay mixed.
-  const changed = withProbability(own, 50) ? names.slice(0, -1) : names;
+  const changed = withProbability(own, percent.unfinished) ? names.slice(0, -1) : names;
   const steps = [...changed, ...changed].map((name) =>
     isUpgrade ? within(0.3, 0.8).changeRelease(name, "3.7.0") : within(0.4, 1).changeRelease(name, "3.6.0"),
   );
@@ -196,7 +196,7 @@ function releaseChanges(
 
 const releases: TopicOf = () => ({
   config: { ...withoutLimits, versionCheckMs: 200 },
-  editFaults: (faults, context) => [...faults, ...releaseChanges(context, 30)],
+  editFaults: (faults, context) => [...faults, ...releaseChanges(context, { upgrade: 40, unfinished: 20 })],
   safetyMsMin: 8_000,
 });
 
@@ -210,7 +210,7 @@ const releasesWithLearner: TopicOf = () => ({
   editFaults: (faults, context) => [
     ...faults,
     at(2 * electionMsOf(context)).changeMembers({ demote: context.members.slice(-1) }),
-    ...releaseChanges(context, 80),
+    ...releaseChanges(context, { upgrade: 80, unfinished: 80 }),
   ],
   safetyMsMin: 8_000,
 });
