@@ -3,7 +3,7 @@
  * grants a vote is a follower of that term by then. Source: Raft thesis §3.4–3.6, §4.2.3 (disruptive servers), §9.6.
  */
 import { reached } from "../coverage/reached.ts";
-import { indexOf, noTerm } from "../ids.ts";
+import { indexOf, type MemberId, noIndex, noTerm } from "../ids.ts";
 import { campaign, campaignAsAsked } from "./candidate.ts";
 import type { Append, Heartbeat, PreVote, RaftMessage, ReadIndexReply, Vote } from "./message.ts";
 import { promiseMsOf } from "./read-lease.ts";
@@ -51,6 +51,10 @@ function handleAppend(state: RaftState, message: Append): void {
     rejectAppend(state, message);
     return;
   }
+  if (recovery.needsSnapshotInsteadOf(message)) {
+    requestSnapshot(state, message.from);
+    return;
+  }
   log.merge(message.entries);
   log.commitTo(indexOf(Math.min(message.commitIndex, message.prevIndex + message.entries.length)));
   state.sendAccepted(message.from, recovery.matchIndexOf(message));
@@ -78,6 +82,13 @@ function rejectAppend(state: RaftState, message: Append): void {
     hintTerm: log.termAt(hintIndex) ?? noTerm,
     incarnation: state.incarnation,
   });
+}
+
+/** Requests a snapshot that replaces all committed entries. A leader that does not know this request ignores it. */
+function requestSnapshot(state: RaftState, to: MemberId): void {
+  const { id: from, term, committed, incarnation } = state;
+  const hint = { hintIndex: committed.index, hintTerm: committed.term };
+  state.sendOnTerm({ type: "appendRejected", from, to, term, rejectedIndex: noIndex, ...hint, incarnation });
 }
 
 function handleHeartbeat(state: RaftState, message: Heartbeat): void {

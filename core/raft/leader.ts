@@ -8,7 +8,7 @@
 import { assert, unreachable } from "../assert.ts";
 import { emptyBytes } from "../bytes.ts";
 import { reached } from "../coverage/reached.ts";
-import { indexOf, type LogIndex, type MemberId, noTerm } from "../ids.ts";
+import { indexOf, type LogIndex, type MemberId, noIndex, noTerm } from "../ids.ts";
 import { Leadership } from "./leadership.ts";
 import { entryBytes } from "./log.ts";
 import type {
@@ -42,6 +42,7 @@ export function becomeLeader(state: RaftState): void {
   });
   leadership.self.matchIndex = state.log.stableIndex;
   leadership.uncommittedBytes = bytesBetween(state, state.log.commitIndex, state.log.lastIndex);
+  leadership.unappliedChange = state.log.firstUnappliedConfiguration(state.log.lastIndex);
   state.leadership = leadership;
   reached("raft/leader-inherited-uncommitted-entries", state.log.lastIndex > state.log.commitIndex);
   reached("membership/leader-elected-in-joint-configuration", state.cluster.configuration.outgoing.length > 0);
@@ -173,6 +174,7 @@ export function maybeAppendConfiguration(state: RaftState, leadership: Leadershi
   if (command === undefined) return;
   appendOwn(state, leadership, "configuration", command);
   leadership.configurationIndex = state.log.lastIndex;
+  leadership.unappliedChange ??= state.log.lastIndex;
 }
 
 /** Limits waiting changes. Operators make them by hand, so more than this at once is a mistake. */
@@ -241,7 +243,15 @@ export function leaderPersisted(state: RaftState, leadership: Leadership): void 
   maybeCommit(state, leadership);
 }
 
-/** The voters changed. The acknowledgements received so far may be enough for the new quorum. */
+/** Entries were applied. After a membership change, the acknowledgements received so far may commit later entries. */
+export function leaderApplied(state: RaftState, leadership: Leadership): void {
+  const { log } = state;
+  if (leadership.unappliedChange === undefined || log.appliedIndex < leadership.unappliedChange) return;
+  leadership.unappliedChange = log.firstUnappliedConfiguration(log.lastIndex);
+  maybeCommit(state, leadership);
+}
+
+/** The voters changed. The replies received so far may be enough for the new quorum. */
 export function leaderReconfigured(state: RaftState, leadership: Leadership): void {
   reached("read/waited-across-membership-change", leadership.reads.count > 0);
   leaderPersisted(state, leadership);
@@ -330,14 +340,18 @@ function appendOwn(state: RaftState, leadership: Leadership, kind: EntryKind, da
   leadership.appendsDue = true;
 }
 
-/** Commits what a quorum has, if that includes an entry of this term. Source: Raft thesis §3.6.2. */
+/**
+ * Commits what a quorum has, if that includes an entry of this term. Entries after a membership change need a quorum of the
+ * new voters, so they wait until it is applied (recovery/README.md, counterexample 7). Source: Raft thesis §3.6.2.
+ */
 function maybeCommit(state: RaftState, leadership: Leadership): void {
   const log = state.log;
   const quorumIndex = leadership.matchedByQuorum();
   reached("raft/earlier-term-on-quorum", quorumIndex > log.commitIndex && quorumIndex < leadership.startIndex);
   if (quorumIndex <= log.commitIndex || quorumIndex < leadership.startIndex) return;
-  const committed = indexOf(quorumIndex);
-  const isFirst = log.commitIndex < leadership.startIndex;
+  const committed = indexOf(Math.min(quorumIndex, leadership.unappliedChange ?? quorumIndex));
+  if (committed <= log.commitIndex) return;
+  const isFirst = log.commitIndex < leadership.startIndex && committed >= leadership.startIndex;
   reached("raft/commit-before-own-write", committed > log.stableIndex);
   leadership.uncommittedBytes -= bytesBetween(state, log.commitIndex, committed);
   log.commitTo(committed);
@@ -390,6 +404,10 @@ function handleAccepted(state: RaftState, leadership: Leadership, progress: Prog
 }
 
 function handleRejected(state: RaftState, leadership: Leadership, progress: Progress, message: AppendRejected): void {
+  if (message.rejectedIndex === noIndex && message.hintIndex > noIndex) {
+    handleSnapshotRequest(state, leadership, progress, message.hintIndex);
+    return;
+  }
   // Ignore late replies: that position is known to match, or is not being probed.
   if (progress.state === "snapshot" || message.rejectedIndex <= progress.matchIndex) return;
   if (progress.state === "probe" && message.rejectedIndex !== progress.nextIndex - 1) return;
@@ -403,6 +421,13 @@ function handleRejected(state: RaftState, leadership: Leadership, progress: Prog
   if (progress.state === "replicate") progress.inflight.narrow();
   progress.becomeProbe(indexOf(nextIndex));
   leadership.appendsDue = true;
+}
+
+/** The follower needs a snapshot that ends after `index`. It asks again if this leader has none yet. */
+function handleSnapshotRequest(state: RaftState, leadership: Leadership, progress: Progress, index: LogIndex): void {
+  if (progress.state === "snapshot" || progress.matchIndex > index || state.log.appliedIndex <= index) return;
+  progress.becomeSnapshot();
+  leadership.snapshotsWanted.push(progress.id);
 }
 
 function handleHeartbeatReply(

@@ -36,6 +36,8 @@ export class Leadership {
   uncommittedBytes = 0;
   /** No membership change is after this index. The next one is appended once this index is applied. */
   configurationIndex: LogIndex;
+  /** The first membership change in the log that is not applied. No later entry commits until it is. */
+  unappliedChange: LogIndex | undefined;
   /** Membership changes that wait until the previous one is applied. */
   configurationsWaiting: Uint8Array[] = [];
   transferee: MemberId | undefined;

@@ -267,10 +267,15 @@ export class RaftLog {
 
   /** Whether a committed configuration entry is not applied yet. */
   hasUnappliedConfiguration(): boolean {
-    for (let index = this.appliedIndex + 1; index <= this.commitIndex; index++) {
-      if (this.entryAt(indexOf(index))?.kind === "configuration") return true;
+    return this.firstUnappliedConfiguration(this.commitIndex) !== undefined;
+  }
+
+  /** Index of the first configuration entry up to `to` that is not applied yet. */
+  firstUnappliedConfiguration(to: LogIndex): LogIndex | undefined {
+    for (let index = this.appliedIndex + 1; index <= to; index++) {
+      if (this.entryAt(indexOf(index))?.kind === "configuration") return indexOf(index);
     }
-    return false;
+    return undefined;
   }
 
   /** Removes all uncommitted entries from memory. They stay on the disk until others are written in their place. */

@@ -125,7 +125,7 @@ export interface AppendAccepted extends Addressed {
 }
 export interface AppendRejected extends Addressed {
   readonly type: "appendRejected";
-  /** prevIndex of the rejected append. */
+  /** prevIndex of the rejected append. 0 with a higher `hintIndex` requests a snapshot that ends after the hint. */
   readonly rejectedIndex: LogIndex;
   /** Highest index at which the logs may still match, and the follower's term there. */
   readonly hintIndex: LogIndex;

@@ -269,7 +269,7 @@ export class RaftState {
     else this.messagesAfterPersist.push(message);
   }
 
-  /** Tells a leader of an earlier term about this one. Rejects position 0, which no member rejects otherwise. */
+  /** Tells a leader of an earlier term about this one. Rejects position 0 without a hint, which has no other effect. */
   rejectOldLeader(to: MemberId): void {
     this.sendOnTerm({
       type: "appendRejected",

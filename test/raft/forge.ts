@@ -62,6 +62,8 @@ export function forged(command: Command): RaftMessage {
       };
     case "heartbeatReply":
       return { type, ...addressed, readRound: index, incarnation, isRecovering: false, promisedMs: 0 };
+    case "register":
+      return { type, ...addressed, incarnation, round: 0 };
     case "timeoutNow":
       return { type, ...addressed, committed };
     case "propose":

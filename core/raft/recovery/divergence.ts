@@ -165,6 +165,17 @@ export function comparedIndex({ log, recovery }: MemberState, append: Append): L
 export const isUncompared = ({ sharedIndex }: RecoveryProcedure, prevIndex: LogIndex): boolean =>
   sharedIndex !== undefined && prevIndex > sharedIndex;
 
+/**
+ * Whether an append ends the comparison of a sole voter that has compacted its log. The remaining entries are equal, but
+ * the compacted ones may differ, so only a snapshot gives this member the state of its cluster.
+ */
+export const needsSnapshot = (
+  { cluster, log }: MemberState,
+  { sharedIndex }: RecoveryProcedure,
+  append: Append,
+): boolean =>
+  sharedIndex !== undefined && cluster.isSoleVoter && log.firstIndex > 1 && lastIndexOf(append) >= log.commitIndex;
+
 /** Proof 3. If true, the append must not be accepted. Every legitimate leader holds all committed entries. */
 export function contradictsCommitted(state: MemberState, { from, prevIndex, prevTerm, entries }: Append): boolean {
   const { log, recovery } = state;

@@ -2,7 +2,7 @@
  * What a member knows of the votes and entries that others acknowledged, and its answers to members that ask for it. The
  * evidence is in memory only; registrations are saved. README.md explains why one or two answers are enough.
  */
-import type { MemberId } from "../../ids.ts";
+import { indexOf, type MemberId, noTerm } from "../../ids.ts";
 import { membersOf } from "../cluster-configuration.ts";
 import { withRegistration } from "../hard-state.ts";
 import type { AppliedConfiguration, Hello, RaftMessage, Register, Registration } from "../message.ts";
@@ -45,8 +45,13 @@ function answerHello(state: MemberState, to: MemberId): void {
 function recordIncarnation(state: MemberState, { from, incarnation }: Hello | Register): void {
   const evidence = state.recovery.evidenceFor(from);
   if (incarnation > evidence.incarnation) evidence.incarnation = incarnation;
+  const progress = state.leadership?.progressOf(from);
+  if (progress === undefined) return;
+  // Heartbeats record this too, but the member may have lost entries that were committed since the last one.
+  const heldIndex = indexOf(Math.min(progress.matchIndex, state.log.commitIndex));
+  if (incarnation > progress.incarnation) evidence.recordMatch(heldIndex, state.log.termAt(heldIndex) ?? noTerm);
   // From here on, the leader does not count what previous incarnations of that member acknowledged.
-  state.leadership?.progressOf(from)?.isCurrentIncarnation(incarnation);
+  progress.isCurrentIncarnation(incarnation);
 }
 
 /**
@@ -65,6 +70,8 @@ export function handleRegister(state: MemberState, message: Register): void {
   }
   recovery.procedure?.alsoRecovering.add(from);
   if (recovery.status !== "normal" || !state.cluster.includes(from)) return;
+  // The reply would report voters that are known to be out of date. The sender asks again at its next tick.
+  if (state.log.hasUnappliedConfiguration()) return;
   addRegistration(state, { memberId: from, incarnation });
   state.messagesAfterPersist.push({
     type: "registerReply",

@@ -226,6 +226,8 @@ export function recordAgreement(state: MemberState, procedure: RecoveryProcedure
 export function maybeRecovered(state: MemberState, procedure: RecoveryProcedure): void {
   const { log } = state;
   if (!procedure.isRegistered || procedure.leaderTerm !== state.term) return;
+  // In a diverged history, an entry of the leader's term need not be the leader's.
+  if (procedure.sharedIndex !== undefined) return;
   const durableMatchIndex = log.stableIndex < procedure.agreedIndex ? log.stableIndex : procedure.agreedIndex;
   if (durableMatchIndex < procedure.target || log.termAt(durableMatchIndex) !== procedure.leaderTerm) return;
   if (missingVoters(state, procedure) === 0) becomeNormal(state);

@@ -15,6 +15,7 @@ import {
   contradictsCommitted,
   handleSoleVoterReply,
   isUncompared,
+  needsSnapshot,
   queryAsSoleVoter,
   recordCompared,
   stepAsSoleVoter,
@@ -148,6 +149,11 @@ export class Recovery implements RecoveryState {
   /** Whether the entries before an append must be compared first, because this member was the only voter. */
   mustCompareBefore(append: Append): boolean {
     return this.procedure !== undefined && isUncompared(this.procedure, append.prevIndex);
+  }
+
+  /** Whether the append would continue a log whose beginning cannot be compared, because it is compacted. */
+  needsSnapshotInsteadOf(append: Append): boolean {
+    return this.procedure !== undefined && needsSnapshot(this.state, this.procedure, append);
   }
 
   /** An append was accepted: returns the index up to which this log is known to match the leader's. */
