@@ -10,6 +10,7 @@ import { generateSetup } from "./generate/setup.ts";
 import { generateSteps } from "./generate/steps.ts";
 import { type RaftSetup, setupShape } from "./plan/setup.ts";
 import { type RaftStep, stepShape } from "./plan/step.ts";
+import { UndetectedLoss } from "./rules/limits.ts";
 import { toCluster } from "./to-cluster.ts";
 import { Cluster } from "./world/cluster.ts";
 import { DiskFaults } from "./world/disk-faults.ts";
@@ -49,7 +50,7 @@ class RaftWorld implements StepWorld<RaftStep> {
     try {
       if (this.limit === undefined) performStep(this.#cluster, this.#disks, step);
     } catch (error) {
-      this.#endAtLimit(error);
+      this.#handleLimit(error);
     }
   }
 
@@ -57,12 +58,18 @@ class RaftWorld implements StepWorld<RaftStep> {
     try {
       if (this.limit === undefined) runFinalCheck(this.#cluster);
     } catch (error) {
-      this.#endAtLimit(error);
+      this.#handleLimit(error);
+      // The check begins again if a loss was undone.
+      this.finish();
     }
   }
 
-  #endAtLimit(error: unknown): void {
+  #handleLimit(error: unknown): void {
     if (!(error instanceof LimitReached)) throw error;
+    if (error instanceof UndetectedLoss && this.#disks.undoLoss(error.member)) {
+      this.#cluster.tracer?.line(`the loss is undone: ${error.message}`);
+      return;
+    }
     this.#cluster.tracer?.line(`the run ends at a limit of recovery: ${error.message}`);
     this.limit = error.message;
   }

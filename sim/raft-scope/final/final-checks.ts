@@ -42,6 +42,7 @@ export function runFinalCheck(cluster: Cluster): void {
   cluster.tracer?.line(`the faults end; final check: ${finalCheck}`);
   const random = new SimRandom(cluster.seed).fork("final");
   cluster.network.heal();
+  cluster.stalled = undefined;
   for (const member of members) member.plannedCrash = undefined;
   if (finalCheck === "minority-down") {
     // After a membership change or a loss of state, a particular member may be needed.

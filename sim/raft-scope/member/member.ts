@@ -146,8 +146,8 @@ export class Member {
 export interface OwnHistory {
   /** It has committed a command alone. */
   hasWritten: boolean;
-  /** It has compacted its log or received a snapshot, so some entries cannot be compared. */
-  hasDroppedEntries: boolean;
+  /** A snapshot replaces its state without a comparison. */
+  hasReceivedSnapshot: boolean;
   /** Highest index that a leader has sent to it. */
   offeredIndex: number;
 }

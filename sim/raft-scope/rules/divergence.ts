@@ -5,7 +5,7 @@
  */
 
 import type { RaftMessage, Ready } from "../../../core/raft-only.ts";
-import { fail, LimitReached } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { OwnHistory } from "../member/member.ts";
 import { checkLimitsOfCounting } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
@@ -13,12 +13,10 @@ import type { EarlierState, Subject } from "./subject.ts";
 export class DivergenceRules {
   readonly #subject: Subject;
   readonly #own: OwnHistory;
-  readonly #firstIndex: number;
 
   constructor(subject: Subject, own: OwnHistory) {
     this.#subject = subject;
     this.#own = own;
-    this.#firstIndex = subject.raft.firstIndex;
   }
 
   received(message: RaftMessage, before: EarlierState): void {
@@ -28,7 +26,7 @@ export class DivergenceRules {
       own.offeredIndex = Math.max(own.offeredIndex, message.prevIndex + message.entries.length);
     else if (message.type === "snapshotChunk") {
       own.offeredIndex = Math.max(own.offeredIndex, message.snapshotIndex);
-      own.hasDroppedEntries ||= member.process?.isInstalling === true;
+      own.hasReceivedSnapshot ||= member.process?.isInstalling === true;
     } else if (
       message.type === "helloReply" &&
       before.status === "checking" &&
@@ -62,7 +60,6 @@ export class DivergenceRules {
         `acknowledges index ${message.matchIndex}, but leaders have sent only ${this.#own.offeredIndex}`,
       );
     }
-    if (type === "appendAccepted") this.checkComparable();
   }
 
   ready({ committed }: Ready): void {
@@ -71,21 +68,10 @@ export class DivergenceRules {
       raft.role === "leader" && committed.some(({ kind, term }) => kind === "command" && term === raft.term);
   }
 
-  stepped(): void {
-    this.#own.hasDroppedEntries ||= this.#subject.raft.firstIndex > this.#firstIndex;
-  }
-
-  checkComparable(): void {
-    this.stepped();
-    if (this.#own.hasDroppedEntries)
-      throw new LimitReached(`${this.#subject.member.name} cannot compare all entries of its own history`);
-  }
-
   /** From now on the rules of plain Raft apply, which compare its entries and its state with those of the cluster. */
   recovered(): void {
     const { member } = this.#subject;
-
-    if (this.#own.hasWritten)
+    if (this.#own.hasWritten && !this.#own.hasReceivedSnapshot)
       fail("lost-without-notice", member, "rejoins its cluster, which lacks the commands that it committed alone");
     member.ownHistory = undefined;
   }

@@ -54,8 +54,6 @@ export class History {
   state: MachineState;
   /** Index of the last committed membership change. */
   configurationIndex = 0;
-  /** The last index that a leader has committed after a membership change, but before it applied that change. */
-  previousQuorumIndex = 0;
   /** The member that has committed the last entry as the sole voter. No other member needs to have that entry. */
   soleCommitter: Member | undefined;
   /** By index. */
@@ -95,7 +93,6 @@ export class History {
   commit(by: Member, entry: Entry): void {
     this.soleCommitter = isSoleVoter(this.state.configuration, by.id) ? by : undefined;
     this.state = applyEntry(this.state, entry);
-    if (by.state.index < this.configurationIndex) this.previousQuorumIndex = entry.index;
     this.committedTerms.push(entry.term);
     if (entry.kind === "command") {
       const command = decodeNumber(entry.data);

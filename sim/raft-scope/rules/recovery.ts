@@ -3,16 +3,17 @@
  * again. They are the premises of the proof in core/raft/recovery/README.md, checked on the messages alone.
  */
 
-import type {
-  AppliedConfiguration,
-  Configuration,
-  HelloReply,
-  MemberId,
-  PreVote,
-  Raft,
-  RaftMessage,
-  RegisterReply,
-  Vote,
+import {
+  type AppliedConfiguration,
+  type Configuration,
+  type HelloReply,
+  indexOf,
+  type MemberId,
+  type PreVote,
+  type Raft,
+  type RaftMessage,
+  type RegisterReply,
+  type Vote,
 } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { halvesWith, hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
@@ -113,11 +114,10 @@ export class RecoveryRules {
 
   #checkLimits(supported: MemberId): void {
     const { raft, history } = this.#subject;
-    checkLimitsOfSupport(
-      this.#subject,
-      history.of(supported).member,
-      Math.max(raft.appliedIndex, this.#reported?.index ?? 0),
-    );
+    checkLimitsOfSupport(this.#subject, history.of(supported).member, {
+      index: indexOf(Math.max(raft.appliedIndex, this.#reported?.index ?? 0)),
+      configuration: this.#configuration,
+    });
   }
 
   /** The newest configuration that this member knows.  */

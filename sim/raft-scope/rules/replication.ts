@@ -10,9 +10,9 @@ import {
   type Entry,
   indexOf,
   type LogIndex,
-  type MemberId,
   type RaftMessage,
   type Ready,
+  type Term,
 } from "../../../core/raft-only.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum } from "../member/configuration.ts";
@@ -39,7 +39,12 @@ export class ReplicationRules {
     const { term, commitIndex, stableIndex } = raft;
     // One message may tell a candidate of a committed entry and make it the leader.
     const hasLed = before.role === "leader" && before.term === term;
-    if (hasLed && commitIndex > before.commitIndex && raft.termAt(commitIndex) !== term) {
+    if (
+      hasLed &&
+      commitIndex > before.commitIndex &&
+      raft.termAt(commitIndex) !== term &&
+      !this.#isAtInheritedChange()
+    ) {
       fail("commit-of-earlier-term", member, `commits up to index ${commitIndex}, which is not of its term ${term}`);
     }
     while (history.state.index < commitIndex) this.#checkFirstCommit(indexOf(history.state.index + 1));
@@ -118,13 +123,32 @@ export class ReplicationRules {
     const entry = raft.entryAt(index);
     if (entry === undefined)
       fail("commit-beyond-log", member, `is the first to commit index ${index}, but lacks that entry`);
-    const isHolder = (id: MemberId): boolean => {
-      const holder = history.of(id).member;
-      return holder.mayLackState || holder.disk.holds(index, entry.term);
-    };
-    if (!hasQuorum(raft.configuration, isHolder))
+    if (!this.#isOnQuorum(index, entry.term))
       fail("commit-not-durable", member, `commits entry ${entry.term}/${index}, which is not on the disks of a quorum`);
+    if (member.state.index < history.configurationIndex)
+      fail(
+        "commit-by-previous-voters",
+        member,
+        `commits index ${index} before it has applied the change at ${history.configurationIndex}`,
+      );
     history.commit(member, entry);
+  }
+
+  /** Whether a quorum has the leader's first entry, and only a membership change keeps the commit index below it. */
+  #isAtInheritedChange(): boolean {
+    const { raft } = this.#subject;
+    let index = raft.commitIndex;
+    if (raft.entryAt(index)?.kind !== "configuration") return false;
+    while (index < raft.lastIndex && raft.termAt(index) !== raft.term) index = indexOf(index + 1);
+    return this.#isOnQuorum(index, raft.term);
+  }
+
+  #isOnQuorum(index: LogIndex, term: Term): boolean {
+    const { raft, history } = this.#subject;
+    return hasQuorum(raft.configuration, (id) => {
+      const holder = history.of(id).member;
+      return holder.mayLackState || holder.disk.holds(index, term);
+    });
   }
 
   #checkEntry(entry: Entry): void {

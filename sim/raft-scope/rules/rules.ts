@@ -97,7 +97,6 @@ export class Rules implements ProcessObserver {
     const { raft, member } = subject;
     const seen = this.#seen;
     if (this.#recovery !== undefined && raft.recoveryStatus === "normal") {
-      if (seen.status === "recovering") this.#divergence?.checkComparable();
       this.#recovery.ended(seen.status);
       this.#recovery = undefined;
       if (seen.status === "recovering") {
@@ -137,10 +136,7 @@ export class Rules implements ProcessObserver {
     const { member, raft, history } = this.#subject;
     this.#evidence.stepped();
     this.#recovery?.stepped();
-    if (this.#divergence !== undefined) {
-      this.#divergence.stepped();
-      return;
-    }
+    if (this.#divergence !== undefined) return;
     if (raft.role === "leader") {
       // A sole voter wins at once but sends nothing until its term is durable. A crash before that undoes the leadership.
       if (member.disk.log.hardState.term < raft.term) return;

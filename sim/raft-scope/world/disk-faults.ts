@@ -16,6 +16,8 @@ const losersMax = 2;
 export class DiskFaults {
   readonly #cluster: Cluster;
   readonly #copies: { readonly member: Member; readonly disk: Disk }[] = [];
+  /** For a member that is unaware of a loss: its disk from before that loss. */
+  readonly #originals = new Map<Member, Disk>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -73,6 +75,21 @@ export class DiskFaults {
     }
   }
 
+  /**
+   * Stops a member and gives it back what it has lost without noticing. It has not counted since, so all rules still apply.
+   *
+   * @returns false for a restored sole voter, which may have led meanwhile
+   */
+  undoLoss(member: Member): boolean {
+    const disk = member.isUnaware ? this.#originals.get(member) : member.disk;
+    if (disk === undefined || member.ownHistory !== undefined) return false;
+    this.#cluster.crash(member, 0);
+    disk.incarnation = Math.max(...member.incarnations);
+    member.disk = disk;
+    member.isUnaware = false;
+    return true;
+  }
+
   #replace(member: Member, disk: Disk): void {
     const cluster = this.#cluster;
     if (!this.#mayLose(member, disk)) return;
@@ -80,10 +97,11 @@ export class DiskFaults {
       if (disk.lastIndex === 0 || !this.#canContinueWithout(member)) return;
       // A member that restarted with the configuration from before its promotion would follow the sole voter.
       for (const other of cluster.members) other.disk.backend = other.process?.backend.image ?? other.disk.backend;
-      member.ownHistory = { hasWritten: false, hasDroppedEntries: false, offeredIndex: 0 };
+      member.ownHistory = { hasWritten: false, hasReceivedSnapshot: false, offeredIndex: 0 };
     }
     cluster.crash(member, 0);
     cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`);
+    if (!member.isUnaware) this.#originals.set(member, member.disk);
     member.isUnaware ||= !disk.log.endsLike(member.disk.log) || disk.lastIndex !== member.disk.lastIndex;
     member.hasLostState = true;
     member.disk = disk;

@@ -87,10 +87,23 @@ test.each(readdirSync(plans))("the repaired fault of %s stays repaired", (name) 
 });
 
 test("a run that reaches a limit of recovery ends, and its trace names the limit", () => {
-  const plan = JSON.parse(readFileSync(new URL("entry-after-lost-change.json", import.meta.url), "utf8"));
+  const plan = JSON.parse(readFileSync(new URL("unheard-change.json", import.meta.url), "utf8"));
   const lines: string[] = [];
   expect(runSteps(raftScope, plan, { trace: (line) => lines.push(line) }).broken).toBeUndefined();
-  expect(lines.at(-1)).toContain("n3 lacks entries that were committed together with a membership change");
+  expect(lines.at(-1)).toContain("no answer has told n1 of the last membership change");
+});
+
+test("a loss that no member can reveal is undone, and the run continues", () => {
+  const plan = JSON.parse(readFileSync(new URL("unheard-change.json", import.meta.url), "utf8"));
+  const steps = [
+    { step: "run", ticks: 15 },
+    { step: "crash", member: "n2", seed: 0 },
+    { step: "wipeDisk", member: "n1" },
+  ];
+  const lines: string[] = [];
+  const run = runSteps(raftScope, { ...plan, steps }, { trace: (line) => lines.push(line) });
+  expect(run).toMatchObject({ broken: undefined, limit: undefined });
+  expect(lines.join("\n")).toMatch(/the loss is undone: .* n1 lost state.* is leader in term/s);
 });
 
 test.each([
