@@ -4,7 +4,7 @@
 import { between, oneOf, someOf } from "../random-values.ts";
 import type { FaultClass } from "../swarm.ts";
 import { at } from "../timeline.ts";
-import { electionMsOf } from "./dense-faults.ts";
+import { electionMsOf, snapshotMoments } from "./dense-faults.ts";
 
 /** Each process ends after a few requests, so that answers for it reach its successor. */
 export const crashLoops: FaultClass = {
@@ -23,6 +23,20 @@ export const returnsToSlowLeader: FaultClass = {
     at(fromMs).isolate("follower"),
     at(untilMs).interrupt({ after: "appendSent", by: "slowDisk", forMs: 2 * electionMsOf(context) }),
     at(untilMs + context.random.below(electionMsOf(context))).healNetwork(),
+  ],
+};
+
+/** A follower falls behind and returns. A member then crashes at some step of the snapshot transfer. */
+export const interruptedCatchUps: FaultClass = {
+  name: "interruptedCatchUps",
+  generate: ({ fromMs, untilMs }, { random }) => [
+    at(fromMs).isolate("follower"),
+    at(untilMs).healNetwork(),
+    at(untilMs).interrupt({
+      after: oneOf(random, snapshotMoments),
+      by: oneOf(random, ["kill", "powerLoss"]),
+      forMs: 1 + random.below(200),
+    }),
   ],
 };
 

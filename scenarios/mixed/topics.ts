@@ -33,7 +33,13 @@ import { gets, puts } from "../workload/register.ts";
 import type { OperationSource } from "../workload/source.ts";
 import { readOnlyTxns, wideTxns } from "../workload/txn.ts";
 import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
-import { crashLoops, restartsDuringCommits, returnsToSlowLeader, slowCrashLoops } from "./fault-sequences.ts";
+import {
+  crashLoops,
+  interruptedCatchUps,
+  restartsDuringCommits,
+  returnsToSlowLeader,
+  slowCrashLoops,
+} from "./fault-sequences.ts";
 
 /** What a topic adds to a short run. */
 export interface Topic {
@@ -95,7 +101,12 @@ const snapshots: TopicOf = (random) => ({
   link: { minDelayMs: 1, maxDelayMs: oneOf(random, [2, 10]), lossPpm: 0, duplicatePpm: 10_000, reorderPpm: 10_000 },
   // Five voters still commit while one is away and the disk of another is slow.
   cluster: { voters: [3, 3, 5] },
-  classes: [oneOf(random, [isolation, kills, clogs, badLinks]), returnsToSlowLeader, interruptsAfter(snapshotMoments)],
+  classes: [
+    oneOf(random, [isolation, kills, clogs, badLinks]),
+    returnsToSlowLeader,
+    interruptedCatchUps,
+    interruptsAfter(snapshotMoments),
+  ],
 });
 
 /**
