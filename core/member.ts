@@ -167,7 +167,7 @@ export class Member extends MemberView {
 
   #take(input: Input): void {
     this.#nowMs = input.nowMs;
-    this.#raft.noteNow(input.nowMs);
+    this.#raft.noteNow(this.#nowMs);
     switch (input.type) {
       case "tick":
         this.#tick();
@@ -247,7 +247,8 @@ export class Member extends MemberView {
   }
 
   #receive(message: PeerMessage): void {
-    switch (message.type) {
+    const { type } = message;
+    switch (type) {
       case "leaseRenew":
       case "leaseRenewReply":
       case "leaseQuery":
@@ -282,7 +283,7 @@ export class Member extends MemberView {
       case "propose": {
         const what = this.#forwardedProposals.impossibility(message);
         if (what !== undefined) this.#outbox.event({ type: "protocolViolation", from: message.from, what });
-        else if (message.type === "propose" || !this.#forwardedProposals.refusesConfiguration(message))
+        else if (type === "propose" || !this.#forwardedProposals.refusesConfiguration(message))
           this.#raft.step(message);
         return;
       }
@@ -307,8 +308,8 @@ export class Member extends MemberView {
           return;
         }
         this.#raft.step(message);
-        if (message.type === "appendAccepted") this.#snapshots.acknowledged(message.from);
-        else if (message.type === "heartbeatReply") this.#proposals.retry();
+        if (type === "appendAccepted") this.#snapshots.acknowledged(message.from);
+        else if (type === "heartbeatReply") this.#proposals.retry();
       }
     }
   }

@@ -45,6 +45,8 @@ export class ClusterVersion {
   readonly #backend: Backend;
   #version: Release | undefined;
   #downgrade: DowngradeInfo = noDowngrade;
+  /** The reports that were read from the backend so far. */
+  readonly #reports = new Map<MemberId, Release | undefined>();
 
   /** Empty until {@link reload}. */
   constructor(backend: Backend) {
@@ -52,6 +54,7 @@ export class ClusterVersion {
   }
 
   reload(): void {
+    this.#reports.clear();
     this.#version = this.#read(versionKey);
     const bytes = this.#backend.get("cluster", downgradeKey);
     this.#downgrade = bytes === undefined ? noDowngrade : downgradeOf(utf8Decode(bytes));
@@ -68,13 +71,15 @@ export class ClusterVersion {
 
   /** The release that the member reported; undefined before its first report. */
   memberVersion(memberId: MemberId): Release | undefined {
-    return this.#read(memberKeyOf(memberId));
+    if (!this.#reports.has(memberId)) this.#reports.set(memberId, this.#read(memberKeyOf(memberId)));
+    return this.#reports.get(memberId);
   }
 
   // ---- while an entry is applied -------------------------------------------------------------------------------
 
   setMemberVersion(memberId: MemberId, version: string): void {
     this.#backend.put("cluster", memberKeyOf(memberId), utf8Encode(version));
+    this.#reports.delete(memberId);
   }
 
   setVersion(version: string): void {

@@ -83,7 +83,10 @@ export class Membership {
   publish(memberId: MemberId, attributes: { readonly name: string; readonly clientUrls: readonly string[] }): boolean {
     const record = this.get(memberId);
     if (record === undefined) return false;
-    const published: MemberRecord = { ...record, name: attributes.name, clientUrls: attributes.clientUrls };
+    const { name, clientUrls } = attributes;
+    // A member publishes its attributes at every start, and they rarely change.
+    if (name === record.name && isSameList(clientUrls, record.clientUrls)) return true;
+    const published: MemberRecord = { ...record, name, clientUrls };
     this.#store(published);
     this.#known = this.#known.map((other) => (other.memberId === memberId ? published : other));
     return true;
@@ -202,6 +205,9 @@ export class Membership {
 }
 
 const compareMembers = (a: MemberRecord, b: MemberRecord): number => compareIds(a.memberId, b.memberId);
+
+const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && a.every((text, position) => text === b[position]);
 
 function encodeMember(record: MemberRecord): Uint8Array {
   const fields = [`"id":${BigInt.asUintN(64, record.memberId)}`, `"peerURLs":${JSON.stringify(record.peerUrls)}`];

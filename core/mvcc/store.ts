@@ -490,7 +490,8 @@ export class Store implements HistorySource {
 
   /** Number of compaction steps and removed entries in this incarnation, and whether a compaction is in progress. */
   get compactionCounts(): { readonly pieces: number; readonly entries: number; readonly isPending: boolean } {
-    return { ...this.#compaction.counts, isPending: this.#compaction.isPending };
+    const { counts, isPending } = this.#compaction;
+    return { pieces: counts.pieces, entries: counts.entries, isPending };
   }
 
   /** Hashes of what the latest compactions kept, oldest first. Empty unless members compare them. */

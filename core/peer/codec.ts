@@ -133,36 +133,21 @@ function sizeGuess(message: PeerMessage): number {
   return size;
 }
 
-/** Reads the fields in the order of the object literals. The result is invalid if the reader has failed. */
+/**
+ * Reads the fields in the order of the object literals. The result is invalid if the reader has failed. A spread would
+ * cost more than the rest of the decoding.
+ */
 function readMessage(reader: UntrustedReader, type: ListedKind): PeerMessage {
   const from = readMember(reader);
   const to = readMember(reader);
   switch (type) {
     case "leaseRenew":
-      return { type, from, to, ...readCall(reader), leaseId: readLease(reader) };
     case "leaseRenewReply":
-      return { type, from, to, ...readCall(reader), ttlSeconds: readMaybeSigned(reader) };
     case "leaseQuery":
-      return { type, from, to, ...readCall(reader), leaseId: readLease(reader), keys: reader.flag() };
-    case "leaseQueryReply": {
-      const call = readCall(reader);
-      const ttlSeconds = readMaybeSigned(reader);
-      const grantedTtlSeconds = reader.signed();
-      return { type, from, to, ...call, ttlSeconds, grantedTtlSeconds, keys: readByteStrings(reader) };
-    }
+    case "leaseQueryReply":
     case "hashQuery":
-      return { type, from, to, ...readCall(reader), index: readIndex(reader), revision: reader.varint() };
-    case "hashReply": {
-      const call = { ...readCall(reader), appliedIndex: readIndex(reader) };
-      const currentRevision = reader.varint();
-      const compactRevision = reader.signed();
-      const hash = readMaybeSigned(reader);
-      const compactions: CompactionHash[] = [];
-      for (let left = reader.count(); left > 0 && !reader.failed; left--) {
-        compactions.push({ revision: reader.varint(), hash: reader.varint() });
-      }
-      return { type, from, to, ...call, currentRevision, compactRevision, hash, compactions };
-    }
+    case "hashReply":
+      return readCall(reader, type, { from, to });
     case "memberRemoved":
       return { type, from, to };
     case "proposalRefused": {
@@ -192,8 +177,18 @@ function readRaftMessage(
     case "preVoteReply":
       return { type, from, to, term, granted: reader.flag(), committed: readCommitted(reader) };
     case "voteReply": {
-      const said = { granted: reader.flag(), committed: readCommitted(reader) };
-      return { type, from, to, term, ...said, incarnation: reader.varint(), registrations: readRegistrations(reader) };
+      const granted = reader.flag();
+      const committed = readCommitted(reader);
+      return {
+        type,
+        from,
+        to,
+        term,
+        granted,
+        committed,
+        incarnation: reader.varint(),
+        registrations: readRegistrations(reader),
+      };
     }
     case "append": {
       const prevIndex = readIndex(reader);
@@ -201,17 +196,19 @@ function readRaftMessage(
       const commitIndex = readIndex(reader);
       const toIncarnation = reader.varint();
       const entries = readEntries(reader, { prevIndex, prevTerm, term });
-      return { type, from, to, term, prevIndex, prevTerm, commitIndex, toIncarnation, entries };
+      return { type, from, to, term, prevIndex, prevTerm, entries, commitIndex, toIncarnation };
     }
     case "appendAccepted": {
       const matchIndex = readIndex(reader);
-      const life = { incarnation: reader.varint(), isRecovering: reader.flag() };
-      return { type, from, to, term, matchIndex, ...life, registrations: readRegistrations(reader) };
+      const incarnation = reader.varint();
+      const isRecovering = reader.flag();
+      return { type, from, to, term, matchIndex, incarnation, isRecovering, registrations: readRegistrations(reader) };
     }
     case "appendRejected": {
       const rejectedIndex = readIndex(reader);
-      const hint = { hintIndex: readIndex(reader), hintTerm: readTerm(reader) };
-      return { type, from, to, term, rejectedIndex, ...hint, incarnation: reader.varint() };
+      const hintIndex = readIndex(reader);
+      const hintTerm = readTerm(reader);
+      return { type, from, to, term, rejectedIndex, hintIndex, hintTerm, incarnation: reader.varint() };
     }
     case "heartbeat": {
       const commitIndex = readIndex(reader);
@@ -229,8 +226,9 @@ function readRaftMessage(
     }
     case "heartbeatReply": {
       const readRound = reader.varint();
-      const life = { incarnation: reader.varint(), isRecovering: reader.flag() };
-      return { type, from, to, term, readRound, ...life, promisedMs: reader.varint() };
+      const incarnation = reader.varint();
+      const isRecovering = reader.flag();
+      return { type, from, to, term, readRound, incarnation, isRecovering, promisedMs: reader.varint() };
     }
     case "readIndex":
       return { type, from, to, term, readContext: reader.varint(), incarnation: reader.varint() };
@@ -256,8 +254,19 @@ function readRaftMessage(
       const configuration = readConfiguration(reader);
       const chunk = reader.varint();
       const last = reader.flag();
-      const place = { transferId, snapshotIndex, snapshotTerm, configuration, chunk, last };
-      return { type, from, to, term, ...place, bytes: reader.byteString() };
+      return {
+        type,
+        from,
+        to,
+        term,
+        transferId,
+        snapshotIndex,
+        snapshotTerm,
+        configuration,
+        chunk,
+        last,
+        bytes: reader.byteString(),
+      };
     }
     case "snapshotChunkReply":
       return { type, from, to, term, transferId: reader.varint(), nextChunk: reader.varint() };
@@ -268,23 +277,85 @@ function readRaftMessage(
       return { type, from, to, term, incarnation, round: reader.varint() };
     }
     case "registerReply": {
-      const question = { incarnation: reader.varint(), round: reader.varint() };
-      const end = { lastIndex: readIndex(reader), lastTerm: readTerm(reader) };
+      const incarnation = reader.varint();
+      const round = reader.varint();
+      const lastIndex = readIndex(reader);
+      const lastTerm = readTerm(reader);
       const applied = readAppliedConfiguration(reader);
-      return { type, from, to, term, ...question, ...end, applied, registrations: readRegistrations(reader) };
+      return {
+        type,
+        from,
+        to,
+        term,
+        incarnation,
+        round,
+        lastIndex,
+        lastTerm,
+        applied,
+        registrations: readRegistrations(reader),
+      };
     }
     case "helloReply": {
-      const life = { incarnation: reader.varint(), seenTerm: readTerm(reader) };
-      const held = { matchIndex: readIndex(reader), matchTerm: readTerm(reader) };
-      const flags = { hasServed: reader.flag(), leads: reader.flag() };
-      const told = { ...life, ...held, ...flags, applied: readAppliedConfiguration(reader) };
-      return { type, from, to, term, ...told, registrations: readRegistrations(reader) };
+      const incarnation = reader.varint();
+      const seenTerm = readTerm(reader);
+      const matchIndex = readIndex(reader);
+      const matchTerm = readTerm(reader);
+      const hasServed = reader.flag();
+      const leads = reader.flag();
+      const applied = readAppliedConfiguration(reader);
+      return {
+        type,
+        from,
+        to,
+        term,
+        incarnation,
+        seenTerm,
+        matchIndex,
+        matchTerm,
+        hasServed,
+        leads,
+        applied,
+        registrations: readRegistrations(reader),
+      };
     }
     default:
       return unreachable(type);
   }
 }
 
-function readCall(reader: UntrustedReader): { callId: number; incarnation: number } {
-  return { callId: reader.varint(), incarnation: reader.varint() };
+function readCall(
+  reader: UntrustedReader,
+  type: Extract<PeerMessage, { callId: number }>["type"],
+  { from, to }: { readonly from: MemberId; readonly to: MemberId },
+): PeerMessage {
+  const callId = reader.varint();
+  const incarnation = reader.varint();
+  switch (type) {
+    case "leaseRenew":
+      return { type, from, to, callId, incarnation, leaseId: readLease(reader) };
+    case "leaseRenewReply":
+      return { type, from, to, callId, incarnation, ttlSeconds: readMaybeSigned(reader) };
+    case "leaseQuery":
+      return { type, from, to, callId, incarnation, leaseId: readLease(reader), keys: reader.flag() };
+    case "leaseQueryReply": {
+      const ttlSeconds = readMaybeSigned(reader);
+      const grantedTtlSeconds = reader.signed();
+      return { type, from, to, callId, incarnation, ttlSeconds, grantedTtlSeconds, keys: readByteStrings(reader) };
+    }
+    case "hashQuery":
+      return { type, from, to, callId, incarnation, index: readIndex(reader), revision: reader.varint() };
+    case "hashReply": {
+      const appliedIndex = readIndex(reader);
+      const currentRevision = reader.varint();
+      const compactRevision = reader.signed();
+      const hash = readMaybeSigned(reader);
+      const compactions: CompactionHash[] = [];
+      for (let left = reader.count(); left > 0 && !reader.failed; left--) {
+        compactions.push({ revision: reader.varint(), hash: reader.varint() });
+      }
+      return { type, from, to, callId, incarnation, appliedIndex, currentRevision, compactRevision, hash, compactions };
+    }
+    default:
+      return unreachable(type);
+  }
 }

@@ -42,12 +42,12 @@ export class ClusterConfiguration {
 
 /** All members of a configuration, each once, in id order. */
 export function membersOf(configuration: Configuration): readonly MemberId[] {
-  return uniqueIds(configuration.voters.concat(configuration.outgoing, configuration.learners));
+  return unionOf(votersOf(configuration), configuration.learners);
 }
 
 /** All voters of either half, each once, in id order. */
 export function votersOf(configuration: Configuration): readonly MemberId[] {
-  return uniqueIds(configuration.voters.concat(configuration.outgoing));
+  return unionOf(configuration.voters, configuration.outgoing);
 }
 
 export function isSameConfiguration(one: Configuration, other: Configuration): boolean {
@@ -75,7 +75,7 @@ function assertAscending(ids: readonly MemberId[]): void {
   }
 }
 
-/** Sorts the list in place, and returns it without duplicates. */
-function uniqueIds(ids: MemberId[]): readonly MemberId[] {
-  return ids.sort(compareIds).filter((id, position) => position === 0 || id !== ids[position - 1]);
+/** Both lists and the result ascend without duplicates. */
+function unionOf(ids: readonly MemberId[], others: readonly MemberId[]): readonly MemberId[] {
+  return others.length === 0 ? ids : [...ids, ...others.filter((id) => !ids.includes(id))].sort(compareIds);
 }

@@ -62,8 +62,8 @@ export class Leadership {
   private incoming: readonly Progress[] = [];
   private outgoing: readonly Progress[] = [];
   /** Reused for each quorum calculation: one value for each voter of each half. */
-  private readonly incomingValues: number[] = [];
-  private readonly outgoingValues: number[] = [];
+  private incomingValues: number[] = [];
+  private outgoingValues: number[] = [];
 
   constructor(options: LeadershipOptions) {
     const { appendsInFlightMax, appendsInFlightBytesMax } = options.config;
@@ -94,8 +94,8 @@ export class Leadership {
     this.peers = peers;
     this.incoming = configuration.voters.map((id) => this.progressOf(id) ?? this.self);
     this.outgoing = configuration.outgoing.map((id) => this.progressOf(id) ?? this.self);
-    this.incomingValues.length = this.incoming.length;
-    this.outgoingValues.length = this.outgoing.length;
+    this.incomingValues = this.incoming.map(() => 0);
+    this.outgoingValues = this.outgoing.map(() => 0);
     this.readLease?.promised(this.promisedByQuorum());
   }
 

@@ -212,8 +212,8 @@ export class RaftState {
   }
 
   clearVotes(): void {
-    this.votes.clear();
-    this.voteIncarnations.clear();
+    if (this.votes.size > 0) this.votes.clear();
+    if (this.voteIncarnations.size > 0) this.voteIncarnations.clear();
   }
 
   /** Drops the answer of a previous incarnation of that voter: it may have lost its vote. */

@@ -94,15 +94,13 @@ export class LogWriter {
   /** Sends every message that waited for this write or an earlier one. */
   done(writeId: WriteId): void {
     assert(writeId <= this.#lastWriteId, "only a write that was started can complete", writeId, this.#lastWriteId);
-    let done = 0;
-    for (const write of this.#pending) {
+    for (let write = this.#pending[0]; write !== undefined; write = this.#pending[0]) {
       if (write.writeId > writeId) break;
-      done += 1;
+      this.#pending.shift();
       this.#log.persisted(write.end);
       if (write.index > 0) this.#raft.persisted(write.index, write.term);
       for (const message of write.messages) this.#outbox.send(message);
     }
-    this.#pending.splice(0, done);
   }
 
   #begin(operations: readonly LogOperation[], last: LogPlace, messages: RaftMessage[]): void {

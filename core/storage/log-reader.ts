@@ -97,7 +97,7 @@ export function neverBegun(segments: readonly LogSegment[]): boolean {
     const name = parseSegmentName(segment.name);
     if (name === undefined) return false;
     const place = { sequence: name.sequence, offset: 0 };
-    const start = startOf({ ...segment, ...name });
+    const start = startOf({ bytes: segment.bytes, sequence: name.sequence });
     if (start === undefined) {
       if (!looksTorn(segment.bytes, place, 0)) return false;
       isFirstTorn ||= name.sequence === 0;
@@ -159,10 +159,13 @@ function readFrom(
     operations.push({ type: "truncate", segment: last.name, sizeBytes: replay.end.offset });
   }
   reached("disk/obsolete-segments-found", live.length < segments.length);
+  const { hardState, base, entries } = replay.result();
   return {
     ok: true,
     identity,
-    ...replay.result(),
+    hardState,
+    base,
+    entries,
     segments: replay.segments,
     end: replay.end,
     solid: replay.solid,
@@ -212,7 +215,7 @@ function nameSegments(found: readonly LogSegment[]): readonly NamedSegment[] | R
         `${name} is not the name of a log segment (<sequence>-<first index>.wal in hex). Move it out of the log directory.`,
       );
     }
-    named.push({ name, bytes, ...parsed });
+    named.push({ name, bytes, sequence: parsed.sequence, firstIndex: parsed.firstIndex });
   }
   named.sort((a, b) => a.sequence - b.sequence || a.firstIndex - b.firstIndex);
   for (let position = 1; position < named.length; position++) {
@@ -249,7 +252,7 @@ function findOwner(segments: readonly NamedSegment[], replay: Replay): string | 
 }
 
 /** Undefined if nothing can be read there. */
-function startOf(segment: NamedSegment): ReturnType<typeof decodeSegmentStart> {
+function startOf(segment: Pick<NamedSegment, "bytes" | "sequence">): ReturnType<typeof decodeSegmentStart> {
   const record = recordAt(segment.bytes, { sequence: segment.sequence, offset: 0 }, 0);
   return record && decodeSegmentStart(segment.bytes, record.payload);
 }

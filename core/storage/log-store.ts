@@ -110,7 +110,7 @@ export function recoverLog(segments: readonly LogSegment[], config: LogConfig): 
   const doubtful = log.segments
     .filter(({ sequence }) => sequence >= solid.sequence)
     .map(({ name, sequence }) => ({ segment: name, offset: sequence === solid.sequence ? solid.offset : 0 }));
-  const store = new LogStore({ ...log, config, last: entries.at(-1) ?? base });
+  const store = new LogStore({ config, last: entries.at(-1) ?? base, ...log });
   return { ok: true, store, identity, hardState, base, entries, operations, notes, doubtful };
 }
 

@@ -104,7 +104,7 @@ function oldLog(opening: LogOpening): OpenedLog | Refused {
   if (wrong !== undefined) return wrong;
   // Otherwise the second write would state that the first is durable, and a crash during both would look like damage.
   recovered.store.persisted(recovered.store.end);
-  const log = { ...recovered, isDamaged: false };
+  const log = { isDamaged: false, ...recovered };
   const found =
     applied.index === log.base.index ? log.base.term : log.entries.at(applied.index - log.base.index - 1)?.term;
   if (found === applied.term || applied.index === 0) return log;

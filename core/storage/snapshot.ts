@@ -223,7 +223,7 @@ export class SnapshotOutbox {
     transfer.total = total;
     transfer.nextChunk += 1;
     if (!full) closeView(transfer);
-    return { type: "snapshotChunk", to, ...place, configuration: source.configuration, bytes };
+    return { type: "snapshotChunk", to, configuration: source.configuration, bytes, ...place };
   }
 }
 
