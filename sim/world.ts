@@ -30,7 +30,7 @@ import { Recorder } from "../scenarios/session/recorder.ts";
 import { ClientLinks } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/planned-sessions.ts";
 import { ClusterRules } from "./cluster-rules/cluster-rules.ts";
-import { changedField, frequentTypes } from "./codec-round-trip.ts";
+import { changedField, MessageSample } from "./codec-round-trip.ts";
 import { Digest } from "./digest.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
 import { Faults } from "./faults.ts";
@@ -47,7 +47,7 @@ export interface WorldOptions {
   readonly startMember: StartMember;
   /** Encodes and decodes a message. */
   readonly recode?: ((message: PeerMessage) => PeerMessage | { readonly malformed: string }) | undefined;
-  /** A message of a frequent type is encoded and decoded at every n-th event; 1: all. Other messages always are. */
+  /** Every n-th message of a frequent type is encoded and decoded, and more of a rare type; 1: all. */
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;
@@ -82,6 +82,7 @@ export class World implements HostWorld<MemberHost> {
   readonly #rules = new ClusterRules();
   readonly #faults: Faults;
   readonly #passwords: SimPasswords;
+  readonly #recoded: MessageSample;
   readonly #endUs: number;
   #broken: BrokenInvariant | undefined;
   #over = false;
@@ -91,6 +92,7 @@ export class World implements HostWorld<MemberHost> {
     this.plan = plan;
     this.#options = options;
     this.#passwords = new SimPasswords(plan.seed);
+    this.#recoded = new MessageSample({ every: options.recodeEvery ?? 128, seed: plan.seed });
     const { phases } = plan;
     this.#endUs = (phases.safetyMs + phases.progressBoundMs + phases.settleMs + overtimeMs) * 1_000;
     const names = plan.members.map((member) => member.name);
@@ -301,8 +303,8 @@ export class World implements HostWorld<MemberHost> {
     if (this.network.isCut(event.number, event.slot) || host.hold(event)) return;
     let message = event.payload as PeerMessage;
     this.digest.addMessage(message);
-    const { recode, recodeEvery = 64 } = this.#options;
-    if (recode !== undefined && (this.events % recodeEvery === 0 || !frequentTypes.has(message.type))) {
+    const { recode } = this.#options;
+    if (recode !== undefined && this.#recoded.selects(message)) {
       const recoded = this.#recode(recode, message);
       if (recoded === undefined) return;
       message = recoded;

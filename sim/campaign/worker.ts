@@ -61,7 +61,7 @@ function runTask(task: RunTask, mode: RunMode): TaskOutcome {
   const recording: Recording = { moments: new Map(), now: () => 0 };
   const run = record(recording, () => resultOfTask(task, mode, recording));
   const isKept = task.keep === true || run.verdict !== "holds";
-  const result = { ...run, ...originOf(task, mode), ...(isKept ? {} : { plan: undefined, history: [] }) };
+  const result = Object.assign(run, originOf(task, mode), isKept ? {} : { plan: undefined, history: [] });
   return { result, reached: pointsOf(recording) };
 }
 

@@ -57,8 +57,9 @@ export class ClusterRules {
     rules.links.afterStep(inputs, outputs);
     rules.writes.afterStep(inputs, outputs);
     for (const input of inputs) {
-      if (input.type === "diskSpace") rules.duties.noteDisk(input.isFull);
-      if (input.type !== "tick") continue;
+      const { type } = input;
+      if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
+      if (type !== "tick") continue;
       rules.duties.afterTick(input.nowMs);
       rules.state.afterTick();
     }

@@ -31,11 +31,13 @@ export class HeldWrites {
 
   afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
     const { member, config, fail } = this.#watched;
-    const { leaderId, term } = member.raft;
+    const { leaderId, term, role } = member.raft;
+    // Its term is higher than that of any earlier contact.
+    if (role === "leader") return;
     const input = inputs.length === 1 ? inputs[0] : undefined;
     const isHeartbeat = input?.type === "peerMessage" && input.message.type === "heartbeat";
     // With several inputs, the contact may have ended and begun again within the step.
-    const isLed = leaderId !== undefined && !this.#lost.has(leaderId) && inputs.length <= 1;
+    const isLed = leaderId !== undefined && (this.#lost.size === 0 || !this.#lost.has(leaderId)) && inputs.length <= 1;
     if (!isLed || term !== this.#contactTerm || (isHeartbeat && !sends(outputs, "heartbeatReply"))) {
       const isAnswered = isLed && isHeartbeat && input.message.from === leaderId && sends(outputs, "heartbeatReply");
       this.#contactTerm = isAnswered ? term : undefined;

@@ -32,6 +32,8 @@ export class LeaderDuties {
   #lastTerm = 0;
   #lastAlarms: unknown;
   #lastRenewals = 0;
+  /** These duties change only when an entry is applied. */
+  #versionDuties: { readonly index: number; readonly duties: readonly Duty[] } | undefined;
   /** Ticks since a learner that has caught up was last active. */
   #silentTicks = 0;
   /** The last term in which this leader held proposals or its clock jumped. A lease may have expired meanwhile. */
@@ -101,8 +103,14 @@ export class LeaderDuties {
     return [{ rule: "promotion-overdue", text, limitMs: 3 * this.#electionMs }];
   }
 
+  #version(): readonly Duty[] {
+    const index = this.#watched.member.appliedIndex;
+    if (this.#versionDuties?.index !== index) this.#versionDuties = { index, duties: this.#readVersions() };
+    return this.#versionDuties.duties;
+  }
+
   /** Once all members have reported the same release, it is the cluster version, and a downgrade to it is over. */
-  #version(): Duty[] {
+  #readVersions(): Duty[] {
     const { config, member, backend } = this.#watched;
     if (config.versionCheckMs === 0) return [];
     const limitMs = 2 * (config.versionCheckMs + versionRetryMs);

@@ -31,16 +31,17 @@ export class OutputRules {
   afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
     const hasOtherVoters = this.#watched.member.raft.configuration.voters.length > 1;
     for (const input of inputs) {
-      if (input.type === "peerMessage") this.#noteReceived(input.message);
-      else if (input.type === "clientRequest" && hasOtherVoters && this.#hadOtherVoters)
-        this.#checkRead(input, outputs);
+      const { type } = input;
+      if (type === "peerMessage") this.#noteReceived(input.message);
+      else if (type === "clientRequest" && hasOtherVoters && this.#hadOtherVoters) this.#checkRead(input, outputs);
     }
     this.#hadOtherVoters = hasOtherVoters;
     for (const output of outputs) {
       if (output.type !== "sendMessage") continue;
       const { message } = output;
-      if (message.type === "snapshotChunk") this.#checkChunk(message);
-      else if (message.type === "leaseRenewReply" && (message.ttlSeconds ?? 0) > 0) {
+      const { type } = message;
+      if (type === "snapshotChunk") this.#checkChunk(message);
+      else if (type === "leaseRenewReply" && (message.ttlSeconds ?? 0) > 0) {
         const renewal = this.#renewals.get(message.to);
         if (renewal?.callId === message.callId && renewal.incarnation === message.incarnation) {
           this.#checkRenewed(renewal.leaseId);
@@ -50,8 +51,9 @@ export class OutputRules {
   }
 
   #noteReceived(message: PeerMessage): void {
-    if (message.type === "leaseRenew") this.#renewals.set(message.from, message);
-    if (message.type !== "snapshotChunkReply") return;
+    const { type } = message;
+    if (type === "leaseRenew") this.#renewals.set(message.from, message);
+    if (type !== "snapshotChunkReply") return;
     const { transferId, nextChunk } = message;
     this.#acknowledged.set(transferId, Math.max(nextChunk, this.#acknowledged.get(transferId) ?? 0));
   }

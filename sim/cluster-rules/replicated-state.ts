@@ -31,6 +31,8 @@ export class ReplicatedState {
   readonly #states: StatesByIndex;
   #comparedIndex = 0;
   #ticksToWait = 0;
+  /** A member replaces these values when they change, so their hash is computed only then. */
+  #memory: (Pick<WatchedProcess["member"], "alarms" | "members" | "clusterVersion"> & { hash: number }) | undefined;
 
   constructor(watched: WatchedProcess, states: StatesByIndex) {
     this.#watched = watched;
@@ -44,8 +46,9 @@ export class ReplicatedState {
     if (this.#ticksToWait > 0 || index === this.#comparedIndex || member.isApplying) return;
     this.#comparedIndex = index;
     this.#ticksToWait = 2;
-    this.#checkVersion();
-    const hashes = [...buckets.map((bucket) => this.#hashOfBucket(bucket)), this.#hashOfMemory()];
+    if (member.clusterVersion !== this.#memory?.clusterVersion) this.#checkVersion();
+    const hashes = buckets.map((bucket) => this.#hashOfBucket(bucket));
+    hashes.push(this.#hashOfMemory());
     const first = this.#states.get(index) ?? { name, hashes };
     this.#states.set(index, first);
     const part = parts.find((_part, position) => hashes[position] !== first.hashes[position]);
@@ -62,13 +65,17 @@ export class ReplicatedState {
   #hashOfBucket(bucket: Bucket): number {
     const entries = entriesOf(this.#watched.backend, bucket);
     this.#ticksToWait += entries.length / entriesPerTick;
-    return entries.reduce((hash, [key, value]) => combine32(combine32(hash, crc32c(key)), crc32c(value)), 0);
+    return entries.reduce((hash, [key, value]) => combine32(combine32(hash, crc32c(key)), crc32c(value)) | 0, 0);
   }
 
   #hashOfMemory(): number {
     const { alarms, members, clusterVersion } = this.#watched.member;
+    const last = this.#memory;
+    if (last?.alarms === alarms && last.members === members && last.clusterVersion === clusterVersion) return last.hash;
     const alarmTexts = alarms.map(({ memberId, alarm }) => `${memberId} ${alarm}`);
     const memberTexts = members.map(({ memberId, name, isLearner }) => `${memberId} ${name} ${isLearner}`);
-    return hashName(`${alarmTexts} ${memberTexts} ${clusterVersion}`);
+    const hash = hashName(`${alarmTexts} ${memberTexts} ${clusterVersion}`) | 0;
+    this.#memory = { alarms, members, clusterVersion, hash };
+    return hash;
   }
 }

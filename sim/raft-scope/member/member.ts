@@ -26,6 +26,8 @@ export interface Environment {
 
 /** The wall clock advances by this much from one start to the next. */
 const startIntervalMs = 8_000;
+/** A date in 2001, so that incarnation numbers are as large as those of real members. */
+export const firstWallClockMs = 1e12;
 
 export class Member {
   readonly id: MemberId;
@@ -34,7 +36,7 @@ export class Member {
   disk: Disk;
   /** Undefined while the member is down. */
   process: Process | undefined;
-  wallClockMs = 0;
+  wallClockMs = firstWallClockMs;
   /** Ticks that all its processes have handled. */
   ticks = 0;
   /** All its incarnations, oldest first. */

@@ -4,7 +4,7 @@
 
 import { type Append, type Entry, indexOf, type MemberId, noTerm, type Raft } from "../../../core/raft-only.ts";
 import { idOfSlot, isListed, isSoleVoter, slotOfName } from "../member/configuration.ts";
-import type { Member } from "../member/member.ts";
+import { firstWallClockMs, type Member } from "../member/member.ts";
 import type { MemberChange, MemberStep, RaftStep } from "../plan/step.ts";
 import type { Cluster } from "./cluster.ts";
 import type { DiskFaults } from "./disk-faults.ts";
@@ -92,7 +92,7 @@ function performAtMember(cluster: Cluster, disks: DiskFaults, member: Member, st
       break;
     case "setClockBack":
       cluster.tracer?.line(`the wall clock of ${member.name} is set back`);
-      member.wallClockMs = 0;
+      member.wallClockMs = firstWallClockMs;
       break;
     case "copyDisk":
       disks.copy(member);
