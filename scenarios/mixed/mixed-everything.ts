@@ -30,6 +30,9 @@ import { combinedWorkload } from "../workload/combined.ts";
 import { generateShortRun } from "./short-run.ts";
 import { mayCheckpoint } from "./topics.ts";
 
+/** A long run costs as much as about 20 short ones. */
+const longRunEvery = 300;
+
 /** In longer runs the log becomes too long to send it in time with one entry a round trip. */
 const slowFillMs = 14_000;
 
@@ -92,6 +95,6 @@ export default scenario({
   faults: (context) => (context.config.leaseReads ? withVisiblePauses(everyFault(context)) : everyFault(context)),
   healAllAtOnce: (faults) => faults.some(({ fault }) => needsAll.includes(fault.fault)),
   durationMs: { sim: [8_000, 10_000, 14_000, 20_000, 55_000], real: 30_000 },
-  shortRun: (random) => (withProbability(random, 99) ? generateShortRun(random) : undefined),
+  shortRun: (random) => (random.below(longRunEvery) > 0 ? generateShortRun(random) : undefined),
   checks: [...standardChecks, "locks", "rights", "retention", "corruption"],
 });

@@ -1,5 +1,5 @@
 /*
- * Generates a short run of mixed-everything: about a hundred operations and a dozen election timeouts.
+ * Generates a short run of mixed-everything: some dozens of operations and about ten election timeouts.
  *
  * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
@@ -19,12 +19,14 @@ export function generateShortRun(random: Random): ShortRun {
   const topics = generateTopics(random.fork("topics"));
   const timers = { tickMs: oneOf(random, [100, 150, 200]), electionTicks: oneOf(random, [4, 5]) };
   const config: Partial<MemberConfig> = { ...generateRareTuning(random.fork("rare"), "sim"), ...timers };
-  const cluster: ShortRun["cluster"] = { voters: [3, 3, 3, 3, 3, 5], config };
+  // From an offset of 17 minutes on, incarnation numbers exceed 31 bits, as those of real members do.
+  const clockOffsetMsMax = oneOf(random.fork("clocks"), [0, 2_000_000]);
+  const cluster: ShortRun["cluster"] = { voters: [3, 3, 3, 3, 3, 5], config, clockOffsetMsMax };
   for (const topic of topics) {
     Object.assign(config, topic.config);
     Object.assign(cluster, topic.cluster);
   }
-  const lengthMs = between(random, { min: 8, max: 18 }) * timers.tickMs * timers.electionTicks;
+  const lengthMs = between(random, { min: 6, max: 13 }) * timers.tickMs * timers.electionTicks;
   const link = topics.find((topic) => topic.link !== undefined)?.link;
   return {
     safetyMs: Math.max(lengthMs, ...topics.map(({ safetyMsMin = 0 }) => safetyMsMin)),
@@ -36,8 +38,9 @@ export function generateShortRun(random: Random): ShortRun {
 }
 
 function workloadOf(topics: readonly Topic[], random: Random): Workload {
-  const operationsPerSecond = oneOf(random, [12, 20, 35]);
-  if (topics.some(({ hasUsers }) => hasUsers)) return usersAndRights({ operationsPerSecond });
+  if (topics.some(({ hasUsers }) => hasUsers)) return usersAndRights({ operationsPerSecond: oneOf(random, [20, 35]) });
+  // Most bugs need the right faults and few operations. A race between requests needs many.
+  const operationsPerSecond = oneOf(random, [5, 5, 8, 8, 14, 30]);
   const own = topics.flatMap(({ sources = [] }) => sources);
   const sources = [...own, ...combinedSources];
   const workload = combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });

@@ -38,7 +38,7 @@ export const mix =
     const clients: PlannedClient[] = [];
     let firstCall = 1;
     for (let client = 1; client <= options.clients; client++) {
-      const planned = generateClient(context, { ...options, sources, source: { client, keys }, firstCall });
+      const planned = generateClient(context, { source: { client, keys }, firstCall, ...options, sources });
       firstCall += planned.calls.length;
       clients.push(planned);
     }
