@@ -97,3 +97,5 @@ export const scenarios: readonly Scenario[] = [
 
 /** Returns undefined if the name is unknown. */
 export const scenarioNamed = (name: string): Scenario | undefined => scenarios.find((known) => known.name === name);
+
+export const simulatedScenarios: readonly Scenario[] = scenarios.filter(({ worlds }) => worlds.includes("sim"));

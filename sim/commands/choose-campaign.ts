@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
-import { scenarios as allScenarios } from "../../scenarios/index.ts";
+import { simulatedScenarios } from "../../scenarios/index.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
@@ -80,7 +80,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const files = await loadScenarioFiles(flags.from ?? [], names);
   const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
   named.forEach(requireSimulated);
-  const scenarios = named.length > 0 ? named : allScenarios.filter(({ worlds }) => worlds.includes("sim"));
+  const scenarios = named.length > 0 ? named : simulatedScenarios;
   const only = named.length > 0 || flags.withoutInvariants ? "cluster" : flags.scope;
   const shard = shardOf(flags);
   const selection = { named, scenarios, files, shard, scopes: only === undefined ? scopeNames : [only] };

@@ -3,7 +3,7 @@
  * only on the options and on earlier results, never on time, so a search repeats exactly.
  */
 import type { Random } from "../../core/index.ts";
-import { scenarios } from "../../scenarios/index.ts";
+import { simulatedScenarios } from "../../scenarios/index.ts";
 import mixedEverything from "../../scenarios/mixed/mixed-everything.ts";
 import { withProbability } from "../../scenarios/random-values.ts";
 import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
@@ -33,11 +33,11 @@ interface Share {
   readonly variedPercent: number;
 }
 
-/** Variations find rare bugs of the store faster. In the other scopes, they find some bugs sooner and others later. */
+/** Variations find rare bugs of the store faster. In the other scopes, new seeds find more bugs in the same time. */
 const shares: { readonly [Scope in ScopeName]: Share } = {
-  raft: { runs: 24, variedPercent: 25 },
+  raft: { runs: 24, variedPercent: 10 },
   store: { runs: 6, variedPercent: 50 },
-  cluster: { runs: 1, variedPercent: 20 },
+  cluster: { runs: 1, variedPercent: 10 },
 };
 /** The small scopes find most bugs in the time that V8 needs to compile a whole cluster. */
 const roundsWithoutCluster = 8;
@@ -46,8 +46,6 @@ const roundsWithoutVariation = 10;
 const inheritedPercent = 30;
 /** Of the new seeds of clusters, this share runs a scenario other than `mixed-everything`. */
 const otherScenarioPercent = 10;
-
-const simulated = scenarios.filter(({ worlds }) => worlds.includes("sim"));
 
 /** The scenario whose runs can be varied. */
 const variedScenarioOf = (scope: ScopeName): string => (scope === "cluster" ? mixedEverything.name : scope);
@@ -112,7 +110,7 @@ export class GuidedSearch {
     const { scope, random } = state;
     const seed = this.#options.firstSeed + state.newSeeds++ * this.#options.seedStep;
     const isOther = scope === "cluster" && withProbability(random, otherScenarioPercent);
-    const other = isOther ? simulated[this.#otherScenarios++ % simulated.length] : undefined;
+    const other = isOther ? simulatedScenarios[this.#otherScenarios++ % simulatedScenarios.length] : undefined;
     return { scope, scenario: other?.name ?? variedScenarioOf(scope), seed, variations: [] };
   }
 }
