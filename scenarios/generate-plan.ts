@@ -34,13 +34,14 @@ export function generatePlan(
   const workload = scenario.workload({ ...context, random: root.fork("workload") });
   const faults = faultsOf(scenario, { ...context, random: root.fork("faults") });
   const core = generateCore(scenario, root.fork("core"), { members, faults });
+  const overrides = overridesOf(config);
   return {
     format: planFormat,
     version: planVersion,
     scenario: scenario.name,
     seed,
     members: names.map((name) => {
-      const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, world });
+      const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, world });
       return spares.includes(name) ? { ...member, joins: true } : member;
     }),
     link,
@@ -89,11 +90,18 @@ function generateConfig(scenario: Scenario, random: Random, world: World): Membe
 function generateMember(
   scenario: Scenario,
   random: Random,
-  { name, config, world }: { readonly name: string; readonly config: MemberConfig; readonly world: World },
+  member: {
+    readonly name: string;
+    readonly config: MemberConfig;
+    readonly overrides: PlannedMember["config"];
+    readonly world: World;
+  },
 ): PlannedMember {
+  const { name, config, overrides, world } = member;
+  const own = scenario.cluster.memberConfig?.(random.fork("config"), world, name);
   return {
     name,
-    config: overridesOf({ ...config, ...scenario.cluster.memberConfig?.(random.fork("config"), world, name) }),
+    config: own === undefined ? { ...overrides } : overridesOf({ ...config, ...own }),
     clockOffsetMs: between(random, { min: 0, max: scenario.cluster.clockOffsetMsMax ?? 0 }),
     clockDriftPpm: 0,
   };
@@ -101,9 +109,9 @@ function generateMember(
 
 /** Returns the fields that differ from their default. */
 function overridesOf(config: MemberConfig): PlannedMember["config"] {
-  const standard: PlannedMember["config"] = { ...defaultMemberConfig };
-  return Object.fromEntries(Object.entries(config).filter(([field, value]) => standard[field] !== value));
+  return Object.fromEntries(Object.entries(config).filter(([field, value]) => defaults.get(field) !== value));
 }
+const defaults: ReadonlyMap<string, unknown> = new Map(Object.entries(defaultMemberConfig));
 
 /**
  * Real links stay as they are. Simulated links delay messages, and in some seeds also lose, repeat and reorder them.

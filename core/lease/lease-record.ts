@@ -17,7 +17,7 @@ export function encodeLease(record: LeaseRecord): Uint8Array {
   writeField(bytes, 1, BigInt.asUintN(64, record.leaseId));
   writeField(bytes, 2, BigInt(record.ttlSeconds));
   writeField(bytes, 3, BigInt(record.remainingTtlSeconds));
-  return Uint8Array.from(bytes);
+  return new Uint8Array(bytes);
 }
 
 export function decodeLease(bytes: Uint8Array): LeaseRecord {

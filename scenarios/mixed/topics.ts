@@ -1,7 +1,7 @@
 /*
  * The topics of short runs. A feature shows its bugs only if settings, operations and faults fit together: a snapshot
- * needs a short log, writes, and a follower that is away. Independent random choices rarely give all three in a hundred
- * operations, so a topic selects them together.
+ * needs a short log, writes, and a follower that is away. Independent random choices rarely give all three in a short
+ * run, so a topic selects them together.
  *
  * No topic flips a stored value: a compaction or a snapshot may hide it, and no check of client results would apply.
  */
