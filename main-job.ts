@@ -18,7 +18,7 @@ import { requireWritableDirectory } from "./reports/text-file.ts";
 import { exitCodeOfRuns, linesOfRun } from "./reports/verdict.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
-import { scenarioNamed, scenarios } from "./scenarios/index.ts";
+import { scenarioNamed, simulatedScenarios } from "./scenarios/index.ts";
 import type { Scenario } from "./scenarios/scenario.ts";
 import { at } from "./scenarios/timeline.ts";
 import { defaultMode } from "./sim/campaign/any-scope.ts";
@@ -94,18 +94,18 @@ async function mainJob(flags: Flags): Promise<number> {
 }
 
 async function simulate(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Promise<void> {
-  const chosen = scenarios.filter(({ worlds }) => worlds.includes("sim"));
+  const total = simulatedScenarios.length;
   const seeds = { from: flags.seed, to: flags.seed + flags.seeds - 1 };
-  const tasks = chooseRuns({ scenarios: chosen, seeds, shard: undefined }).map(
+  const tasks = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined }).map(
     ({ scenario, seed }): RunTask => ({ scope: "cluster", scenario: scenario.name, seed, variations: [] }),
   );
-  const different = Math.min(tasks.length, chosen.length);
+  const different = Math.min(tasks.length, total);
   process.stderr.write(
-    `simulating ${countText(tasks.length)} runs of ${different === chosen.length ? "all" : `${different} of`} ${chosen.length} scenarios\n`,
+    `simulating ${countText(tasks.length)} runs of ${different === total ? "all" : `${different} of`} ${total} scenarios\n`,
   );
   const progress = new Progress();
   const jobs = availableParallelism();
-  const pool = new Pool({ jobs, mode: defaultMode, signal });
+  const pool = new Pool({ jobs, mode: defaultMode, signal, plannedRuns: tasks.length });
   try {
     for await (const { result } of pool.run(tasks.map((task) => [task]))) {
       const { plan } = result;

@@ -6,15 +6,15 @@ import { setImmediate } from "node:timers/promises";
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { RunMode } from "./any-scope.ts";
-import { setV8Flags } from "./v8-flags.ts";
+import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 
 export interface PoolOptions {
   /** Number of threads; 1 runs everything on the current thread. */
   readonly jobs: number;
   readonly mode: RunMode;
-  /** True: tune V8 for a fast start, which makes later runs slower. */
-  readonly favorsStart?: boolean;
+  /** See {@link setV8Flags}. */
+  readonly plannedRuns: number;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
 }
@@ -33,7 +33,7 @@ export class Pool {
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    setV8Flags(options);
+    setV8Flags(options.plannedRuns);
   }
 
   /** Yields the runs in the order of the batches. A batch ends at its first failed run. */
@@ -84,6 +84,7 @@ async function startThreads(jobs: number, signal: AbortSignal): Promise<Piscina<
     filename: new URL(`./thread.${extension}`, import.meta.url).href,
     minThreads: jobs,
     maxThreads: jobs,
+    resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },
     // A thread starts its second batch without waiting for the main thread.
     concurrentTasksPerWorker: 2,
     ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),

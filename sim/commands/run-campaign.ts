@@ -65,7 +65,7 @@ class CampaignRunner {
     const signal = this.#signal;
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) rmSync(shard.blob, { force: true });
-    const pool = new Pool({ jobs, mode, signal, favorsStart: seeds.count <= 1 });
+    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count });
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);

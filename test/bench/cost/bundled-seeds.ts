@@ -1,16 +1,18 @@
 /*
  * Loads seeds.ts as a bundle that records coverage points, like the one that `faultline sim` runs. The code of the
- * TypeScript loader is slower.
+ * TypeScript loader is slower. V8 gets the flags of a long campaign.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bundle } from "../../../sim/bugs/bundle.ts";
+import { setV8Flags } from "../../../sim/campaign/v8-flags.ts";
 import { recordingPlugin } from "../../../sim/search/recording-plugin.ts";
 import type { Bundle } from "./components.ts";
 import type { runSeeds } from "./seeds.ts";
 
 export async function loadSeeds(): Promise<{ readonly runSeeds: typeof runSeeds; readonly bundle: Bundle }> {
+  setV8Flags(Number.POSITIVE_INFINITY);
   const directory = mkdtempSync(join(tmpdir(), "faultline-bench-"));
   const path = join(directory, "seeds.mjs");
   try {

@@ -10,8 +10,8 @@ import { checks, printCosts, sharesOf } from "./components.ts";
 import { startCpuTimer } from "./cpu-time.ts";
 import { printFigure } from "./figure.ts";
 
-const warmUp = { after: 0, runs: 500 };
-const measured = { after: warmUp.runs, runs: 150 };
+const warmUp = { after: 0, runs: 2_000 };
+const measured = { after: warmUp.runs, runs: 400 };
 
 const [scenario = "mixed-everything"] = parseArgs({ allowPositionals: true }).positionals;
 const { runSeeds, bundle } = await loadSeeds();

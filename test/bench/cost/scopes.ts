@@ -1,6 +1,6 @@
 /*
- * Measures events and runs per CPU second on one thread, including the generation of plans and all checks. The time of
- * the whole process also contains V8's compiler, which is still at work after the short warm-up.
+ * Measures events and runs per CPU second on one thread, including the generation of plans and all checks. The warm-up,
+ * in which V8 compiles, has a figure of its own. The time of the process includes V8's helper threads.
  *
  *     node --import tsx test/bench/cost/scopes.ts [raft|store|SCENARIO …]
  */
@@ -19,9 +19,12 @@ const goals: { readonly [name: string]: { readonly events?: number; readonly run
 const { positionals } = parseArgs({ allowPositionals: true });
 for (const what of positionals.length > 0 ? positionals : Object.keys(goals)) {
   const { runSeeds } = await loadSeeds();
-  const runs = what === "raft" ? 1_000 : what === "store" ? 500 : 150;
+  const runs = what === "raft" ? 4_000 : what === "store" ? 2_500 : 1_000;
   const warmUpRuns = 2 * runs;
-  runSeeds(what, { after: 0, runs: warmUpRuns });
+  const warmUp = startCpuTimer(process.pid);
+  const firstEvents = runSeeds(what, { after: 0, runs: warmUpRuns });
+  const unit = `events per CPU s, process, first ${warmUpRuns} runs`;
+  printFigure({ what, unit, value: (firstEvents / warmUp().processUs) * 1e6 });
   const elapsed = startCpuTimer(process.pid);
   const events = runSeeds(what, { after: warmUpRuns, runs });
   const { processUs, mainThreadUs } = elapsed();

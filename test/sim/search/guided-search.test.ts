@@ -35,7 +35,7 @@ test("a search runs each inherited run once", () => {
 
 test("a search has the same runs on any number of threads", async () => {
   const runsOn = async (jobs: number) => {
-    const pool = new Pool({ jobs, mode: defaultMode, signal: new AbortController().signal });
+    const pool = new Pool({ jobs, mode: defaultMode, plannedRuns: 0, signal: new AbortController().signal });
     const search = new GuidedSearch(options);
     const runs = [];
     for await (const { task, result } of pool.run(search.batches())) {
