@@ -4,17 +4,26 @@
 import { expect, test } from "vitest";
 import { leaseIdOf, memberIdOf, type PeerMessage, startMember } from "../../core/index.ts";
 import { at } from "../../scenarios/timeline.ts";
-import { changedField, roundTrip } from "../../sim/codec-round-trip.ts";
+import { changedField, MessageSample, roundTrip } from "../../sim/codec-round-trip.ts";
 import { World } from "../../sim/world.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
-test("a field that is lost in a rare message is reported by name", () => {
+test("a field that is lost in a rare message is reported by name within six seeds", () => {
   const plan = quietPlan([at(1_500).transferLeader("follower")]);
   const recode = (message: PeerMessage) =>
     roundTrip(message.type === "vote" ? { ...message, transfer: false } : message);
-  const world = new World(plan, { startMember, recode, recodeEvery: 1_000_000 });
-  world.run(3_000);
-  expect(world.broken).toMatchObject({ rule: "message-bytes", text: expect.stringContaining('"transfer"') });
+  const reports = [1, 2, 3, 4, 5, 6].map((seed) => {
+    const world = new World({ ...plan, seed }, { startMember, recode, recodeEvery: 1_000_000 });
+    world.run(3_000);
+    return world.broken;
+  });
+  expect(reports).toContainEqual({ rule: "message-bytes", text: expect.stringContaining('"transfer"') });
+});
+
+test("a sample of every message leaves out none, neither early nor late", () => {
+  const sample = new MessageSample({ every: 1, seed: 7 });
+  const message: PeerMessage = { type: "memberRemoved", from: memberIdOf(1n), to: memberIdOf(2n) };
+  expect(Array.from({ length: 100 }, () => sample.selects(message))).not.toContain(false);
 });
 
 test("ids with the same bits and another sign differ", () => {
