@@ -17,7 +17,8 @@ describe("without a bug the reproduction passes", () => {
 });
 
 describe("with the bug the reproduction fails", () => {
-  test.each(bugs)("$name", async (bug) => {
+  // `$name` would shorten long names, and `-t NAME` would then skip them.
+  test.each(bugs.map((bug) => [bug.name, bug] as const))("%s", async (_name, bug) => {
     const run = loadReproduction(bug.reproduction, bug);
     // A ReferenceError means that the change no longer fits the code, which says nothing about the bug.
     await expect(async () => run()).rejects.not.toBeInstanceOf(ReferenceError);
