@@ -78,23 +78,23 @@ function anyCompare(random: CallContext["random"], key: string): PlannedCompare 
   return { target, result, ...where, operand: { lastSeen } };
 }
 
-/** Reads several keys at one revision, linearizable or serializable. */
+/** Reads several keys at one revision. The transaction is serializable only if all its ranges are, in both branches. */
 export const readOnlyTxns = (weight: number): OperationSource => ({
   name: "readOnlyTxns",
   weight,
   begin:
     ({ keys }) =>
     ({ random }) => {
-      const serializable = withProbability(random, 40) ? { serializable: true } : {};
-      const reads = someOf(random, keys, 1 + random.below(3)).map(
-        (key) => ({ op: "range", key, ...serializable }) as const,
-      );
-      const all = { op: "range", key: keysFrom, rangeEnd: keysEnd, ...serializable } as const;
+      const serializablePercent = oneOf(random, [0, 0, 50, 100, 100]);
+      const read = (range: { readonly key: string; readonly rangeEnd?: string }): PlannedKvOperation =>
+        withProbability(random, serializablePercent)
+          ? { op: "range", serializable: true, ...range }
+          : { op: "range", ...range };
       return {
         op: "txn",
         compares: withProbability(random, 50) ? [] : [anyCompare(random, oneOf(random, keys))],
-        success: reads,
-        failure: [all],
+        success: someOf(random, keys, 1 + random.below(3)).map((key) => read({ key })),
+        failure: withProbability(random, 30) ? [] : [read({ key: keysFrom, rangeEnd: keysEnd })],
       };
     },
 });

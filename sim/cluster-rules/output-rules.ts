@@ -9,7 +9,9 @@ import {
   type MemberId,
   type Output,
   type PeerMessage,
+  type Request,
   type SnapshotChunk,
+  type TxnRequest,
 } from "../../core/index.ts";
 import type { WatchedProcess } from "./watched-process.ts";
 
@@ -60,8 +62,7 @@ export class OutputRules {
 
   /** Without lease reads, only a round trip that begins after the request proves that no newer leader exists. */
   #checkRead({ request, requestId }: Extract<Input, { type: "clientRequest" }>, outputs: readonly Output[]): void {
-    const needsQuorum = request.type === "leaseTimeToLive" || (request.type === "range" && !request.serializable);
-    if (!needsQuorum || this.#watched.config.leaseReads) return;
+    if (!readsLinearizably(request) || this.#watched.config.leaseReads) return;
     if (!outputs.some((output) => output.type === "reply" && output.requestId === requestId && output.reply.ok)) return;
     this.#watched.fail("answer-without-quorum", `it answered a ${request.type} request without asking another voter`);
   }
@@ -90,4 +91,10 @@ export class OutputRules {
     const text = `it renewed lease ${leaseId} for ${ttlSeconds} s, but its checkpoint leaves ${remainingTtlSeconds} s`;
     this.#watched.fail("renewal-not-replicated", text);
   }
+}
+
+function readsLinearizably(request: Request | TxnRequest["success"][number]): boolean {
+  if (request.type === "txn") return request.success.some(readsLinearizably) || request.failure.some(readsLinearizably);
+  if (request.type === "range") return !request.serializable;
+  return request.type === "leaseTimeToLive" || (request.type === "memberList" && request.linearizable);
 }
