@@ -37,6 +37,7 @@ function ownerOf(world: World, event: ScheduledEvent): string {
 function detailOf(event: ScheduledEvent): string {
   if (event.kind === kinds.peerMessage) return ` ${describeMessage(event.payload as PeerMessage)}`;
   if (event.kind === kinds.tick) return "";
+  if (typeof event.payload === "function") return " delayed fault or repair";
   const number = event.number === 0 ? "" : ` ${event.number}`;
   return event.payload === undefined ? number : `${number} ${plainText(event.payload)}`;
 }

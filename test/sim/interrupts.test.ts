@@ -6,6 +6,7 @@ import type { PlannedFault } from "../../scenarios/faults.ts";
 import { parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
 import { at } from "../../scenarios/timeline.ts";
 import { worldOf } from "../../sim/runner.ts";
+import { traceLine } from "../../sim/trace.ts";
 import type { World } from "../../sim/world.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
@@ -75,4 +76,14 @@ test.each([
   const text = serialisePlan(plan);
   expect(parsePlan(text)).toEqual({ ok: true, plan });
   expect(parsePlan(text.replace(right, wrong))).toEqual({ ok: false, error: expect.stringMatching(error) });
+});
+
+test("a trace describes every event, including the delayed parts of an interrupt", () => {
+  const world = worldOf(quietPlan([at(0).interrupt({ after: "leaderElected", by: "isolate", forMs: 300 })]));
+  const lines: string[] = [];
+  while (!world.isOver) {
+    world.stepEvent();
+    if (world.lastEvent !== undefined) lines.push(traceLine(world, world.lastEvent));
+  }
+  expect(lines.filter((line) => line.endsWith("delayed fault or repair"))).toHaveLength(2);
 });
