@@ -73,11 +73,19 @@ export async function shrinkFailure(
     // Lets the process handle signals.
     await setImmediate();
     tries += 1;
-    return failureOf(runAnyPlan(candidate, mode)) === failureOf(failed);
+    const result = runAnyPlan(candidate, mode);
+    // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
+    return failureOf(result) === failureOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
   };
   const options = { ...search, fails };
   const plan = isStepPlan(failed.plan)
     ? await shrinkSteps(failed.plan, options)
     : await shrinkPlan(failed.plan, options);
   return { plan, tries };
+}
+
+/** The writes after healing of a run whose first failure is the lack of progress; 0 for any other run. */
+function stalledWritesOf({ checks }: RunResult<AnyPlan>): number {
+  const first = checks.find(({ verdict }) => verdict === "violated");
+  return first?.name === "progress" ? first.judged : 0;
 }

@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/index.ts";
 import type { Plan } from "../../scenarios/plan.ts";
-import { planOf } from "../../sim/runner.ts";
+import { defaultMode, shrinkFailure } from "../../sim/campaign/any-scope.ts";
+import { planOf, runPlan } from "../../sim/runner.ts";
 import { shrinkPlan, sizeOf } from "../../sim/shrink.ts";
+import { quietPlan } from "./quiet-plan.ts";
 
 function planFor(name: string, seed: number): Plan {
   const scenario = scenarioNamed(name);
@@ -42,4 +44,22 @@ test("shrinking keeps the copy of a disk that a remaining fault restores, so tha
   const fails = (plan: Plan) => namesOf(plan).includes("restoreDisk");
   const smallest = await shrinkPlan(planFor("stale-snapshot-restored", 1), { fails, mayGoOn: () => true });
   expect(namesOf(smallest)).toEqual(["copyDisk", "restoreDisk"]);
+});
+
+test("shrinking a lack of progress keeps half of the failed writes", async () => {
+  // The lease does not exist, so every put fails.
+  const operation = { op: "put", key: "a", value: "v", lease: "9" } as const;
+  const calls = Array.from({ length: 8 }, (_, position) => ({
+    id: position + 1,
+    atMs: 200 + 100 * position,
+    operation,
+  }));
+  const failed = runPlan({
+    ...quietPlan([]),
+    clients: [{ client: 1, home: 0, timeoutMs: 2_000, failover: false, calls }],
+    phases: { safetyMs: 100, progressBoundMs: 2_000, settleMs: 100 },
+    checks: ["progress"],
+  });
+  const { plan } = await shrinkFailure(failed, { mode: defaultMode, mayGoOn: () => true });
+  expect(plan).toHaveProperty("clients.0.calls.length", 4);
 });
