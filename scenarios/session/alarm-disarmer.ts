@@ -24,6 +24,8 @@ export class AlarmDisarmer {
   /** Alarms to disarm: the answer to the last question, in order. */
   #raised: readonly AlarmRecord[] = [];
   #looks = 0;
+  /** The member that got the last question. It also gets the requests to disarm, which a learner would refuse. */
+  #asked = 0;
   #isListing = false;
 
   /** @param options.members their number @param options.canAnswer whether the member at that position runs */
@@ -54,12 +56,13 @@ export class AlarmDisarmer {
       const { memberId, alarm } = next;
       outputs.push({ type: "defragment", memberId });
       // If it fails, the next question finds the alarm again.
-      outputs.push(this.#call.send({ type: "alarm", action: "deactivate", memberId, alarm }, able, nowMs));
+      const members = able.includes(this.#asked) ? [this.#asked] : able;
+      outputs.push(this.#call.send({ type: "alarm", action: "deactivate", memberId, alarm }, members, nowMs));
       this.#isListing = false;
     } else if (nowMs <= this.#untilMs) {
-      const asked = able[this.#looks % able.length] ?? 0;
+      this.#asked = able[this.#looks % able.length] ?? 0;
       this.#looks += 1;
-      outputs.push(this.#call.send(listAlarms, [asked], nowMs));
+      outputs.push(this.#call.send(listAlarms, [this.#asked], nowMs));
       this.#isListing = true;
     }
     return outputs;
