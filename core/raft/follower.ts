@@ -86,8 +86,8 @@ function rejectAppend(state: RaftState, message: Append): void {
 
 /** Requests a snapshot that replaces all committed entries. A leader that does not know this request ignores it. */
 function requestSnapshot(state: RaftState, to: MemberId): void {
-  const { id: from, term, committed, incarnation } = state;
-  const hint = { hintIndex: committed.index, hintTerm: committed.term };
+  const { id: from, term, log, incarnation } = state;
+  const hint = { hintIndex: log.commitIndex, hintTerm: log.termAt(log.commitIndex) ?? noTerm };
   state.sendOnTerm({ type: "appendRejected", from, to, term, rejectedIndex: noIndex, ...hint, incarnation });
 }
 

@@ -156,9 +156,9 @@ export class RaftState {
     return { index: this.log.appliedIndex, configuration: this.cluster.configuration };
   }
 
-  /** The last entry that this member knows to be committed. */
+  /** The last entry that other members may take as committed. */
   get committed(): Committed {
-    const index = this.log.commitIndex;
+    const index = this.recovery.mayHaveOwnHistory ? noIndex : this.log.commitIndex;
     return { index, term: this.log.termAt(index) ?? noTerm };
   }
 

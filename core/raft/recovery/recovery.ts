@@ -134,6 +134,11 @@ export class Recovery implements RecoveryState {
     return this.procedure === undefined || this.procedure.isRegistered;
   }
 
+  /** Whether this member may have committed entries alone that its cluster does not have. */
+  get mayHaveOwnHistory(): boolean {
+    return this.state.cluster.isSoleVoter || this.procedure?.sharedIndex !== undefined;
+  }
+
   /** Whether this member may vote for a candidate with that log. */
   isUpToDate(candidate: LogEnd): boolean {
     return this.procedure === undefined
