@@ -126,7 +126,9 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
   if (message.incarnation !== state.incarnation || provesDivergence(state, message)) return;
   learnConfiguration(state, procedure, message.applied);
   recordChange(procedure, message.applied, message.term);
-  // Once a loss is known, only the configuration of later answers matters.
+  // A former voter does not register this member, but may have voted with it (counterexample 8).
+  if (message.term > procedure.highestTerm) procedure.highestTerm = message.term;
+  // Once a loss is known, only the configuration and the term of later answers matter.
   if (state.recovery.status !== "checking") return;
   addRegistrations(state, message.registrations, message.applied);
   procedure.stateLoss = findStateLoss(state, message);

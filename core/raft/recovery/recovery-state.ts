@@ -77,7 +77,7 @@ export class RecoveryProcedure {
   applied: AppliedConfiguration | undefined;
   hasLeaderAnswered = false;
   stateLoss: StateLoss | undefined;
-  /** Highest term in any `registerReply`. */
+  /** Highest term in any answer. */
   highestTerm: Term = noTerm;
   /** End of the most up-to-date log among the voters that registered this incarnation. */
   lastIndex: LogIndex = noIndex;
