@@ -49,7 +49,7 @@ export function tickRecovery(state: MemberState, procedure: RecoveryProcedure): 
   // A checking member asks all voters, even after enough have answered: each answer may reveal a loss.
   if (state.recovery.procedure !== undefined && (isChecking || missingVoters(state, procedure) > 0))
     askAll(state, procedure);
-  else if (!isChecking && !containsChange(state, procedure, procedure)) {
+  else if (!isChecking && !containsChange(state, procedure, registeredEnd(state, procedure))) {
     // A voter may apply the change later. Its answer then shows that its log is sufficient.
     for (const id of votersToAsk(state, procedure)) if (id !== state.id) ask(state, procedure, id);
   }
@@ -165,9 +165,8 @@ export function handleRegisterReply(state: MemberState, message: RegisterReply):
   reached("recovery/reply-of-earlier-round", message.round < procedure.round);
   reached("recovery/reply-of-non-voter", !isVoter);
   if (isVoter && message.round === procedure.round) procedure.answered.add(message.from);
-  if (isVoter && isAtLeastAsUpToDate(message, procedure)) {
-    procedure.lastIndex = message.lastIndex;
-    procedure.lastTerm = message.lastTerm;
+  if (isVoter && isAtLeastAsUpToDate(message, procedure.logEnds.get(message.from) ?? emptyLog)) {
+    procedure.logEnds.set(message.from, { lastIndex: message.lastIndex, lastTerm: message.lastTerm });
   }
   maybeRegistered(state, procedure);
 }
@@ -199,9 +198,27 @@ export function isUpToDate(state: MemberState, procedure: RecoveryProcedure, can
   if (!containsChange(state, procedure, candidate)) return false;
   return (
     missingVoters(state, procedure) === 0 &&
-    isAtLeastAsUpToDate(candidate, procedure) &&
+    isAtLeastAsUpToDate(candidate, registeredEnd(state, procedure)) &&
     isAtLeastAsUpToDate(candidate, committedEnd(state))
   );
+}
+
+const emptyLog: LogEnd = { lastIndex: noIndex, lastTerm: noTerm };
+
+/**
+ * End of the most up-to-date log among the voters that registered this member. Voters that have lost state since do not
+ * count if the others are enough: their last entries may exist nowhere, and then no candidate would get this vote.
+ */
+function registeredEnd(state: MemberState, procedure: RecoveryProcedure): LogEnd {
+  const isIntact = (id: MemberId): boolean => !procedure.alsoRecovering.has(id);
+  const needsAll = [procedure.answered, procedure.earlier].some(
+    (round) => missingOf(state, procedure, new Set([...round].filter(isIntact))) > 0,
+  );
+  let newest = emptyLog;
+  for (const [id, end] of procedure.logEnds) {
+    if ((needsAll || isIntact(id)) && isAtLeastAsUpToDate(end, newest)) newest = end;
+  }
+  return newest;
 }
 
 /** End of the committed part of this log. Every legitimate leader holds these entries. */

@@ -79,9 +79,8 @@ export class RecoveryProcedure {
   stateLoss: StateLoss | undefined;
   /** Highest term in any answer. */
   highestTerm: Term = noTerm;
-  /** End of the most up-to-date log among the voters that registered this incarnation. */
-  lastIndex: LogIndex = noIndex;
-  lastTerm: Term = noTerm;
+  /** The end of the log of each voter that registered this incarnation. */
+  readonly logEnds = new Map<MemberId, LogEnd>();
   isRegistered = false;
   /** Term of the last leader that addressed an append to this incarnation. */
   leaderTerm: Term = noTerm;

@@ -155,9 +155,8 @@ export class RecoveryRules {
   }
 
   /** Whether, in two rounds, the voters that did not register this member were too few for a quorum. */
-  #isRegistered(): boolean {
+  #isRegistered(replies: readonly RegisterReply[] = this.#registerReplies): boolean {
     const halves = halvesWith(this.#configuration, this.#subject.member.id);
-    const replies = this.#registerReplies;
     const isComplete = (round: number): boolean =>
       halves.every(
         (half) => !hasMajority(half, (id) => !replies.some((reply) => reply.round === round && reply.from === id)),
@@ -172,11 +171,13 @@ export class RecoveryRules {
       fail("counted-during-recovery", member, `grants a ${request.type} before enough voters have registered it twice`);
     // After a membership change, it depends on the order of the answers whose logs count.
     if (history.configurationIndex > 0) return;
-    const isOutdated = this.#registerReplies.some(
+    const ahead = this.#registerReplies.filter(
       (reply) => isBehind(request, reply) && isVoter(raft.configuration, reply.from),
     );
     if (isGranted) {
-      if (isOutdated)
+      // A voter that has lost state may be left out, if the others are enough.
+      const others = this.#registerReplies.filter((reply) => !ahead.includes(reply));
+      if (ahead.some(({ from }) => !history.of(from).member.hasLostState) || !this.#isRegistered(others))
         fail(
           "vote-for-outdated-log",
           member,
@@ -185,7 +186,7 @@ export class RecoveryRules {
     } else if (
       request.term > before.term &&
       raft.recovery?.missing === 0 &&
-      !isOutdated &&
+      ahead.length === 0 &&
       !isBehind(request, logEndOf(raft))
     ) {
       fail(
