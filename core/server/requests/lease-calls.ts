@@ -200,12 +200,9 @@ export class LeaseCalls {
     switch (message.type) {
       case "leaseRenew":
       case "leaseQuery":
-        if (
-          this.#options.raft.role !== "leader" ||
-          !this.#options.reads.add({ type: "leasePeer", query: message }, nowMs)
-        ) {
-          this.servePeer(message, nowMs);
-        }
+        // If too many reads wait, the leader drops the query, and its sender repeats it.
+        if (this.#options.raft.role === "leader") this.#options.reads.add({ type: "leasePeer", query: message }, nowMs);
+        else this.servePeer(message, nowMs);
         return;
       case "leaseRenewReply":
       case "leaseQueryReply": {
