@@ -1,10 +1,10 @@
 /*
  * Generates membership changes of an operator: adds voters and learners, promotes, demotes and removes them, one at a
  * time or several in one step. Each change assumes that the earlier ones succeeded. If one was refused or is still
- * pending, the next one is refused too, which does no harm.
+ * pending, the next one may be refused too, or take effect first.
  *
- * The voters that stay must be a majority of the old configuration, even if earlier additions failed. Otherwise the
- * cluster can stop for good, because a change takes effect when it is applied:
+ * The voters that stay must be a majority of the old configuration, even if earlier additions failed or later demotions
+ * came first. Otherwise the cluster can stop for good, because a change takes effect when it is applied:
  *
  * 1. n1 and n2 commit the removal of n1. n1 applies it and ends.
  * 2. n2 loses power before its commit index is durable. After its restart it waits for n1.
@@ -24,6 +24,8 @@ interface MembersByRole {
   spares: readonly string[];
   /** The number of voters if every addition and promotion failed. */
   certainVoters: number;
+  /** With fewer certain voters, a removal that takes effect late could remove half of the voters. */
+  certainVotersMin: number;
 }
 
 /** Changes leave at least this many voters, so that the cluster keeps its tolerance of one failure. */
@@ -36,6 +38,7 @@ export function membershipChanges(context: GenerationContext, options: EpisodeOp
     learners: [],
     spares: context.spares,
     certainVoters: context.members.length,
+    certainVotersMin: Number.NEGATIVE_INFINITY,
   };
   return episodes(random.fork("times"), context, options).flatMap(({ fromMs }, number) => {
     const planned = oneChange(random.fork(`change/${number}`), roles, at(fromMs));
@@ -50,7 +53,7 @@ function oneChange(random: Random, roles: MembersByRole, moment: Moment): Planne
     ...(spare === undefined ? [] : [() => joined(roles, moment.addVoter(spare), { voters: [spare] })]),
     ...(spare === undefined ? [] : [() => joined(roles, moment.addLearner(spare), { learners: [spare] })]),
     ...(learner === undefined ? [] : [() => joined(roles, moment.promoteMember(learner), { voters: [learner] })]),
-    ...(roles.voters.length > votersMin && roles.certainVoters >= votersMin
+    ...(roles.voters.length > votersMin && roles.certainVoters >= Math.max(votersMin, roles.certainVotersMin + 1)
       ? [() => removed(random, roles, moment)]
       : []),
     () => inOneStep(random, roles, moment),
@@ -73,7 +76,7 @@ function joined(
 function removed(random: Random, roles: MembersByRole, moment: Moment): PlannedFault {
   const name = oneOf(random, roles.voters as [string]);
   roles.voters = roles.voters.filter((other) => other !== name);
-  roles.certainVoters -= 1;
+  countLeaving(roles, { fewer: 1, removals: 1 });
   return moment.removeMember(name);
 }
 
@@ -89,9 +92,18 @@ function inOneStep(random: Random, roles: MembersByRole, moment: Moment): Planne
   const stay = roles.voters.filter((name) => !remove.includes(name));
   const demote = leaving > remove.length && withProbability(random, 50) ? someOf(random, stay, 1) : [];
   if (add.length + addLearners.length + promote.length + remove.length + demote.length === 0) return undefined;
-  roles.certainVoters -= Math.max(0, remove.length + demote.length - add.length - promote.length);
+  const fewer = Math.max(0, remove.length + demote.length - add.length - promote.length);
+  if (roles.certainVoters - fewer < roles.certainVotersMin) return undefined;
+  countLeaving(roles, { fewer, removals: remove.length });
   roles.spares = rest.filter((name) => !addLearners.includes(name));
   roles.learners = [...roles.learners.filter((name) => !promote.includes(name)), ...addLearners, ...demote];
   roles.voters = [...stay.filter((name) => !demote.includes(name)), ...add, ...promote];
   return moment.changeMembers({ add, addLearners, remove, promote, demote });
+}
+
+/** @param change.fewer the decrease of the number of voters */
+function countLeaving(roles: MembersByRole, change: { readonly fewer: number; readonly removals: number }): void {
+  const { fewer, removals } = change;
+  roles.certainVoters -= fewer;
+  if (removals > 0) roles.certainVotersMin = Math.max(roles.certainVotersMin, 2 * removals + 1 - fewer);
 }
