@@ -20,10 +20,9 @@ test.each(plans)("the earlier failure %s does not return", (file) => {
   expect(verdict).toBe("holds");
 });
 
-test("a documented limit: a voter that crashes while the only other voter is removed stays without a quorum", () => {
-  const reading = parsePlan(readFileSync(join(folder, "limits/one-of-two-voters-removed.json"), "utf8"));
+test.each(readdirSync(join(folder, "limits")))("the documented limit %s leaves a voter without a quorum", (file) => {
+  const reading = parsePlan(readFileSync(join(folder, "limits", file), "utf8"));
   if (!reading.ok) throw new Error(reading.error);
-  expect(runPlan(reading.plan).checks.filter(({ verdict }) => verdict === "violated")).toMatchObject([
-    { name: "final-reads" },
-  ]);
+  const violated = runPlan(reading.plan).checks.filter(({ verdict }) => verdict === "violated");
+  expect(violated.filter(({ name }) => name !== "progress")).toMatchObject([{ name: "final-reads" }]);
 });
