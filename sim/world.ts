@@ -47,7 +47,7 @@ export interface WorldOptions {
   readonly startMember: StartMember;
   /** Encodes and decodes a message. */
   readonly recode?: ((message: PeerMessage) => PeerMessage | { readonly malformed: string }) | undefined;
-  /** Every n-th message of a frequent type is encoded and decoded, and more of a rare type; 1: all. */
+  /** Every n-th message of a frequent type is encoded and decoded; 1: all. Rare types are sampled more often. */
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;

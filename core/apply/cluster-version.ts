@@ -45,7 +45,7 @@ export class ClusterVersion {
   readonly #backend: Backend;
   #version: Release | undefined;
   #downgrade: DowngradeInfo = noDowngrade;
-  /** The reports that were read from the backend so far. */
+  /** Caches the release that each member has reported. */
   readonly #reports = new Map<MemberId, Release | undefined>();
 
   /** Empty until {@link reload}. */

@@ -15,6 +15,7 @@ import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
 import type { Backend } from "../ports.ts";
+import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration } from "../raft/message.ts";
 import type { Answer, MemberRecord } from "../request.ts";
 import type { ConfigurationRequest, ReconfigureCommand } from "./command.ts";
@@ -205,9 +206,6 @@ export class Membership {
 }
 
 const compareMembers = (a: MemberRecord, b: MemberRecord): number => compareIds(a.memberId, b.memberId);
-
-const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
-  a.length === b.length && a.every((text, position) => text === b[position]);
 
 function encodeMember(record: MemberRecord): Uint8Array {
   const fields = [`"id":${BigInt.asUintN(64, record.memberId)}`, `"peerURLs":${JSON.stringify(record.peerUrls)}`];

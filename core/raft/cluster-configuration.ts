@@ -51,12 +51,15 @@ export function votersOf(configuration: Configuration): readonly MemberId[] {
 }
 
 export function isSameConfiguration(one: Configuration, other: Configuration): boolean {
-  const isSame = (a: readonly MemberId[], b: readonly MemberId[]): boolean =>
-    a.length === b.length && a.every((id, position) => id === b[position]);
   return (
-    isSame(one.voters, other.voters) && isSame(one.outgoing, other.outgoing) && isSame(one.learners, other.learners)
+    isSameList(one.voters, other.voters) &&
+    isSameList(one.outgoing, other.outgoing) &&
+    isSameList(one.learners, other.learners)
   );
 }
+
+export const isSameList = <Item>(a: readonly Item[], b: readonly Item[]): boolean =>
+  a.length === b.length && a.every((item, position) => item === b[position]);
 
 /** Throws unless each list ascends without duplicates and no learner is an incoming voter. */
 export function assertConfiguration(configuration: Configuration): void {

@@ -1,5 +1,5 @@
 /*
- * Generates a short run of mixed-everything: some dozens of operations and about ten election timeouts.
+ * Generates a short run of mixed-everything: a few dozen operations and about ten election timeouts.
  *
  * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.

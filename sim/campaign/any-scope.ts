@@ -84,7 +84,7 @@ export async function shrinkFailure(
   return { plan, tries };
 }
 
-/** The writes after healing of a run whose first failure is the lack of progress; 0 for any other run. */
+/** Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. */
 function stalledWritesOf({ checks }: RunResult<AnyPlan>): number {
   const first = checks.find(({ verdict }) => verdict === "violated");
   return first?.name === "progress" ? first.judged : 0;

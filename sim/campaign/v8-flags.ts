@@ -5,7 +5,7 @@ import { setFlagsFromString } from "node:v8";
 
 /**
  * V8 would conclude from one long run that logs and histories live long, and allocate all later ones in the old
- * generation. Helper threads of the collector would take their time from other simulations.
+ * generation. Helper threads of the collector would compete with other simulations for the cores.
  */
 const shortLivedObjects = "--no-allocation-site-pretenuring --no-parallel-scavenge";
 /** Node 20 has only the slow optimizing compiler, which takes half of the CPU time of the first seconds. */

@@ -32,7 +32,7 @@ export class HeldWrites {
   afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
     const { member, config, fail } = this.#watched;
     const { leaderId, term, role } = member.raft;
-    // Its term is higher than that of any earlier contact.
+    // A leader forwards nothing. When it follows again, the new term resets the counts.
     if (role === "leader") return;
     const input = inputs.length === 1 ? inputs[0] : undefined;
     const isHeartbeat = input?.type === "peerMessage" && input.message.type === "heartbeat";
