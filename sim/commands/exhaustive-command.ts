@@ -25,7 +25,7 @@ export interface ExhaustiveFlags {
 }
 
 /** A state takes about 60 bytes. */
-export const statesMaxDefault = 10_000_000;
+export const statesMaxDefault = 12_000_000;
 /** States to expand before the time limit is checked again. */
 const sliceStates = 500;
 
