@@ -11,7 +11,7 @@ import { assert, unreachable } from "../assert.ts";
 import { reached } from "../coverage/reached.ts";
 import { indexOf, type Term, termOf } from "../ids.ts";
 import { registeredIncarnation } from "./hard-state.ts";
-import { becomeLeader } from "./leader.ts";
+import { becomeLeader } from "./leader/leader.ts";
 import type { PreVoteReply, RaftMessage, VoteReply } from "./message.ts";
 import { voteOutcome } from "./quorum.ts";
 import type { RaftState } from "./state.ts";

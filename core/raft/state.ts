@@ -1,6 +1,6 @@
 /*
  * The state that all roles share, its outgoing messages, and two operations that any role may need: becoming a follower,
- * and sending a message no earlier than the write it depends on. follower.ts, candidate.ts and leader.ts have the roles.
+ * and sending a message no earlier than the write it depends on. follower.ts, candidate.ts and leader/ have the roles.
  */
 
 import { assert } from "../assert.ts";
@@ -9,7 +9,7 @@ import { reached } from "../coverage/reached.ts";
 import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids.ts";
 import type { Random } from "../ports.ts";
 import { ClusterConfiguration } from "./cluster-configuration.ts";
-import type { Leadership } from "./leadership.ts";
+import type { Leadership } from "./leader/leadership.ts";
 import { RaftLog } from "./log.ts";
 import type {
   AppliedConfiguration,
@@ -58,7 +58,7 @@ export interface RaftOptions {
   readonly incarnation: number;
 }
 
-/** A removed leader tells the remaining voters to campaign: see leader.ts. */
+/** A removed leader tells the remaining voters to campaign: see leader/transfer.ts. */
 export interface RemovalTransfer {
   /** The term in which it led. */
   readonly term: Term;

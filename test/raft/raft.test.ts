@@ -4,7 +4,7 @@ import { indexOf, type MemberId, memberIdOf, noIndex, noTerm, termOf } from "../
 import { describeMessage } from "../../core/peer/describe.ts";
 import { DuplicateFilter } from "../../core/raft/duplicate-filter.ts";
 import { blankHardState, noRegistrations } from "../../core/raft/hard-state.ts";
-import { Inflight } from "../../core/raft/inflight.ts";
+import { Inflight } from "../../core/raft/leader/inflight.ts";
 import type { Configuration, Entry, HardState, RaftMessage } from "../../core/raft/message.ts";
 import { Raft } from "../../core/raft/raft.ts";
 import type { Ready } from "../../core/raft/ready.ts";

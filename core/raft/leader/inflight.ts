@@ -8,8 +8,8 @@
  * 2. Rejections of the other old appends arrive later. Each would have the whole window sent again.
  * Source: Raft thesis §10.2.1 (pipelining); RFC 5681 §3.1 (slow start).
  */
-import { assert } from "../assert.ts";
-import type { LogIndex } from "../ids.ts";
+import { assert } from "../../assert.ts";
+import type { LogIndex } from "../../ids.ts";
 
 export class Inflight {
   /** Last indexes in a ring buffer. It doubles up to the limit, so idle followers need no memory. */

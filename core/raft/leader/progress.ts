@@ -11,9 +11,9 @@
  * Source: Raft thesis §3.5 (nextIndex, matchIndex), §10.2.1 (pipelining), §5 (snapshots).
  */
 
-import { assert } from "../assert.ts";
-import { reached } from "../coverage/reached.ts";
-import { indexOf, type LogIndex, type MemberId, noIndex } from "../ids.ts";
+import { assert } from "../../assert.ts";
+import { reached } from "../../coverage/reached.ts";
+import { indexOf, type LogIndex, type MemberId, noIndex } from "../../ids.ts";
 import { Inflight } from "./inflight.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
