@@ -59,7 +59,7 @@ export function sharesOf(
     samples.set(component, (samples.get(component) ?? 0) + 1);
     total += 1;
   }
-  if (!samples.has("Raft")) throw new Error(`the profile has no sample of core/raft in ${bundle.path}`);
+  if (total === 0) throw new Error(`the profile of ${bundle.path} has no sample in the measured period`);
   return new Map([...samples].map(([component, count]) => [component, count / total]));
 }
 
@@ -77,6 +77,8 @@ function componentsOfNodes({ nodes }: Profiler.Profile, bundle: Bundle): Readonl
     for (const child of node.children ?? []) visit(byId.get(child), component);
   };
   visit(nodes[0], "Node");
+  // This would mean that the bundle no longer names its source files.
+  if (![...found.values()].includes("Raft")) throw new Error(`the profile has no function of core/raft in ${bundle.path}`);
   return found;
 }
 
