@@ -6,7 +6,7 @@ import { type VerdictWord, worstVerdict } from "../scenarios/check/verdict.ts";
 import type { RunSummary } from "../scenarios/run.ts";
 import { style } from "./assets/style.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "./html.ts";
-import { type Coverage, limitsText, missedPoints, mixText, rarestFirst } from "./shards/coverage.ts";
+import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "./shards/coverage.ts";
 import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "./shards/totals.ts";
 import { findingOf, repeatLine, worstFirst } from "./verdict.ts";
 
@@ -91,7 +91,7 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
 }
 
 function coverageSection(coverage: Coverage): string {
-  const { points } = coverage;
+  const { points, lossUndoneRuns = 0 } = coverage;
   if (points.length === 0) return "";
   const columns = [{ title: "runs", look: "number" }, { title: "point", look: "name" }, { title: "meaning" }] as const;
   const rows = rarestFirst(coverage).map(({ runs, name, meaning }) => [countText(runs), name, meaning].map(escapeHtml));
@@ -103,6 +103,7 @@ function coverageSection(coverage: Coverage): string {
     limits.length === 0
       ? ""
       : `<details><summary>${limitsText(coverage)}</summary>${htmlTable([columns[0], { title: "limit" }], limits)}</details>`,
+    lossUndoneRuns === 0 ? "" : `<p>${lossUndoneText(lossUndoneRuns)}.</p>`,
   ].join("\n");
 }
 

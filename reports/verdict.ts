@@ -81,6 +81,7 @@ export function jsonOfRun(
     ...(run.scope === undefined ? {} : { scope: run.scope }),
     ...(run.varied === undefined ? {} : { varied: run.varied }),
     ...(run.limit === undefined ? {} : { limit: run.limit }),
+    ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
@@ -116,6 +117,7 @@ export function linesOfRun(run: Omit<RunResult, "plan">, runDirectory: string | 
   for (const { name, meant, detail } of run.checks)
     if (meant !== undefined) lines.push(`  expected ${name}: ${detail}`);
   if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);
+  if (run.lossUndone) lines.push("  undone   a member got its lost state back, because no answer revealed the loss");
   if (run.known !== undefined) lines.push(`  known    ${run.known}`);
   const finding = findingOf(run);
   if (finding !== undefined) lines.push(`  finding  ${finding}`);

@@ -34,6 +34,8 @@ export interface RunResult<Kind = Plan> {
   readonly varied?: true;
   /** The documented limit of core at which the run of a small scope ended early. Nothing was checked after it. */
   readonly limit?: string;
+  /** The simulator gave lost state back to a member, because no other member could reveal the loss. */
+  readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
   /** Longest time without an acknowledged write; drills only. */

@@ -7,6 +7,8 @@ export interface Coverage {
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
   /** Runs that ended early at a documented limit of core, for each limit. */
   readonly limits: readonly { readonly name: string; readonly runs: number }[];
+  /** Runs in which the simulator undid a loss of state that no member could detect. A shard's file may lack it. */
+  readonly lossUndoneRuns?: number;
   /** Every point, with the number of runs that reached it. Empty if points were not recorded. */
   readonly points: readonly { readonly name: string; readonly meaning: string; readonly runs: number }[];
   /** For each scenario, the points that it exists for and that none of its runs reached. */
@@ -27,6 +29,7 @@ export function mergeCoverage(all: readonly Coverage[]): Coverage {
       all.flatMap(({ limits }) => limits),
       () => ({}),
     ),
+    lossUndoneRuns: all.reduce((sum, { lossUndoneRuns = 0 }) => sum + lossUndoneRuns, 0),
     points: addRuns(
       all.flatMap(({ points }) => points),
       () => ({}),
@@ -67,14 +70,18 @@ export const mixText = ({ scopes }: Coverage): string =>
 export const limitsText = ({ limits }: Coverage): string =>
   `${countText(limits.reduce((sum, { runs }) => sum + runs, 0))} runs ended early at a documented limit of recovery`;
 
+export const lossUndoneText = (runs: number): string =>
+  `${countText(runs)} runs gave a member its lost state back, because no answer revealed the loss`;
+
 export function linesOfCoverage(coverage: Coverage): readonly string[] {
-  const { scopes, points } = coverage;
+  const { scopes, points, lossUndoneRuns = 0 } = coverage;
   const never = points.filter(({ runs }) => runs === 0).map(({ name }) => name);
   const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
   const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
   return [
     ...(scopes.length > 1 ? [`scopes   ${mixText(coverage)}`] : []),
     ...(coverage.limits.length > 0 ? [`limits   ${limitsText(coverage)}`] : []),
+    ...(lossUndoneRuns > 0 ? [`undone   ${lossUndoneText(lossUndoneRuns)}`] : []),
     ...(points.length > 0 ? [`points   ${reached}`] : []),
   ];
 }

@@ -13,6 +13,7 @@ export class CoverageCounter {
   readonly #limits = new Map<string, number>();
   readonly #points = Object.entries(coveragePoints).map(([name, meaning]) => ({ name, meaning, runs: 0 }));
   readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
+  #lossUndoneRuns = 0;
 
   constructor(scenarios: readonly Scenario[]) {
     this.#scenarios = scenarios.map(({ name, reaches = [] }) => ({ name, runs: 0, missed: reaches }));
@@ -21,8 +22,9 @@ export class CoverageCounter {
   get coverage(): Coverage {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
     const limits = [...this.#limits].map(([name, runs]) => ({ name, runs }));
-    if (!arePointsRecorded) return { scopes, limits, points: [], scenarios: [] };
-    return { scopes, limits, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
+    const counts = { scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
+    if (!arePointsRecorded) return { ...counts, points: [], scenarios: [] };
+    return { ...counts, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
   }
 
   add({ task, result, reached: { points } }: FinishedTask): void {
@@ -33,6 +35,7 @@ export class CoverageCounter {
     }
     const limit = result.limit?.replace(/\bn\d+\b/g, "nX");
     if (limit !== undefined) this.#limits.set(limit, (this.#limits.get(limit) ?? 0) + 1);
+    if (result.lossUndone) this.#lossUndoneRuns += 1;
     for (const number of points) {
       const point = this.#points[number];
       if (point !== undefined) point.runs += 1;

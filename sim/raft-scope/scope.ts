@@ -29,6 +29,7 @@ class RaftWorld implements StepWorld<RaftStep> {
   readonly #cluster: Cluster;
   readonly #disks: DiskFaults;
   limit: string | undefined;
+  lossUndone = false;
 
   constructor(options: WorldStart<RaftSetup>) {
     this.#cluster = new Cluster(options);
@@ -68,6 +69,7 @@ class RaftWorld implements StepWorld<RaftStep> {
     if (!(error instanceof LimitReached)) throw error;
     if (error instanceof UndetectedLoss && this.#disks.undoLoss(error.member)) {
       this.#cluster.tracer?.line(`the loss is undone: ${error.message}`);
+      this.lossUndone = true;
       return;
     }
     this.#cluster.tracer?.line(`the run ends at a limit of recovery: ${error.message}`);

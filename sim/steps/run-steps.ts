@@ -13,6 +13,8 @@ export interface StepRun<Setup = unknown, Step = unknown> {
   readonly digest: number;
   /** See {@link StepWorld.limit}. */
   readonly limit: string | undefined;
+  /** See {@link StepWorld.lossUndone}. */
+  readonly lossUndone: boolean;
   readonly broken: { readonly rule: string; readonly text: string } | undefined;
 }
 
@@ -82,6 +84,7 @@ function run<Setup, Step>(
     events: world?.events ?? 0,
     digest: (world?.digest ?? 0) >>> 0,
     limit: world?.limit,
+    lossUndone: world?.lossUndone ?? false,
     broken,
   };
 }

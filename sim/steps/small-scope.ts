@@ -31,6 +31,8 @@ export interface StepWorld<Step> {
   readonly digest: number;
   /** Set when the faults have exceeded a documented limit of core. The world then ignores all further steps. */
   readonly limit?: string | undefined;
+  /** Set when the world has given lost state back to a member, because no other member could reveal the loss. */
+  readonly lossUndone?: boolean;
   /**
    * Chooses a mix of faults and generates the remaining steps. Each step is performed before the next one is requested.
    * The generator may read the world, but must not change it, because a replay has no generator. A variation of a run

@@ -11,7 +11,7 @@ import { smallScopes } from "./scopes.ts";
 export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<StepPlan> {
   const startedMs = performance.now();
   const first = run();
-  const { plan, events, digest, limit, broken } = first;
+  const { plan, events, digest, limit, lossUndone, broken } = first;
   const checks = [checkOf("rules", events, broken, "no rule was broken")];
   if (verify) checks.push(checkOf("repeatable", events, differenceOf(first), "two runs of the plan agree"));
   return {
@@ -29,6 +29,7 @@ export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<Ste
     wallMs: Math.round(performance.now() - startedMs),
     operations: plan.steps.length,
     ...(limit === undefined ? {} : { limit }),
+    ...(lossUndone ? { lossUndone } : {}),
   };
 }
 

@@ -102,7 +102,7 @@ test("a loss that no member can reveal is undone, and the run continues", () => 
   ];
   const lines: string[] = [];
   const run = runSteps(raftScope, { ...plan, steps }, { trace: (line) => lines.push(line) });
-  expect(run).toMatchObject({ broken: undefined, limit: undefined });
+  expect(run).toMatchObject({ broken: undefined, limit: undefined, lossUndone: true });
   expect(lines.join("\n")).toMatch(/the loss is undone: .* n1 lost state.* is leader in term/s);
 });
 

@@ -106,7 +106,8 @@ test("faultline bugs names the scope and the rule that find a bug", async () => 
   expect(runs).toMatchObject([{ found: true, scope: "raft", rule: "vote-not-durable", planSize: expect.any(Number) }]);
 });
 
-test("runs that end at a limit of recovery are marked and counted", async () => {
+test("runs that end at a limit of recovery or undo a loss are marked and counted", async () => {
   const { runs, stderr } = await faultline("sim --scope raft --seeds 60 --jobs 1 --json");
   expect(stderr).toContain(`limits   ${runs.filter(({ limit }) => limit !== undefined).length} runs ended early`);
+  expect(stderr).toContain(`undone   ${runs.filter(({ lossUndone }) => lossUndone).length} runs gave`);
 });
