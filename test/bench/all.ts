@@ -117,6 +117,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   snapshot: versusEtcd("snapshot.ts"),
   responsiveness: { file: "responsiveness.ts", args: ["--rounds", "1"], reference: "goal", rowsOf: compared },
   simulator: versusGoals("cost/scopes.ts"),
+  "simulator on two cores": versusGoals("cost/campaign.ts"),
   "cost of an event": versusGoals("cost/event.ts"),
   "cost of a request": versusGoals("cost/request.ts"),
   "programs in virtual time": programs,
