@@ -233,8 +233,13 @@ class WatchReader {
         ? event.type === "delete" && event.kv.key === change.key
         : event.type === "put" && sameKv(event.kv, change.kv);
     if (!same) {
-      const actual = event.type === "put" ? kvText(event.kv) : `delete ${JSON.stringify(event.kv.key)}`;
-      this.#wrong("watch-content", `received ${actual} at revision ${revision}; expected ${changeText(change)}`, entry);
+      const put = event.type === "put" ? event.kv : undefined;
+      const actual = put === undefined ? `delete ${JSON.stringify(event.kv.key)}` : kvText(put, change.kv);
+      this.#wrong(
+        "watch-content",
+        `received ${actual} at revision ${revision}; expected ${changeText(change, put)}`,
+        entry,
+      );
       return;
     }
     if (!this.#log.exact) return;
@@ -256,7 +261,7 @@ class WatchReader {
     if (shown === undefined && this.#compactedBy(where.revision, where.at)) return;
     this.#wrong(
       "watch-previous",
-      `received the previous value ${kvText(shown)} at revision ${where.revision}; expected ${kvText(before)}`,
+      `received the previous value ${kvText(shown, before)} at revision ${where.revision}; expected ${kvText(before, shown)}`,
       where.entry,
     );
   }
@@ -319,5 +324,5 @@ class WatchReader {
   }
 }
 
-const changeText = (change: LogChange): string =>
-  change.kv === undefined ? `delete ${JSON.stringify(change.key)}` : kvText(change.kv);
+const changeText = (change: LogChange, other?: HistoryKeyValue): string =>
+  change.kv === undefined ? `delete ${JSON.stringify(change.key)}` : kvText(change.kv, other);

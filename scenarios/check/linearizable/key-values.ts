@@ -13,11 +13,12 @@ export function sameKv(a: HistoryKeyValue, b: HistoryKeyValue): boolean {
     a.key === b.key &&
     sameNumber(a.version, b.version) &&
     sameNumber(a.createRevision, b.createRevision) &&
-    (a.lease === b.lease || a.lease === "" || b.lease === "")
+    sameLease(a.lease, b.lease)
   );
 }
 
 const sameNumber = (a: number, b: number): boolean => a === b || a === unreported || b === unreported;
+const sameLease = (a: string, b: string): boolean => a === b || a === "" || b === "";
 
 export function sameOptional(expected: HistoryKeyValue | undefined, actual: HistoryKeyValue | undefined): boolean {
   return expected === undefined || actual === undefined ? expected === actual : sameKv(expected, actual);
@@ -86,9 +87,18 @@ export function compareBy(
   }
 }
 
-/** Describes one key-value. */
-export function kvText(kv: HistoryKeyValue | undefined): string {
+/**
+ * Describes one key-value.
+ *
+ * @param other the key-value that it is compared with; create revision and lease are shown if they differ from it
+ */
+export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue): string {
   if (kv === undefined) return "absent";
-  const numbers = kv.modRevision === unreported ? "" : ` (mod ${kv.modRevision}, version ${kv.version})`;
+  const fields = kv.modRevision === unreported ? [] : [`mod ${kv.modRevision}`, `version ${kv.version}`];
+  if (other?.key === kv.key) {
+    if (!sameNumber(kv.createRevision, other.createRevision)) fields.push(`create ${kv.createRevision}`);
+    if (!sameLease(kv.lease, other.lease)) fields.push(`lease ${kv.lease}`);
+  }
+  const numbers = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
   return `${JSON.stringify(kv.key)} = ${JSON.stringify(kv.value)}${numbers}`;
 }

@@ -121,7 +121,8 @@ export class ReplayStore {
   /** Compares the answer of a read-only transaction at a past revision. */
   txnAt(step: Step, answer: OperationAnswer, revision: number): boolean {
     if (answer.op !== "txn" || step.txn === undefined) return false;
-    if (this.#holds(step.txn, revision) !== answer.succeeded) return this.#wrong("the other branch", "succeeded");
+    if (this.#holds(step.txn, revision) !== answer.succeeded)
+      return this.#wrong(`succeeded = ${!answer.succeeded}`, `succeeded = ${answer.succeeded}`);
     const branch = answer.succeeded ? step.txn.success : step.txn.failure;
     return (
       branch.length === answer.responses.length &&
@@ -205,7 +206,7 @@ export class ReplayStore {
     if (answer !== undefined) {
       if (answer.op !== "put") return this.#wrong("put", answer.op);
       if (answer.prevKv !== undefined || (step.source.op === "put" && step.source.prevKv === true)) {
-        if (!sameOptional(old, answer.prevKv)) return this.#wrong(kvText(old), kvText(answer.prevKv));
+        if (!sameOptional(old, answer.prevKv)) return this.#wrongKv(old, answer.prevKv);
       }
     }
     this.#write(step.low, {
@@ -228,7 +229,7 @@ export class ReplayStore {
       if (asked && answer !== undefined) {
         const shown = previous?.[deleted];
         if (!sameOptional(this.#records[key], shown)) {
-          return this.#wrong(kvText(this.#records[key]), kvText(shown));
+          return this.#wrongKv(this.#records[key], shown);
         }
       }
       deleted++;
@@ -323,7 +324,8 @@ export class ReplayStore {
       const record = this.#records[step.low];
       const shown = answer.kvs[0];
       const count = record === undefined ? 0 : 1;
-      if (answer.kvs.length > 1 || !sameOptional(record, shown)) return this.#wrong(kvText(record), kvText(shown));
+      if (answer.kvs.length > 1) return this.#wrong("at most 1 key", `${answer.kvs.length} keys`);
+      if (!sameOptional(record, shown)) return this.#wrongKv(record, shown);
       if (answer.count !== count) return this.#wrong(`count ${count}`, `count ${answer.count}`);
       return !answer.more || this.#wrong("no more", "more");
     }
@@ -378,7 +380,7 @@ export class ReplayStore {
       // Since etcd 3.7, a read of keys only may omit the lease.
       if (row !== undefined && form.keysOnly)
         row = { ...row, value: "", lease: actual.lease === "0" ? "0" : row.lease };
-      if (!sameOptional(row, actual)) return this.#wrong(kvText(row), kvText(actual));
+      if (!sameOptional(row, actual)) return this.#wrongKv(row, actual);
     }
     return true;
   }
@@ -433,6 +435,10 @@ export class ReplayStore {
   #wrong(expected: string, actual: string): false {
     if (this.explaining) this.mismatch = { expected, actual };
     return false;
+  }
+
+  #wrongKv(expected: HistoryKeyValue | undefined, actual: HistoryKeyValue | undefined): false {
+    return this.#wrong(kvText(expected, actual), kvText(actual, expected));
   }
 }
 
