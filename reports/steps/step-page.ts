@@ -1,19 +1,20 @@
 /*
  * The run of a small scope as one HTML page: the broken rule, the steps that lead to it with their events, and the
- * result of trying the same faults in a whole cluster.
+ * result of trying the failure in whole clusters.
  */
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { StepPlan, StepTrace } from "../../scenarios/steps/step-plan.ts";
 import { style } from "../assets/style.ts";
 import { countText, escapeHtml, htmlTable } from "../html.ts";
 import { repeatLine } from "../verdict.ts";
+import { type ClusterTrial, clusterTrialText } from "./cluster-trial.ts";
 
 export interface StepExplanation {
   /** The shrunk plan of a failed run; otherwise the plan itself. */
   readonly plan: StepPlan;
   readonly trace: StepTrace;
-  /** Only for a failed run. `failure` describes the run in the subdirectory `cluster`; absent: all attempts held. */
-  readonly cluster?: { readonly attempts: number; readonly failure?: string };
+  /** Only for a failed run. */
+  readonly cluster?: ClusterTrial;
 }
 
 /** Earlier events of a step are folded. */
@@ -50,10 +51,11 @@ export function stepPageOf(run: RunSummary, { plan, trace, cluster }: StepExplan
   ].join("\n");
 }
 
-function clusterText({ attempts, failure }: NonNullable<StepExplanation["cluster"]>): string {
-  return failure === undefined
-    ? `${attempts} clusters with similar faults and requests did not fail. Their timing differs, so clients may still be affected.`
-    : `<a href="cluster/report.html">A cluster with similar faults and requests</a> fails too: ${escapeHtml(failure)}`;
+function clusterText(trial: ClusterTrial): string {
+  const text = escapeHtml(clusterTrialText(trial));
+  return trial.failure === undefined
+    ? `${text}. Their timing differs, so clients may still be affected.`
+    : `<a href="cluster/report.html">Report of the cluster</a>: ${text}`;
 }
 
 function eventsOf(events: readonly string[]): string {

@@ -1,10 +1,11 @@
 /*
  * Writes the directory of a simulated run. A failure of a small scope is shrunk and tried in a whole cluster first,
- * because both take only moments.
+ * because both take only seconds.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RunDirectory, summaryOf } from "../../reports/run-directory.ts";
+import { type ClusterTrial, clusterTrialText } from "../../reports/steps/cluster-trial.ts";
 import { createStepDirectory, writeStepVerdict } from "../../reports/steps/step-directory.ts";
 import { shellWord, worstFirst } from "../../reports/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan-format.ts";
@@ -46,21 +47,22 @@ async function explainFailure(path: string, result: RunResult<StepPlan>): Promis
   const { plan } = await shrinkFailure(result, { mayGoOn: () => performance.now() < endMs });
   const shrunk = join(path, "shrunk.json");
   writeFileSync(shrunk, serialisePlan(plan));
-  const failure = writeClusterFailure(join(path, "cluster"), plan);
-  const cluster = { attempts: clusterAttempts, ...(failure === undefined ? {} : { failure }) };
+  const cluster = writeClusterTrial(join(path, "cluster"), plan);
   writeStepVerdict(path, summaryOf(result), { plan, trace: traceOf(plan), cluster });
   return [
     `  shrunk   to ${plan.steps.length} steps: faultline replay ${shellWord(shrunk)} --trace`,
-    `  cluster  ${failure ?? `${clusterAttempts} clusters with similar faults did not fail`}`,
+    `  cluster  ${clusterTrialText(cluster)}`,
   ];
 }
 
-/** @returns the violated check and its text; undefined if no cluster fails */
-function writeClusterFailure(path: string, plan: StepPlan): string | undefined {
-  const result = tryInCluster(plan);
-  const [check] = worstFirst(result?.checks ?? []);
-  if (result === undefined || check === undefined) return undefined;
+/** Writes the directory only if a cluster fails. */
+function writeClusterTrial(path: string, plan: StepPlan): ClusterTrial {
+  const counts = { attempts: clusterAttempts.similar, randomAttempts: clusterAttempts.random };
+  const failure = tryInCluster(plan);
+  const [check] = worstFirst(failure?.result.checks ?? []);
+  if (failure === undefined || check === undefined) return counts;
+  const { result, isRandom } = failure;
   const invariants = result.checks.some(({ name }) => name === "invariants");
   writeClusterRun(path, { ...result, repeat: replayLine(path, { verify: false, invariants }) });
-  return `${check.name}: ${check.detail}`;
+  return { ...counts, failure: `${check.name}: ${check.detail}`, isRandom };
 }

@@ -1,9 +1,11 @@
 /*
- * Collects what the report of a small scope shows: the events of each step, and a whole cluster under similar faults.
+ * Collects what the report of a small scope shows: the events of each step, and a whole cluster that fails too.
  */
+
+import mixedEverything from "../../scenarios/mixed/mixed-everything.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { StepPlan, StepTrace } from "../../scenarios/steps/step-plan.ts";
-import { runPlan } from "../runner.ts";
+import { planOf, runPlan } from "../runner.ts";
 import { runSteps } from "./run-steps.ts";
 import { smallScopes } from "./scopes.ts";
 
@@ -19,22 +21,34 @@ export function traceOf(plan: StepPlan): StepTrace {
   return { parts, ...(broken === undefined ? {} : { broken }) };
 }
 
-export const clusterAttempts = 12;
+/** Clusters with the faults and requests of the plan, and seeds of `mixed-everything`. Further seeds rarely add a failure. */
+export const clusterAttempts = { similar: 12, random: 60 } as const;
+
+export interface ClusterFailure {
+  readonly result: RunResult;
+  /** The run does not derive from the plan, so its failure may have another cause. */
+  readonly isRandom: boolean;
+}
 
 /**
- * Runs clusters with the faults and requests of the plan. Their timing differs, so the failure may not occur there.
+ * Runs clusters with the faults and requests of the plan, and then with random ones. A shrunk plan ends at the first
+ * broken rule, and often lacks the further faults after which clients would notice the bug.
  *
  * @returns the first run in which clients see a violation; otherwise the first that breaks an invariant, if one does
  */
-export function tryInCluster(plan: StepPlan): RunResult | undefined {
-  let internal: RunResult | undefined;
-  for (let attempt = 0; attempt < clusterAttempts; attempt++) {
-    const result = runPlan(smallScopes[plan.scope].toCluster(plan, attempt));
+export function tryInCluster(plan: StepPlan): ClusterFailure | undefined {
+  const { similar, random } = clusterAttempts;
+  let internal: ClusterFailure | undefined;
+  for (let attempt = 0; attempt < similar + random; attempt++) {
+    const isRandom = attempt >= similar;
+    const result = runPlan(
+      isRandom ? planOf(mixedEverything, attempt - similar + 1) : smallScopes[plan.scope].toCluster(plan, attempt),
+    );
     if (result.verdict !== "violated") continue;
     // A broken invariant ends a run before clients notice anything.
     const observed = runPlan(result.plan, { invariants: false });
-    if (observed.verdict === "violated") return observed;
-    internal ??= result;
+    if (observed.verdict === "violated") return { result: observed, isRandom };
+    internal ??= { result, isRandom };
   }
   return internal;
 }

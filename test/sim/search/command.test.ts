@@ -90,6 +90,7 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
     expect(read("cluster/report.html")).toContain("badge violated");
     const page = read("report.html");
     expect(page).toContain('href="cluster/report.html"');
+    expect(page).toContain("with similar faults, a cluster violates ");
     rmSync(join(directory, "report.html"));
     await printedBy(() => runReports(["report", directory]));
     expect(read("report.html")).toBe(page);
@@ -111,3 +112,12 @@ test("runs that end at a limit of recovery or undo a loss are marked and counted
   expect(stderr).toContain(`limits   ${runs.filter(({ limit }) => limit !== undefined).length} runs ended early`);
   expect(stderr).toContain(`undone   ${runs.filter(({ lossUndone }) => lossUndone).length} runs gave`);
 });
+
+test.each(readBugs().filter(({ name }) => name === "pre-votes-count-as-votes"))(
+  "if similar faults do not show a failure in a cluster, random faults do, and the output says so",
+  async (bug) => {
+    const args = `sim --scope raft --jobs 1 --out ${temporaryFolder({})}`.split(" ");
+    const { errors } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) => copy.run(args, 280_000, () => {}));
+    expect(errors).toContain("cluster  with random faults (the cause may differ), a cluster violates ");
+  },
+);
