@@ -15,5 +15,5 @@ export interface ClusterTrial {
 export function clusterTrialText({ attempts, randomAttempts = 0, failure, isRandom }: ClusterTrial): string {
   if (failure === undefined)
     return `${attempts} clusters with similar faults and ${randomAttempts} with random faults did not fail`;
-  return `with ${isRandom ? "random faults (the cause may differ)" : "similar faults"}, a cluster violates ${failure}`;
+  return `with ${isRandom ? "random faults (the cause may differ)" : "similar faults"}, a cluster fails the check ${failure}`;
 }

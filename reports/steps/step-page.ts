@@ -37,7 +37,7 @@ export function stepPageOf(run: RunSummary, { plan, trace, cluster }: StepExplan
     "<h2>Steps</h2>",
     broken === undefined
       ? ""
-      : `<p>The run had ${countText(run.operations)} steps. These ${countText(plan.steps.length)} break the same rule: <code>faultline replay shrunk.json --trace</code>, in the directory of this page.</p>`,
+      : `<p>The run had ${countText(run.operations)} steps. The shrunk plan has ${countText(plan.steps.length)} and breaks the same rule: <code>faultline replay shrunk.json --trace</code>, in the directory of this page.</p>`,
     htmlTable(
       [
         { title: "step", look: "mono" },

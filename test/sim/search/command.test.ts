@@ -90,7 +90,7 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
     expect(read("cluster/report.html")).toContain("badge violated");
     const page = read("report.html");
     expect(page).toContain('href="cluster/report.html"');
-    expect(page).toContain("with similar faults, a cluster violates ");
+    expect(page).toContain("with similar faults, a cluster fails the check ");
     rmSync(join(directory, "report.html"));
     await printedBy(() => runReports(["report", directory]));
     expect(read("report.html")).toBe(page);
@@ -118,6 +118,6 @@ test.each(readBugs().filter(({ name }) => name === "pre-votes-count-as-votes"))(
   async (bug) => {
     const args = `sim --scope raft --jobs 1 --out ${temporaryFolder({})}`.split(" ");
     const { errors } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) => copy.run(args, 280_000, () => {}));
-    expect(errors).toContain("cluster  with random faults (the cause may differ), a cluster violates ");
+    expect(errors).toContain("cluster  with random faults (the cause may differ), a cluster fails the check ");
   },
 );
