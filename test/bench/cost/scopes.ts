@@ -9,15 +9,11 @@ import { loadSeeds } from "./bundled-seeds.ts";
 import { startCpuTimer } from "./cpu-time.ts";
 import { printFigure } from "./figure.ts";
 
-/** For one core. */
-const goals: { readonly [name: string]: { readonly events?: number; readonly runs?: number } } = {
-  raft: { events: 500_000 },
-  store: {},
-  "mixed-everything": { events: 250_000, runs: 15 },
-};
+/** Events a second on one core. The goals of clusters are for two cores: see campaign.ts. */
+const raftGoal = 500_000;
 
 const { positionals } = parseArgs({ allowPositionals: true });
-for (const what of positionals.length > 0 ? positionals : Object.keys(goals)) {
+for (const what of positionals.length > 0 ? positionals : ["raft", "store", "mixed-everything"]) {
   const { runSeeds } = await loadSeeds();
   const runs = what === "raft" ? 4_000 : what === "store" ? 2_500 : 1_000;
   const warmUpRuns = 2 * runs;
@@ -28,13 +24,8 @@ for (const what of positionals.length > 0 ? positionals : Object.keys(goals)) {
   const elapsed = startCpuTimer(process.pid);
   const events = runSeeds(what, { after: warmUpRuns, runs });
   const { processUs, mainThreadUs } = elapsed();
-  const goal = goals[what];
-  printFigure({
-    what,
-    unit: "events per CPU s, main thread",
-    value: (events / mainThreadUs) * 1e6,
-    atLeast: goal?.events,
-  });
-  printFigure({ what, unit: "events per CPU s, process", value: (events / processUs) * 1e6, atLeast: goal?.events });
-  printFigure({ what, unit: "runs per CPU s, process", value: (runs / processUs) * 1e6, atLeast: goal?.runs });
+  const atLeast = what === "raft" ? raftGoal : undefined;
+  printFigure({ what, unit: "events per CPU s, main thread", value: (events / mainThreadUs) * 1e6, atLeast });
+  printFigure({ what, unit: "events per CPU s, process", value: (events / processUs) * 1e6, atLeast });
+  printFigure({ what, unit: "runs per CPU s, process", value: (runs / processUs) * 1e6 });
 }
