@@ -78,7 +78,8 @@ function componentsOfNodes({ nodes }: Profiler.Profile, bundle: Bundle): Readonl
   };
   visit(nodes[0], "Node");
   // This would mean that the bundle no longer names its source files.
-  if (![...found.values()].includes("Raft")) throw new Error(`the profile has no function of core/raft in ${bundle.path}`);
+  if (![...found.values()].includes("Raft"))
+    throw new Error(`the profile has no function of core/raft in ${bundle.path}`);
   return found;
 }
 
