@@ -3,12 +3,12 @@
  */
 
 export interface ClusterTrial {
-  /** Limits of the runs with similar faults, and of those with random ones. */
+  /** The maximum number of runs with similar faults, and with random faults. */
   readonly attempts: number;
   readonly randomAttempts?: number;
   /** The violated check of the run in the subdirectory `cluster`; absent: no attempt failed. */
   readonly failure?: string;
-  /** That run had random faults. */
+  /** The failed run had random faults. */
   readonly isRandom?: boolean;
 }
 

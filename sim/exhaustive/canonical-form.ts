@@ -140,7 +140,7 @@ function areEqual(a: readonly string[], b: readonly string[]): boolean {
 function windowOf(inflight: { readonly [field: string]: unknown }): readonly number[] {
   const { ring, start, used } = inflight;
   if (!Array.isArray(ring) || typeof start !== "number" || typeof used !== "number") {
-    throw new Error("core/raft/leader/inflight.ts is not the ring it was: say here what of it matters");
+    throw new Error("the fields of core/raft/leader/inflight.ts have changed: update its canonical form");
   }
   return Array.from({ length: used }, (_none, offset) => Number(ring[(start + offset) % ring.length]));
 }

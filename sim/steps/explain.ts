@@ -21,7 +21,7 @@ export function traceOf(plan: StepPlan): StepTrace {
   return { parts, ...(broken === undefined ? {} : { broken }) };
 }
 
-/** Clusters with the faults and requests of the plan, and seeds of `mixed-everything`. Further seeds rarely add a failure. */
+/** The number of runs derived from the plan, and of seeds of `mixed-everything`. More seeds rarely find a failure. */
 export const clusterAttempts = { similar: 12, random: 60 } as const;
 
 export interface ClusterFailure {

@@ -1,3 +1,8 @@
+/*
+ * Transfers leadership to another voter, on request or because the leader was removed.
+ * Source: Raft thesis §3.10, §4.2.2.
+ */
+
 import { reached } from "../../coverage/reached.ts";
 import type { MemberId } from "../../ids.ts";
 import type { RaftState, RemovalTransfer } from "../state.ts";

@@ -1,6 +1,6 @@
 /*
  * Measures `faultline sim mixed-everything` on two threads, by the wall clock. Unlike scopes.ts, it includes the start, the
- * messages between threads, and the competition of both threads with V8's compiler. Each half has its own figures.
+ * messages between threads, and the competition of both threads with V8's compiler. It reports each half of the seeds.
  *
  *     npm run build && node --import tsx test/bench/cost/campaign.ts
  */

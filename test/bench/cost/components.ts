@@ -77,7 +77,7 @@ function componentsOfNodes({ nodes }: Profiler.Profile, bundle: Bundle): Readonl
     for (const child of node.children ?? []) visit(byId.get(child), component);
   };
   visit(nodes[0], "Node");
-  // This would mean that the bundle no longer names its source files.
+  // Detects a bundle that lacks the comments with the paths of its source files.
   if (![...found.values()].includes("Raft"))
     throw new Error(`the profile has no function of core/raft in ${bundle.path}`);
   return found;
