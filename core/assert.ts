@@ -10,9 +10,12 @@ export class InvariantViolation extends Error {
 
 /** Throws {@link InvariantViolation} when the condition is false. The message shows `a` and `b` after the text. */
 export function assert(condition: boolean, text: string, a?: unknown, b?: unknown): asserts condition {
-  if (!condition) {
-    throw new InvariantViolation(a === undefined ? text : b === undefined ? `${text} (${a})` : `${text} (${a}, ${b})`);
-  }
+  if (!condition) throw violationOf(text, a, b);
+}
+
+/** Separate from `assert`, which V8 inlines everywhere only while it is very short. */
+function violationOf(text: string, a: unknown, b: unknown): InvariantViolation {
+  return new InvariantViolation(a === undefined ? text : b === undefined ? `${text} (${a})` : `${text} (${a}, ${b})`);
 }
 
 /**

@@ -143,7 +143,7 @@ export function utf8Encode(text: string): Uint8Array {
 
 /** String of UTF-8 bytes. Malformed sequences become U+FFFD. */
 export function utf8Decode(bytes: Uint8Array): string {
-  if (bytes.every((byte) => byte < 0x80)) return textOfBytes(bytes);
+  if (isAscii(bytes)) return textOfBytes(bytes);
   let text = "";
   for (let position = 0; position < bytes.length; ) {
     const length = utf8Length(bytes, position);
@@ -151,6 +151,11 @@ export function utf8Decode(bytes: Uint8Array): string {
     position += Math.max(1, length);
   }
   return text;
+}
+
+function isAscii(bytes: Uint8Array): boolean {
+  for (let position = 0; position < bytes.length; position++) if ((bytes[position] as number) >= 0x80) return false;
+  return true;
 }
 
 /** Length in bytes of the UTF-8 character at this position; 0 if the bytes there are malformed. */

@@ -21,7 +21,7 @@ const viewedBytesMin = 1_024;
  * `crc32c(b, crc32c(a))` is the checksum of a followed by b.
  */
 export function crc32c(bytes: Uint8Array, seed = 0): number {
-  return crc32cOfSlice(bytes, { from: 0, to: bytes.length }, seed);
+  return signedCrc(bytes, 0, bytes.length, seed | 0) >>> 0;
 }
 
 /** {@link crc32c} of the bytes with from ≤ position < to, without copying them. */
@@ -30,9 +30,13 @@ export function crc32cOfSlice(
   slice: { readonly from: number; readonly to: number },
   seed = 0,
 ): number {
-  const { from, to } = slice;
+  return signedCrc(bytes, slice.from, slice.to, seed | 0) >>> 0;
+}
+
+/** Seed and result are signed, because V8 allocates an argument or a result of 2^31 or more. */
+function signedCrc(bytes: Uint8Array, from: number, to: number, seed: number): number {
   if (to - from >= viewedBytesMin) {
-    return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), from, to, seed);
+    return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), from, to, seed) | 0;
   }
   const table = tables;
   let position = from;
@@ -56,7 +60,7 @@ export function crc32cOfSlice(
   for (; position < to; position++) {
     crc = (crc >>> 8) ^ (table[(crc ^ (bytes[position] as number)) & 255] as number);
   }
-  return ~crc >>> 0;
+  return ~crc;
 }
 
 /** {@link crc32c} of a part of a DataView, for many parts of the same bytes. */

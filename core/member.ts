@@ -148,8 +148,8 @@ export class Member extends MemberView {
   stepAll(inputs: readonly Input[]): readonly Output[] {
     this.#outbox.beginStep();
     this.#applier.beginStep();
-    for (const input of inputs) {
-      this.#take(input);
+    for (let position = 0; position < inputs.length; position++) {
+      this.#take(inputs[position] as Input);
       // A deposed leader must not answer requests, including those that arrived in the same step as the higher term.
       if (this.#statusEvents.isDue) this.#advance();
     }
@@ -331,22 +331,27 @@ export class Member extends MemberView {
       while (this.#raft.hasReady() && !this.#snapshots.isInstalling) this.#carryOut(this.#raft.takeReady());
       // A new leader releases the waiting proposals, which create more output.
     } while (this.#noteRole() && this.#raft.hasReady());
-    this.#statusEvents.reportRecoveryStatus(this.members);
+    this.#statusEvents.reportRecoveryStatus(this.#machine.membership.records);
   }
 
   #carryOut(ready: Ready): void {
-    for (const message of ready.messages) this.#outbox.send(message);
+    const { messages, readStates, readsAborted, snapshotsWanted, dropped } = ready;
+    for (let position = 0; position < messages.length; position++) this.#outbox.send(messages[position] as PeerMessage);
     this.#logWriter.write(ready);
     if (ready.committed.length > 0) {
       this.#applier.add(ready.committed);
       this.#apply();
     }
+    if (readStates.length + readsAborted.length > 0) this.#settleReads(ready);
+    if (snapshotsWanted.length > 0) for (const to of snapshotsWanted) this.#snapshots.start(to);
+    if (dropped.length > 0) for (const command of dropped) this.#forwardedProposals.refuse(command, "proposalDropped");
+  }
+
+  #settleReads(ready: Ready): void {
     for (const state of ready.readStates)
       this.#serve(this.#reads.proven(state, this.#machine.appliedIndex, this.#nowMs));
     if (ready.readStates.length > 0 && this.#applier.isBusy) this.#leaseCalls.renewEarly(this.#nowMs);
     for (const readContext of ready.readsAborted) this.#reads.aborted(readContext, this.#nowMs);
-    for (const to of ready.snapshotsWanted) this.#snapshots.start(to);
-    for (const command of ready.dropped) this.#forwardedProposals.refuse(command, "proposalDropped");
   }
 
   #noteApplied(entry: Entry, applied: Applied): void {

@@ -75,22 +75,27 @@ const realKnobs: readonly Choices[] = [
   { snapshotEntries: [100, 1_000] },
 ];
 
+const fieldsOf = (knobs: readonly Choices[]) => knobs.map((knob) => Object.entries(knob));
+const knobFields = { sim: fieldsOf(simulatedKnobs), real: fieldsOf(realKnobs), rare: fieldsOf(rareKnobs) } as const;
+
 /** Returns generated values for about half of the groups. Absent fields keep their default. */
 export function generateTuning(random: Random, world: World): Partial<MemberConfig> {
-  return generateKnobs(random, world === "sim" ? simulatedKnobs : realKnobs, 50);
+  return generateKnobs(random, knobFields[world], 50);
 }
 
 /** Returns values for a few of the rare settings, in the simulator only. */
 export function generateRareTuning(random: Random, world: World): Partial<MemberConfig> {
-  return world === "sim" ? generateKnobs(random, rareKnobs, 15) : {};
+  return world === "sim" ? generateKnobs(random, knobFields.rare, 15) : {};
 }
 
-function generateKnobs(random: Random, knobs: readonly Choices[], percent: number): Partial<MemberConfig> {
+function generateKnobs(random: Random, knobs: ReturnType<typeof fieldsOf>, percent: number): Partial<MemberConfig> {
   const generated: { [field: string]: number | boolean } = {};
   for (const knob of knobs) {
-    for (const [position, [field, values]] of Object.entries(knob).entries()) {
+    let isChosen = false;
+    for (const [field, values] of knob) {
       const own = random.fork(field);
-      if (position === 0 && !withProbability(own, percent)) break;
+      isChosen ||= withProbability(own, percent);
+      if (!isChosen) break;
       generated[field] = oneOf<number | boolean>(own, values);
     }
   }

@@ -2,8 +2,8 @@
  * Encodes and decodes a peer message, as real members do with every message. The simulator does this with some
  * messages, so that it detects fields which the encoding omits.
  */
-import { isDeepStrictEqual } from "node:util";
 import { ByteSlab, decodePeerMessage, encodePeerMessage, type PeerMessage } from "../core/index.ts";
+import { firstDifference } from "../scenarios/model/first-difference.ts";
 
 const slab = new ByteSlab();
 
@@ -38,6 +38,5 @@ export class MessageSample {
 
 /** Compares the objects themselves. Their digests use the encoder's list of fields, and would share its mistakes. */
 export function changedField(sent: PeerMessage, decoded: PeerMessage): string | undefined {
-  const differs = (field: string): boolean => !isDeepStrictEqual(Reflect.get(sent, field), Reflect.get(decoded, field));
-  return Object.keys(sent).find(differs) ?? Object.keys(decoded).find((field) => !(field in sent) && differs(field));
+  return firstDifference(sent, decoded)?.path.slice(1);
 }

@@ -20,10 +20,10 @@ function mix32(value: number): number {
 export const combine32 = (a: number, b: number): number => mix32(Math.imul(a, 0x9e3779b1) ^ mix32(b + 0x7f4a7c15));
 
 /**
- * `bits % bound` for unsigned 32 bits. From 2^31 on, `%` returns a floating-point number. V8 would store each time that
- * is derived from it in an allocation of its own.
+ * `bits % bound` for unsigned 32 bits. From 2^31 on, `%` is slow and returns a floating-point number. V8 would store
+ * each time that is derived from it in an allocation of its own.
  */
-export const remainder = (bits: number, bound: number): number => (bits % bound) >>> 0;
+export const remainder = (bits: number, bound: number): number => (bits - Math.floor(bits / bound) * bound) >>> 0;
 
 /** 32-bit hash of a name: order and length matter, any UTF-16 text. */
 export function hashName(name: string): number {
@@ -38,9 +38,9 @@ export function hashName(name: string): number {
 export class SimRandom implements Random {
   readonly #key: number;
   readonly #key2: number;
-  #a: number;
-  #b: number;
-  #c: number;
+  #a = 0;
+  #b = 0;
+  #c = 0;
   #counter = 1;
 
   /** @param key second half of the stream's identity: two streams are equal when seed and key are equal */
@@ -58,15 +58,14 @@ export class SimRandom implements Random {
     this.#counter = (this.#counter + 1) | 0;
     this.#a = this.#b ^ (this.#b >>> 9);
     this.#b = (this.#c + (this.#c << 3)) | 0;
-    this.#c = ((this.#c << 21) | (this.#c >>> 11)) + sum;
-    this.#c |= 0;
+    this.#c = (((this.#c << 21) | (this.#c >>> 11)) + sum) | 0;
     return sum >>> 0;
   }
 
   below(bound: number): number {
-    const limit = twoTo32 - (twoTo32 % bound);
     let draw = this.nextUint32();
-    while (draw >= limit) draw = this.nextUint32();
+    // The first test spares nearly every call the slow remainder of a floating-point number.
+    while (draw >= twoTo32 - bound && draw >= twoTo32 - (twoTo32 % bound)) draw = this.nextUint32();
     return remainder(draw, bound);
   }
 

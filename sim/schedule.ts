@@ -50,7 +50,6 @@ export class Schedule {
     if (position === this.#times.length) this.#grow();
     const times = this.#times;
     const ranks = this.#ranks;
-    events.push(event);
     while (position > 0) {
       const parent = (position - 1) >> 2;
       const parentTime = times[parent] as number;

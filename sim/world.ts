@@ -185,9 +185,10 @@ export class World implements HostWorld<MemberHost> {
   // ---- HostWorld -----------------------------------------------------------------------------------------------
 
   send(from: number, message: PeerMessage): void {
-    const to = Number(message.to) - 1;
-    const receiver = this.hosts[to];
-    if (receiver === undefined || to === from) return;
+    const receiverId = message.to;
+    const receiver = this.hosts.find(({ memberId }) => memberId === receiverId);
+    if (receiver === undefined || receiver.slot === from) return;
+    const to = receiver.slot;
     const delaysMs = this.network.send(from, to);
     const { processNumber } = receiver;
     const isClogged = delaysMs.length > 0 && this.network.isClogged(from, to);

@@ -89,7 +89,8 @@ function* readRange(store: Store, request: RangeRequest, at: number): Sliced<Out
 }
 
 function* readHash(store: Store, { revision }: HashKvRequest): Sliced<Outcome<Answer>> {
-  return { ok: true, answer: { type: "hashKv", ...(yield* store.hashAt(revision)) } };
+  const { hash, compactRevision, hashRevision } = yield* store.hashAt(revision);
+  return { ok: true, answer: { type: "hashKv", hash, compactRevision, hashRevision } };
 }
 
 /** As in applyTxn, all compares are evaluated first, and then all revisions are checked before anything is read. */

@@ -167,7 +167,7 @@ export class StateMachine {
     assert(entry.term >= this.#term, "terms of applied entries never go back", entry.term, this.#term);
     if (entry.kind === "empty") {
       this.#noteApplied(entry);
-      return nothingApplied;
+      return withoutChanges({});
     }
     const { id, identity = anonymous, request } = decodeCommand(entry.data);
     if (request.type === "deleteRange" || request.type === "txn" || request.type === "leaseRevoke") {
@@ -178,18 +178,18 @@ export class StateMachine {
     switch (request.type) {
       case "publishMember": {
         const known = this.membership.publish(request.memberId, request);
-        return { ...nothingApplied, id, published: known ? request.memberId : undefined };
+        return withoutChanges({ id, published: known ? request.memberId : undefined });
       }
       case "memberVersion":
         if (this.membership.get(request.memberId) !== undefined) {
           this.cluster.setMemberVersion(request.memberId, request.version);
         }
-        return { ...nothingApplied, id };
+        return withoutChanges({ id });
       case "clusterVersion":
         this.cluster.setVersion(request.version);
-        return { ...nothingApplied, id };
+        return withoutChanges({ id });
       case "downgradeInfo":
-        return { ...nothingApplied, id, result: this.#downgrade(request) };
+        return withoutChanges({ id, result: this.#downgrade(request) });
       case "memberAdd":
       case "memberRemove":
       case "memberUpdate":
@@ -199,8 +199,8 @@ export class StateMachine {
         assert(entry.kind === "configuration", "a change of members has an entry of its own kind");
         const outcome = this.membership.apply(request);
         // Answers of the Cluster service have no revision.
-        const result = outcome.ok ? { ...outcome, revision: revisionOf(0) } : outcome;
-        return { ...nothingApplied, id, result, reconfigured: outcome.ok };
+        const result = outcome.ok ? { ok: true as const, revision: revisionOf(0), answer: outcome.answer } : outcome;
+        return withoutChanges({ id, result, reconfigured: outcome.ok });
       }
       case "auth":
       case "put":
@@ -359,14 +359,20 @@ export function downgradeAnswer({ version }: Pick<ClusterVersion, "version">): A
   return { type: "downgrade", version: version === undefined ? "" : `${version.major}.${version.minor}` };
 }
 
-const nothingApplied: Applied = {
-  id: undefined,
-  result: undefined,
+/** The result of an entry that clients do not see as an operation. It has the shape of all other results. */
+const withoutChanges = ({
+  id,
+  result,
+  published,
+  reconfigured = false,
+}: Partial<Omit<Applied, "changes" | "operation">>): Applied => ({
+  id,
+  result,
   changes: noChanges,
-  published: undefined,
-  reconfigured: false,
+  published,
+  reconfigured,
   operation: undefined,
-};
+});
 
 const refused = (refusal: RefusalName): { readonly ok: false; readonly refusal: RefusalName } => ({
   ok: false,

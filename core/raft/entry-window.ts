@@ -45,6 +45,7 @@ export class EntryWindow {
   /** Entries at from ≤ position < to. */
   slice(from: number, to: number): readonly Entry[] {
     const foundLength = this.found.length;
+    if (to - from === 1) return [this.at(from) as Entry];
     if (from >= foundLength) return this.own.slice(from - foundLength, to - foundLength);
     const entries: Entry[] = [];
     for (let position = from; position < to; position++) entries.push(this.at(position) as Entry);

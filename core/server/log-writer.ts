@@ -66,6 +66,7 @@ export class LogWriter {
       return;
     }
     if (hardState !== undefined) this.#unwritten = hardState;
+    if (messagesAfterPersist.length === 0) return;
     // Nothing to sync. These messages depend on the newest write in progress, if there is one.
     const newest = this.#pending.at(-1);
     for (const message of messagesAfterPersist) {

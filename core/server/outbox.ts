@@ -28,7 +28,8 @@ export class Outbox {
   readonly #term: () => Term;
   readonly #answerBytesMax: number;
   readonly #readCostMax: number;
-  #outputs: Output[] = [];
+  /** Undefined instead of empty: most steps have one output, and a push to an empty list allocates 17 places. */
+  #outputs: Output[] | undefined;
   /** Size of the keys and values in the collected answers. */
   #answerBytes = 0;
   /** Cost of the slices of long reads. */
@@ -49,9 +50,8 @@ export class Outbox {
 
   /** Returns everything collected since the last call. */
   take(): readonly Output[] {
-    const outputs = this.#outputs;
-    if (outputs.length === 0) return nothing;
-    this.#outputs = [];
+    const outputs = this.#outputs ?? nothing;
+    this.#outputs = undefined;
     return outputs;
   }
 
@@ -75,7 +75,8 @@ export class Outbox {
   }
 
   push(output: Output): void {
-    this.#outputs.push(output);
+    if (this.#outputs === undefined) this.#outputs = [output];
+    else this.#outputs.push(output);
   }
 
   header(revision: Revision): Header {
@@ -85,15 +86,15 @@ export class Outbox {
   /** Accepts a request. Use revision 0 for answers without a revision. */
   answer(requestId: RequestId, revision: Revision, answer: Answer): void {
     if (answer.type === "range" || answer.type === "txn") this.#answerBytes += bytesOf(answer);
-    this.#outputs.push({ type: "reply", requestId, reply: { ok: true, header: this.header(revision), answer } });
+    this.push({ type: "reply", requestId, reply: { ok: true, header: this.header(revision), answer } });
   }
 
   refuse(requestId: RequestId, refusal: RefusalName): void {
-    this.#outputs.push({ type: "reply", requestId, reply: { ok: false, refusal } });
+    this.push({ type: "reply", requestId, reply: { ok: false, refusal } });
   }
 
   streamReply(streamId: StreamId, reply: StreamReply): void {
-    this.#outputs.push({ type: "streamReply", streamId, reply });
+    this.push({ type: "streamReply", streamId, reply });
   }
 
   /** Copies field by field: object spread would cost more than everything else about a reply. */
@@ -112,15 +113,15 @@ export class Outbox {
   }
 
   endStream(streamId: StreamId, refusal: RefusalName | undefined): void {
-    this.#outputs.push({ type: "streamEnded", streamId, refusal });
+    this.push({ type: "streamEnded", streamId, refusal });
   }
 
   send(message: PeerMessage): void {
-    this.#outputs.push({ type: "sendMessage", message });
+    this.push({ type: "sendMessage", message });
   }
 
   event(event: MemberEvent): void {
-    this.#outputs.push({ type: "event", event });
+    this.push({ type: "event", event });
   }
 
   log(level: LogLevel, text: string, fields: LogFields = {}): void {

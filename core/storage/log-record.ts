@@ -99,7 +99,7 @@ export interface SealedRecord {
 }
 
 export function encodeSegmentStart(start: SegmentStart, seal: Seal): SealedRecord {
-  const writer = beginRecord(96);
+  const writer = beginRecord(new Uint8Array(96));
   writer.varint(start.version);
   writer.id(start.identity.clusterId);
   writer.id(start.identity.memberId);
@@ -149,7 +149,7 @@ export function encodeWrite(
   for (let position = slice.from; position < slice.to; position++) {
     sizeBytes += entryBytesMax(entries[position] as Entry);
   }
-  const writer = new ByteWriter(slab.take(sizeBytes), headerBytes);
+  const writer = beginRecord(slab.take(sizeBytes));
   writer.byte(hardState === undefined ? 0 : 1);
   if (hardState !== undefined) writeHardState(writer, hardState);
   writer.varint(slice.to - slice.from);
@@ -220,8 +220,8 @@ export function decodeWrite(
   return { hardState: head.hardStateFrom < 0 ? undefined : hardStateAt(bytes, head.hardStateFrom), entries };
 }
 
-export function encodeBaseMoved(moved: BaseMoved, seal: Seal): SealedRecord {
-  const writer = beginRecord(baseRecordBytesMax);
+export function encodeBaseMoved(moved: BaseMoved, seal: Seal, slab: ByteSlab): SealedRecord {
+  const writer = beginRecord(slab.take(baseRecordBytesMax));
   writeBase(writer, moved.base);
   writer.varint(moved.neededFrom);
   return endRecord(writer, seal);
@@ -242,7 +242,7 @@ export function decodeBaseMoved(
 const entryKinds: readonly EntryKind[] = ["empty", "command", "configuration"];
 
 /** `sealRecord` fills in the header. */
-const beginRecord = (sizeBytes: number): ByteWriter => new ByteWriter(new Uint8Array(sizeBytes), headerBytes);
+const beginRecord = (space: Uint8Array): ByteWriter => new ByteWriter(space, headerBytes);
 
 function endRecord(writer: ByteWriter, seal: Seal): SealedRecord {
   writer.byte(0);

@@ -272,7 +272,10 @@ export class LogStore {
     const dropped = this.#droppable();
     this.#neededFrom = (this.#segments[dropped] as SegmentState).sequence;
     this.#makeRoom(operations, baseRecordBytesMax, false);
-    this.#push(operations, encodeBaseMoved({ base: this.#base, neededFrom: this.#neededFrom }, this.#seal("base")));
+    this.#push(
+      operations,
+      encodeBaseMoved({ base: this.#base, neededFrom: this.#neededFrom }, this.#seal("base"), this.#slab),
+    );
     if (dropped > 0) {
       const segments = this.#segments.splice(0, dropped).map((segment) => segment.name);
       this.#removals.push({ segments, after: this.end });

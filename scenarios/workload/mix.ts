@@ -102,7 +102,8 @@ export const withinShortHistory = (operation: PlannedOperation): PlannedOperatio
 /** Returns the position of the weight that contains this point of the sum of all weights. */
 function positionOf(weights: readonly number[], point: number): number {
   let rest = point;
-  for (const [position, weight] of weights.entries()) {
+  for (let position = 0; position < weights.length; position++) {
+    const weight = weights[position] as number;
     if (rest < weight) return position;
     rest -= weight;
   }

@@ -11,12 +11,9 @@ export const puts = (weight: number, { valueBytes = 0 } = {}): OperationSource =
   begin:
     ({ keys }) =>
     (call) => {
-      const put = {
-        op: "put",
-        key: oneOf(call.random, keys),
-        value: uniqueValue(call).padEnd(valueBytes, "."),
-      } as const;
-      return withProbability(call.random, 25) ? Object.assign(put, { prevKv: true }) : put;
+      const key = oneOf(call.random, keys);
+      const value = uniqueValue(call).padEnd(valueBytes, ".");
+      return withProbability(call.random, 25) ? { op: "put", key, value, prevKv: true } : { op: "put", key, value };
     },
 });
 

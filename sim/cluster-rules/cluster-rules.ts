@@ -53,15 +53,19 @@ export class ClusterRules {
   afterStep(slot: number, inputs: readonly Input[], outputs: readonly Output[]): void {
     const rules = this.#rules[slot];
     if (rules === undefined) return;
-    rules.outputs.afterStep(inputs, outputs);
+    for (let position = 0; position < inputs.length; position++) {
+      const input = inputs[position] as Input;
+      const { type } = input;
+      if (type === "peerMessage") rules.outputs.noteReceived(input.message);
+      else if (type === "tick") {
+        rules.duties.afterTick(input.nowMs);
+        rules.state.afterTick();
+      } else if (type === "clientRequest") rules.outputs.checkRequest(input, outputs);
+      else if (type === "peerLink") rules.links.note(input);
+      else if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
+    }
+    rules.outputs.afterStep(outputs);
     rules.links.afterStep(inputs, outputs);
     rules.writes.afterStep(inputs, outputs);
-    for (const input of inputs) {
-      const { type } = input;
-      if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
-      if (type !== "tick") continue;
-      rules.duties.afterTick(input.nowMs);
-      rules.state.afterTick();
-    }
   }
 }

@@ -20,16 +20,14 @@ export class LostLinks {
     return this.#lost;
   }
 
+  note({ memberId, connected }: Extract<Input, { type: "peerLink" }>): void {
+    if (connected) this.#lost.delete(memberId);
+    else this.#lost.add(memberId);
+  }
+
   afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
-    for (const input of inputs) {
-      if (input.type === "peerLink") {
-        if (input.connected) this.#lost.delete(input.memberId);
-        else this.#lost.add(input.memberId);
-      } else if (this.#lost.size > 0 && inputs.length === 1) {
-        // With several inputs, the state after the step is not the one in which the request was handled.
-        this.#checkInput(input, outputs);
-      }
-    }
+    // With several inputs, the state after the step is not the one in which the request was handled.
+    if (this.#lost.size > 0 && inputs.length === 1) this.#checkInput(inputs[0] as Input, outputs);
   }
 
   #checkInput(input: Input, outputs: readonly Output[]): void {

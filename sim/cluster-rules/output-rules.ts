@@ -30,15 +30,11 @@ export class OutputRules {
     this.#watched = watched;
   }
 
-  afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
-    const hasOtherVoters = this.#watched.member.raft.configuration.voters.length > 1;
-    for (const input of inputs) {
-      const { type } = input;
-      if (type === "peerMessage") this.#noteReceived(input.message);
-      else if (type === "clientRequest" && hasOtherVoters && this.#hadOtherVoters) this.#checkRead(input, outputs);
-    }
-    this.#hadOtherVoters = hasOtherVoters;
-    for (const output of outputs) {
+  /** Call it after `noteReceived` and `checkRequest` have seen the inputs of the step. */
+  afterStep(outputs: readonly Output[]): void {
+    this.#hadOtherVoters = this.#hasOtherVoters;
+    for (let position = 0; position < outputs.length; position++) {
+      const output = outputs[position] as Output;
       if (output.type !== "sendMessage") continue;
       const { message } = output;
       const { type } = message;
@@ -52,7 +48,7 @@ export class OutputRules {
     }
   }
 
-  #noteReceived(message: PeerMessage): void {
+  noteReceived(message: PeerMessage): void {
     const { type } = message;
     if (type === "leaseRenew") this.#renewals.set(message.from, message);
     if (type !== "snapshotChunkReply") return;
@@ -61,10 +57,15 @@ export class OutputRules {
   }
 
   /** Without lease reads, only a round trip that begins after the request proves that no newer leader exists. */
-  #checkRead({ request, requestId }: Extract<Input, { type: "clientRequest" }>, outputs: readonly Output[]): void {
+  checkRequest({ request, requestId }: Extract<Input, { type: "clientRequest" }>, outputs: readonly Output[]): void {
+    if (!this.#hadOtherVoters || !this.#hasOtherVoters) return;
     if (!readsLinearizably(request) || this.#watched.config.leaseReads) return;
     if (!outputs.some((output) => output.type === "reply" && output.requestId === requestId && output.reply.ok)) return;
     this.#watched.fail("answer-without-quorum", `it answered a ${request.type} request without asking another voter`);
+  }
+
+  get #hasOtherVoters(): boolean {
+    return this.#watched.member.raft.configuration.voters.length > 1;
   }
 
   #checkChunk({ snapshotIndex, snapshotTerm, chunk, transferId }: SnapshotChunk): void {

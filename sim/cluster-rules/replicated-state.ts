@@ -2,13 +2,20 @@
  * Members that have applied the same entries must have the same leases, alarms, members, versions and users, whatever
  * their settings, restarts and snapshots were. Each member is compared with the first one that was seen at its index.
  */
-import { type Bucket, crc32c, versionOf } from "../../core/index.ts";
+import { type Bucket, versionOf } from "../../core/index.ts";
+import type { SimMember } from "../machine/host-world.ts";
 import { isLowerRelease } from "../machine/stored-versions.ts";
-import { combine32, hashName } from "../random.ts";
-import { entriesOf, type WatchedProcess } from "./watched-process.ts";
+import type { WatchedProcess } from "./watched-process.ts";
 
-/** By applied index: the first member seen there, and a hash for each of `parts`. */
-export type StatesByIndex = Map<number, { readonly name: string; readonly hashes: readonly number[] }>;
+/** A member replaces its lists when they change, so a state can keep them. */
+interface State extends Pick<SimMember, "alarms" | "members" | "clusterVersion"> {
+  readonly name: string;
+  /** One for each of `buckets`. */
+  readonly hashes: readonly number[];
+}
+
+/** By applied index: the state of the first member seen there. */
+export type StatesByIndex = Map<number, State>;
 
 /** Buckets `key` and `meta` differ while a compaction is under way. */
 const buckets: readonly Bucket[] = [
@@ -21,7 +28,6 @@ const buckets: readonly Bucket[] = [
   "authUsers",
   "authRoles",
 ];
-const parts = [...buckets.map((bucket) => `bucket "${bucket}"`), "alarms, members or cluster version in memory"];
 
 /** A large state is compared less often, so that a tick costs about this many stored entries. */
 const entriesPerTick = 3;
@@ -31,8 +37,7 @@ export class ReplicatedState {
   readonly #states: StatesByIndex;
   #comparedIndex = 0;
   #ticksToWait = 0;
-  /** A member replaces these values when they change, so their hash is computed only then. */
-  #memory: (Pick<WatchedProcess["member"], "alarms" | "members" | "clusterVersion"> & { hash: number }) | undefined;
+  #checkedVersion: string | undefined;
 
   constructor(watched: WatchedProcess, states: StatesByIndex) {
     this.#watched = watched;
@@ -46,12 +51,22 @@ export class ReplicatedState {
     if (this.#ticksToWait > 0 || index === this.#comparedIndex || member.isApplying) return;
     this.#comparedIndex = index;
     this.#ticksToWait = 2;
-    if (member.clusterVersion !== this.#memory?.clusterVersion) this.#checkVersion();
-    const hashes = buckets.map((bucket) => this.#hashOfBucket(bucket));
-    hashes.push(this.#hashOfMemory());
-    const first = this.#states.get(index) ?? { name, hashes };
-    this.#states.set(index, first);
-    const part = parts.find((_part, position) => hashes[position] !== first.hashes[position]);
+    const { alarms, members, clusterVersion } = member;
+    if (clusterVersion !== this.#checkedVersion) this.#checkVersion();
+    this.#checkedVersion = clusterVersion;
+    const state = {
+      name,
+      hashes: buckets.map((bucket) => this.#hashOfBucket(bucket)),
+      alarms,
+      members,
+      clusterVersion,
+    };
+    const first = this.#states.get(index);
+    if (first === undefined) {
+      this.#states.set(index, state);
+      return;
+    }
+    const part = differingPart(state, first);
     if (part !== undefined) fail("state-differs", `after entry ${index} it differs from ${first.name} in its ${part}`);
   }
 
@@ -63,19 +78,25 @@ export class ReplicatedState {
   }
 
   #hashOfBucket(bucket: Bucket): number {
-    const entries = entriesOf(this.#watched.backend, bucket);
-    this.#ticksToWait += entries.length / entriesPerTick;
-    return entries.reduce((hash, [key, value]) => combine32(combine32(hash, crc32c(key)), crc32c(value)) | 0, 0);
-  }
-
-  #hashOfMemory(): number {
-    const { alarms, members, clusterVersion } = this.#watched.member;
-    const last = this.#memory;
-    if (last?.alarms === alarms && last.members === members && last.clusterVersion === clusterVersion) return last.hash;
-    const alarmTexts = alarms.map(({ memberId, alarm }) => `${memberId} ${alarm}`);
-    const memberTexts = members.map(({ memberId, name, isLearner }) => `${memberId} ${name} ${isLearner}`);
-    const hash = hashName(`${alarmTexts} ${memberTexts} ${clusterVersion}`) | 0;
-    this.#memory = { alarms, members, clusterVersion, hash };
+    const { entries, hash } = this.#watched.backend.summaryOf(bucket);
+    this.#ticksToWait += entries / entriesPerTick;
     return hash;
   }
 }
+
+function differingPart(one: State, other: State): string | undefined {
+  const bucket = buckets.find((_bucket, position) => one.hashes[position] !== other.hashes[position]);
+  if (bucket !== undefined) return `bucket "${bucket}"`;
+  const isSame =
+    one.clusterVersion === other.clusterVersion &&
+    allPairs(one.alarms, other.alarms, (a, b) => a.memberId === b.memberId && a.alarm === b.alarm) &&
+    allPairs(
+      one.members,
+      other.members,
+      (a, b) => a.memberId === b.memberId && a.name === b.name && a.isLearner === b.isLearner,
+    );
+  return isSame ? undefined : "alarms, members or cluster version in memory";
+}
+
+const allPairs = <Item>(one: readonly Item[], other: readonly Item[], agree: (a: Item, b: Item) => boolean): boolean =>
+  one.length === other.length && one.every((item, position) => agree(item, other[position] as Item));

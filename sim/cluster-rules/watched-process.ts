@@ -2,13 +2,14 @@
  * What the rules in this folder see. Each instance of a rule watches one process of one member, from its start.
  */
 import { type BackendReader, type Bucket, emptyBytes, type MemberConfig } from "../../core/index.ts";
+import type { SimBackend } from "../backend.ts";
 import type { SimMember } from "../machine/host-world.ts";
 
 export interface WatchedProcess {
   readonly name: string;
   readonly member: SimMember;
   readonly config: MemberConfig;
-  readonly backend: BackendReader;
+  readonly backend: BackendReader & Pick<SimBackend, "summaryOf">;
   /** Reports a broken rule. The text continues the member's name. */
   fail(rule: string, text: string): void;
 }

@@ -14,7 +14,12 @@ export interface Recording {
 let current: Recording | undefined;
 
 export function reached(point: CoveragePoint, when = true): void {
-  if (when && current !== undefined && !current.moments.has(point)) current.moments.set(point, current.now());
+  if (when) note(point);
+}
+
+/** Separate from `reached`, so that V8 inlines only the test of the condition. */
+function note(point: CoveragePoint): void {
+  if (current !== undefined && !current.moments.has(point)) current.moments.set(point, current.now());
 }
 
 export function record<Result>(recording: Recording, run: () => Result): Result {

@@ -158,8 +158,19 @@ export class CorruptionCheck {
   }
 
   #answer({ from, to, callId, incarnation, revision }: HashQuery): void {
-    this.#sampleFor(from, revision, ({ memberId: _own, ...sample }) =>
-      this.#options.outbox.send({ type: "hashReply", from: to, to: from, callId, incarnation, ...sample }),
+    this.#sampleFor(from, revision, ({ appliedIndex, currentRevision, compactRevision, hash, compactions }) =>
+      this.#options.outbox.send({
+        type: "hashReply",
+        from: to,
+        to: from,
+        callId,
+        incarnation,
+        appliedIndex,
+        currentRevision,
+        compactRevision,
+        hash,
+        compactions,
+      }),
     );
   }
 
@@ -230,20 +241,17 @@ export class CorruptionCheck {
   *#ownSample(revision: number, onSample: (sample: HashSample) => void): Sliced<void> {
     const { machine, raft } = this.#options;
     const { store, appliedIndex } = machine;
-    const state = {
-      memberId: raft.id,
-      appliedIndex,
-      currentRevision: store.currentRevision,
-      compactRevision: store.compactedTo,
-      compactions: store.compactionHashes.slice(),
-    };
+    const { currentRevision, compactedTo: compactRevision } = store;
+    const compactions = store.compactionHashes.slice();
+    const report = (hash: number | undefined): void =>
+      onSample({ memberId: raft.id, appliedIndex, currentRevision, compactRevision, hash, compactions });
     const begun = revision === 0 ? undefined : machine.beginRead({ type: "hashKv", revision });
-    if (begun?.ok !== true) return onSample({ hash: undefined, ...state });
+    if (begun?.ok !== true) return report(undefined);
     while (begun.read.isCurrent) {
       const { cost, outcome } = begun.read.advance(1);
       if (outcome !== undefined) {
         assert(outcome.ok && outcome.answer.type === "hashKv", "a hash that has begun is not refused");
-        return onSample({ hash: outcome.answer.hash, ...state });
+        return report(outcome.answer.hash);
       }
       yield cost;
     }
@@ -254,7 +262,6 @@ export class CorruptionCheck {
   /** In id order. */
   #others(): readonly MemberId[] {
     const { machine, raft } = this.#options;
-    const ids = machine.membership.records.map((record) => record.memberId).filter((id) => id !== raft.id);
-    return ids.sort(compareIds);
+    return machine.membership.records.map((record) => record.memberId).filter((id) => id !== raft.id);
   }
 }

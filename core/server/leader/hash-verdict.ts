@@ -30,6 +30,8 @@ export function wrongMembers(
   samples: readonly HashSample[],
   { revision, memberCount }: { readonly revision: number; readonly memberCount: number },
 ): readonly MemberId[] {
+  const [first] = samples;
+  if (first === undefined || samples.every((sample) => statesTheSame(sample, first))) return [];
   const facts = new Map<string, Map<string, MemberId[]>>();
   for (const sample of samples) {
     for (const [name, stated] of factsOf(sample, revision)) {
@@ -46,6 +48,15 @@ export function wrongMembers(
   if (wrong.size > 1) wrong.delete(unknownMember);
   return [...wrong].sort(compareIds);
 }
+
+const statesTheSame = (a: HashSample, b: HashSample): boolean =>
+  a.hash === b.hash &&
+  a.currentRevision === b.currentRevision &&
+  a.compactRevision === b.compactRevision &&
+  a.compactions.length === b.compactions.length &&
+  a.compactions.every(
+    ({ revision, hash }, at) => b.compactions[at]?.revision === revision && b.compactions[at].hash === hash,
+  );
 
 function* outsideMajority(
   byStatement: ReadonlyMap<string, readonly MemberId[]>,

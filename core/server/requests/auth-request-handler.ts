@@ -183,6 +183,7 @@ export class AuthRequestHandler {
   }
 
   tick(nowMs: number): void {
+    if (this.#calls.size === 0) return;
     for (const [requestId, call] of this.#calls) {
       if (nowMs - call.startedMs < this.#options.config.requestTimeoutMs) return;
       // Proposals have their own timeout.

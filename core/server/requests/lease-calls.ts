@@ -240,6 +240,7 @@ export class LeaseCalls {
   tick(nowMs: number): void {
     const { config } = this.#options;
     this.#queries.tick(nowMs);
+    if (this.#resets.size + this.#calls.size === 0) return;
     for (const [leaseId, reset] of this.#resets) {
       if (nowMs - reset.requestedMs < config.readRetryMs) continue;
       this.#resets.delete(leaseId);

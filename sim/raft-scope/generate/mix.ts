@@ -55,7 +55,8 @@ export function generateActions({ random, cluster: { setup } }: Choices): Weight
 /** @param position below the sum of the weights */
 export function itemAt<Item>(items: readonly Weighted<Item>[], position: number): Item | undefined {
   let rest = position;
-  for (const { weight, item } of items) {
+  for (let at = 0; at < items.length; at++) {
+    const { weight, item } = items[at] as Weighted<Item>;
     rest -= weight;
     if (rest < 0) return item;
   }

@@ -10,11 +10,14 @@ export const idOfSlot = (slot: number): MemberId => memberIdOf(BigInt(slot + 1))
 export const slotOfId = (id: MemberId): number => Number(id) - 1;
 export const slotOfName = (name: string): number => name.charCodeAt(1) - "1".charCodeAt(0);
 
+/** `includes` leaves compiled code for each bigint that it compares. */
+const contains = (ids: readonly MemberId[], id: MemberId): boolean => ids.some((other) => other === id);
+
 export const isVoter = ({ voters, outgoing }: Configuration, id: MemberId): boolean =>
-  voters.includes(id) || outgoing.includes(id);
+  contains(voters, id) || contains(outgoing, id);
 
 export const isListed = (configuration: Configuration, id: MemberId): boolean =>
-  isVoter(configuration, id) || configuration.learners.includes(id);
+  isVoter(configuration, id) || contains(configuration.learners, id);
 
 export const isSoleVoter = ({ voters, outgoing }: Configuration, id: MemberId): boolean =>
   voters.length === 1 && outgoing.length === 0 && voters[0] === id;

@@ -175,7 +175,9 @@ export class Process {
 
   #carryOut(ready: Ready): void {
     this.#observer.ready(ready);
-    for (const message of ready.messages) this.#outputs.send(message);
+    const { messages } = ready;
+    for (let position = 0; position < messages.length; position++)
+      this.#outputs.send(messages[position] as RaftMessage);
     this.#writer.write(ready);
     if (ready.committed.length > 0) this.#apply(ready.committed);
     if (ready.snapshotsWanted.length > 0) for (const to of ready.snapshotsWanted) this.#snapshots.start(to);

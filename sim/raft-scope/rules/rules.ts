@@ -116,8 +116,8 @@ export class Rules implements ProcessObserver {
 
   ready(ready: Ready): void {
     checkSnapshotsWanted(this.#subject, ready);
-    for (const message of ready.messages) this.#created(message);
-    for (const message of ready.messagesAfterPersist) this.#created(message);
+    this.#allCreated(ready.messages);
+    this.#allCreated(ready.messagesAfterPersist);
     this.#cause = undefined;
     if (this.#divergence === undefined) {
       this.#replication.ready(ready);
@@ -154,6 +154,10 @@ export class Rules implements ProcessObserver {
         `exits because of incarnation ${raft.laterIncarnation}, which never existed`,
       );
     }
+  }
+
+  #allCreated(messages: readonly RaftMessage[]): void {
+    for (let position = 0; position < messages.length; position++) this.#created(messages[position] as RaftMessage);
   }
 
   /** Checks a message when Raft returns it, which may be long before it leaves. */

@@ -14,10 +14,11 @@ import { SimRandom } from "../../random.ts";
 import type { WorldStart } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
 import type { StateBackend } from "../member/backend.ts";
-import { isListed, slotOfId } from "../member/configuration.ts";
+import { isListed } from "../member/configuration.ts";
 import { encodeNumber, initialState, type MachineState } from "../member/machine.ts";
 import { type Environment, Member } from "../member/member.ts";
 import type { ProcessObserver } from "../member/observer.ts";
+import type { ProcessOutput } from "../member/outputs.ts";
 import type { Process, Request } from "../member/process.ts";
 import { memberCount, memberNames, type RaftSetup } from "../plan/setup.ts";
 import { History } from "../rules/history.ts";
@@ -92,7 +93,8 @@ export class Cluster implements Environment {
   }
 
   send(from: Member, message: RaftMessage): void {
-    const to = this.members[slotOfId(message.to)];
+    const receiverId = message.to;
+    const to = this.members.find(({ id }) => id === receiverId);
     if (to === undefined || this.network.isCut(from, to)) return;
     this.network.inFlight.push({ type: message.type, from, to, message });
   }
@@ -170,7 +172,8 @@ export class Cluster implements Environment {
     const summary = ((raft.term * 31 + raft.lastIndex) * 31 + raft.commitIndex) * 31 + outputs.length * 8 + member.slot;
     this.digest = (Math.imul(this.digest ^ process.backend.state.hash, 0x01000193) + summary) | 0;
     this.tracer?.state(member, raft);
-    for (const output of outputs) {
+    for (let position = 0; position < outputs.length; position++) {
+      const output = outputs[position] as ProcessOutput;
       if (plannedCrash !== undefined && plannedCrash.outputs-- === 0) {
         this.crash(member, plannedCrash.seed);
         return;

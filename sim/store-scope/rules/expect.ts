@@ -1,7 +1,7 @@
 /*
  * Names the rules, compares a result of core with that of the model, and describes the first difference.
  */
-import { isRecord } from "../../../scenarios/shape.ts";
+import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { BrokenRule } from "../../steps/small-scope.ts";
 import type { MemberView } from "../context.ts";
 
@@ -43,30 +43,6 @@ export function expectSame(member: MemberView, rule: Rule, { of, expected, actua
   if (difference.path === "") fail(member, rule, `${subject}: ${values}`);
   const whole = `\n  expected ${show(expected)}\n  got      ${show(actual)}`;
   fail(member, rule, `${subject}: ${difference.path.replace(/^\./, "")}: ${values}${whole}`);
-}
-
-export function firstDifference(
-  expected: unknown,
-  actual: unknown,
-): { readonly path: string; readonly expected: unknown; readonly actual: unknown } | undefined {
-  if (expected === actual) return undefined;
-  if (Array.isArray(expected) && Array.isArray(actual)) {
-    for (let position = 0; position < Math.max(expected.length, actual.length); position++) {
-      const inner = firstDifference(expected[position], actual[position]);
-      if (inner !== undefined) return { ...inner, path: `[${position}]${inner.path}` };
-    }
-    return undefined;
-  }
-  if (!isRecord(expected) || !isRecord(actual)) return { path: "", expected, actual };
-  for (const field in expected) {
-    const inner = firstDifference(expected[field], actual[field]);
-    if (inner !== undefined) return { ...inner, path: `.${field}${inner.path}` };
-  }
-  for (const field in actual) {
-    if (actual[field] !== undefined && expected[field] === undefined)
-      return { path: `.${field}`, expected: undefined, actual: actual[field] };
-  }
-  return undefined;
 }
 
 const shownLengthMax = 400;

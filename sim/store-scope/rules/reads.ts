@@ -2,6 +2,7 @@
  * Runs the reads of one member in slices. However many writes and compactions happen meanwhile, the answer must show the
  * state at which the read began.
  */
+
 import {
   assert,
   clusterIdOf,
@@ -12,12 +13,13 @@ import {
   textOfBytes,
 } from "../../../core/index.ts";
 import { LeaseQueries, LongReads, Outbox } from "../../../core/server/store-only.ts";
+import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";
 import type { KeyRead } from "../operations.ts";
 import { idOfLease } from "../requests.ts";
 import { checkRead } from "./answers.ts";
-import { expectSame, fail, firstDifference } from "./expect.ts";
+import { expectSame, fail } from "./expect.ts";
 
 export const outboxOf = ({ config, machine }: MemberView): Outbox =>
   new Outbox({ clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), term: () => machine.appliedTerm, config });

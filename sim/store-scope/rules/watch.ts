@@ -2,12 +2,14 @@
  * The events that one watch must receive: every change of its keys from its start revision on, once, in order, and in
  * whole revisions. Source: etcd v3 API, Watch.
  */
+
 import type { WatchEvent } from "../../../core/index.ts";
 import type { HistoryKeyValue } from "../../../scenarios/history.ts";
+import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { contents, isInside, type KvChange } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";
 import type { WatchOptions } from "../plan.ts";
-import { expectSame, fail, firstDifference, show } from "./expect.ts";
+import { expectSame, fail, show } from "./expect.ts";
 
 export class Watch {
   readonly name: string;
