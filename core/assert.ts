@@ -10,11 +10,11 @@ export class InvariantViolation extends Error {
 
 /** Throws {@link InvariantViolation} when the condition is false. The message shows `a` and `b` after the text. */
 export function assert(condition: boolean, text: string, a?: unknown, b?: unknown): asserts condition {
-  if (!condition) throw violationOf(text, a, b);
+  if (!condition) throw assertionError(text, a, b);
 }
 
-/** Separate from `assert`, which V8 inlines everywhere only while it is very short. */
-function violationOf(text: string, a: unknown, b: unknown): InvariantViolation {
+/** Keeps `assert` short enough for V8 to inline. Failure reports omit stack frames whose name contains "assert". */
+function assertionError(text: string, a: unknown, b: unknown): InvariantViolation {
   return new InvariantViolation(a === undefined ? text : b === undefined ? `${text} (${a})` : `${text} (${a}, ${b})`);
 }
 

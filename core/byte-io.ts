@@ -31,7 +31,7 @@ export class ByteWriter {
     return this.position;
   }
 
-  /** Returns the bytes written so far, without a copy. */
+  /** Returns the written bytes. Nothing may be written afterwards. */
   finish(): Uint8Array {
     return this.position === this.bytes.length ? this.bytes : this.bytes.subarray(0, this.position);
   }

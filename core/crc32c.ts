@@ -33,7 +33,7 @@ export function crc32cOfSlice(
   return signedCrc(bytes, slice.from, slice.to, seed | 0) >>> 0;
 }
 
-/** Seed and result are signed, because V8 allocates an argument or a result of 2^31 or more. */
+/** Seed and result are signed, because V8 needs an allocation to pass a number of 2^31 or more. */
 function signedCrc(bytes: Uint8Array, from: number, to: number, seed: number): number {
   if (to - from >= viewedBytesMin) {
     return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), from, to, seed) | 0;

@@ -121,7 +121,7 @@ export class SimBackend implements Backend {
   }
 
   summaryOf(bucket: Bucket): BucketSummary {
-    return this.#contents[bucket].summary;
+    return this.#contents[bucket].summarize();
   }
 
   get lastCommit(): number {

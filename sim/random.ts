@@ -64,7 +64,7 @@ export class SimRandom implements Random {
 
   below(bound: number): number {
     let draw = this.nextUint32();
-    // The first test spares nearly every call the slow remainder of a floating-point number.
+    // The first comparison is nearly always false, which avoids the slow `%`.
     while (draw >= twoTo32 - bound && draw >= twoTo32 - (twoTo32 % bound)) draw = this.nextUint32();
     return remainder(draw, bound);
   }

@@ -359,7 +359,7 @@ export function downgradeAnswer({ version }: Pick<ClusterVersion, "version">): A
   return { type: "downgrade", version: version === undefined ? "" : `${version.major}.${version.minor}` };
 }
 
-/** The result of an entry that clients do not see as an operation. It has the shape of all other results. */
+/** The result of an entry that clients do not see as an operation. */
 const withoutChanges = ({
   id,
   result,

@@ -4,7 +4,7 @@
  * another one. Source: Raft thesis §4.1, §4.2.1 (learners), §4.3 (joint consensus).
  */
 import { assert } from "../assert.ts";
-import type { MemberId } from "../ids.ts";
+import { compareIds, type MemberId } from "../ids.ts";
 import type { Configuration } from "./message.ts";
 
 export class ClusterConfiguration {
@@ -80,15 +80,5 @@ function assertAscending(ids: readonly MemberId[]): void {
 
 /** Both lists and the result ascend without duplicates. */
 function unionOf(ids: readonly MemberId[], others: readonly MemberId[]): readonly MemberId[] {
-  if (others.length === 0) return ids;
-  const union: MemberId[] = [];
-  let next = 0;
-  for (const id of ids) {
-    for (; next < others.length && (others[next] as MemberId) <= id; next++) {
-      if (others[next] !== id) union.push(others[next] as MemberId);
-    }
-    union.push(id);
-  }
-  for (; next < others.length; next++) union.push(others[next] as MemberId);
-  return union;
+  return others.length === 0 ? ids : [...ids, ...others.filter((id) => !ids.includes(id))].sort(compareIds);
 }

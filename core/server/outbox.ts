@@ -28,7 +28,7 @@ export class Outbox {
   readonly #term: () => Term;
   readonly #answerBytesMax: number;
   readonly #readCostMax: number;
-  /** Undefined instead of empty: most steps have one output, and a push to an empty list allocates 17 places. */
+  /** Undefined instead of empty: many steps have one output, and a push to an empty list reserves room for 17. */
   #outputs: Output[] | undefined;
   /** Size of the keys and values in the collected answers. */
   #answerBytes = 0;

@@ -4,7 +4,7 @@
  * one counts as damaged. snapshot.ts decides when chunks are sent.
  */
 import { ByteWriter } from "../byte-io.ts";
-import { crc32cOfSlice } from "../crc32c.ts";
+import { crc32c, crc32cOfSlice } from "../crc32c.ts";
 import { type Bucket, buckets } from "../ports.ts";
 import type { SnapshotChunk } from "../raft/message.ts";
 import { UntrustedReader } from "../untrusted-reader.ts";
@@ -59,16 +59,18 @@ export class ChunkWriter {
     const entries = this.#writer.finish();
     const sum = crc32cOfSlice(entries, { from: 1, to: entries.length }, before.sum);
     const total = { entries: before.entries + this.#entries, sum };
-    const writer = this.#writer;
+    const trailer = new ByteWriter(new Uint8Array(32));
     if (place.last) {
-      writer.byte(totalTag);
-      writer.varint(total.entries);
-      writer.varint(total.sum);
+      trailer.byte(totalTag);
+      trailer.varint(total.entries);
+      trailer.varint(total.sum);
     }
-    writer.byte(endTag);
-    const end = writer.length;
+    trailer.byte(endTag);
+    const closing = trailer.finish();
+    const end = entries.length + closing.length;
     const bytes = new Uint8Array(end + 4);
-    bytes.set(writer.finish());
+    bytes.set(entries);
+    bytes.set(closing, entries.length);
     const ownSum = crc32cOfSlice(bytes, { from: 0, to: end }, placeSum(place));
     for (let position = 0; position < 4; position++) bytes[end + position] = ownSum >>> (24 - 8 * position);
     return { bytes, total };
@@ -117,9 +119,7 @@ export function readChunk(
 }
 
 function placeSum(place: ChunkPlace): number {
-  // Large enough for the longest numbers, so the writer never replaces it.
-  const bytes = new Uint8Array(64);
-  const writer = new ByteWriter(bytes);
+  const writer = new ByteWriter(new Uint8Array(64));
   writer.id(place.from);
   writer.varint(place.term);
   writer.varint(place.transferId);
@@ -127,5 +127,5 @@ function placeSum(place: ChunkPlace): number {
   writer.varint(place.snapshotTerm);
   writer.varint(place.chunk);
   writer.byte(place.last ? 1 : 0);
-  return crc32cOfSlice(bytes, { from: 0, to: writer.length });
+  return crc32c(writer.finish());
 }

@@ -6,7 +6,6 @@
  * or a lost quorum cannot cause a report. Each time limit allows for one proposal that is dropped and repeated.
  */
 import { decodeLease, defaultMemberConfig, indexOf, Raft, versionOf } from "../../core/index.ts";
-import type { BucketSummary } from "../machine/sorted-bucket.ts";
 import { downgradeTarget, reportedVersion, withoutPatch } from "../machine/stored-versions.ts";
 import { entriesOf, type WatchedProcess } from "./watched-process.ts";
 
@@ -33,17 +32,8 @@ export class LeaderDuties {
   #lastTerm = 0;
   #lastAlarms: unknown;
   #lastRenewals = 0;
-  /** These duties change only with the stored versions and the members. */
-  #versionDuties:
-    | {
-        readonly versions: BucketSummary;
-        readonly members: unknown;
-        readonly clusterVersion: unknown;
-        readonly duties: readonly Duty[];
-      }
-    | undefined;
-  /** These change only with the stored leases. */
-  #leaseDuties: { readonly leases: BucketSummary; readonly duties: readonly Duty[] } | undefined;
+  /** These duties change only when an entry is applied. */
+  #versionDuties: { readonly index: number; readonly duties: readonly Duty[] } | undefined;
   /** Ticks since a learner that has caught up was last active. */
   #silentTicks = 0;
   /** The last term in which this leader held proposals or its clock jumped. A lease may have expired meanwhile. */
@@ -114,12 +104,8 @@ export class LeaderDuties {
   }
 
   #version(): readonly Duty[] {
-    const { members, clusterVersion } = this.#watched.member;
-    const versions = this.#watched.backend.summaryOf("cluster");
-    const last = this.#versionDuties;
-    if (last?.versions === versions && last.members === members && last.clusterVersion === clusterVersion)
-      return last.duties;
-    this.#versionDuties = { versions, members, clusterVersion, duties: this.#readVersions() };
+    const index = this.#watched.member.appliedIndex;
+    if (this.#versionDuties?.index !== index) this.#versionDuties = { index, duties: this.#readVersions() };
     return this.#versionDuties.duties;
   }
 
@@ -141,22 +127,14 @@ export class LeaderDuties {
     return target === version ? [{ rule, text: `end the completed downgrade to ${target}`, limitMs }] : [];
   }
 
-  #checkpoints(): readonly Duty[] {
+  /** The stored time has whole seconds, and a new leader adds an election timeout to it. */
+  #checkpoints(): Duty[] {
     const { config, member, backend } = this.#watched;
     if (!config.leaseCheckpoints || this.#disturbedTerm === member.raft.term) return [];
     const renewals = member.counts.leases.renewed;
     const wasRenewed = renewals !== this.#lastRenewals;
     this.#lastRenewals = renewals;
-    if (wasRenewed) return [];
-    const leases = backend.summaryOf("lease");
-    if (this.#leaseDuties?.leases !== leases) this.#leaseDuties = { leases, duties: this.#readLeases() };
-    return this.#leaseDuties.duties;
-  }
-
-  /** The stored time has whole seconds, and a new leader adds an election timeout to it. */
-  #readLeases(): Duty[] {
-    const { config, backend } = this.#watched;
-    const stored = entriesOf(backend, "lease");
+    const stored = wasRenewed ? [] : entriesOf(backend, "lease");
     if (stored.length > Math.min(leasesMax, config.leaseCheckpointsPerCheckMax, config.leaseRevokesPerCheckMax))
       return [];
     const limitMs = 1_000 + this.#electionMs + 2 * (config.leaseCheckpointMs + config.leaseCheckMs);

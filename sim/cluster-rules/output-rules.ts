@@ -32,7 +32,7 @@ export class OutputRules {
 
   /** Call it after `noteReceived` and `checkRequest` have seen the inputs of the step. */
   afterStep(outputs: readonly Output[]): void {
-    this.#hadOtherVoters = this.#hasOtherVoters;
+    this.#hadOtherVoters = this.#hasOtherVoters();
     for (let position = 0; position < outputs.length; position++) {
       const output = outputs[position] as Output;
       if (output.type !== "sendMessage") continue;
@@ -58,13 +58,13 @@ export class OutputRules {
 
   /** Without lease reads, only a round trip that begins after the request proves that no newer leader exists. */
   checkRequest({ request, requestId }: Extract<Input, { type: "clientRequest" }>, outputs: readonly Output[]): void {
-    if (!this.#hadOtherVoters || !this.#hasOtherVoters) return;
+    if (!this.#hadOtherVoters || !this.#hasOtherVoters()) return;
     if (!readsLinearizably(request) || this.#watched.config.leaseReads) return;
     if (!outputs.some((output) => output.type === "reply" && output.requestId === requestId && output.reply.ok)) return;
     this.#watched.fail("answer-without-quorum", `it answered a ${request.type} request without asking another voter`);
   }
 
-  get #hasOtherVoters(): boolean {
+  #hasOtherVoters(): boolean {
     return this.#watched.member.raft.configuration.voters.length > 1;
   }
 

@@ -23,13 +23,6 @@ export class SortedBucket {
   usedBytes = 0;
   /** Position of the last write. Each applied entry writes its index under the same key. */
   #lastSet = 0;
-  #summary: BucketSummary | undefined;
-
-  /** Computed again only after a write. */
-  get summary(): BucketSummary {
-    this.#summary ??= this.#summarize();
-    return this.#summary;
-  }
 
   /** Position of the first key ≥ the given one. */
   lowerBound(key: Uint8Array): number {
@@ -61,7 +54,6 @@ export class SortedBucket {
   /** @returns the value before, undefined when there was none */
   set(key: Uint8Array, value: Uint8Array | undefined): Uint8Array | undefined {
     if (this.shared) this.#unshare();
-    this.#summary = undefined;
     const position = this.keys[this.#lastSet] === key ? this.#lastSet : this.lowerBound(key);
     this.#lastSet = position;
     const present = this.keys[position];
@@ -110,7 +102,8 @@ export class SortedBucket {
     return copy;
   }
 
-  #summarize(): BucketSummary {
+  /** Reads all bytes at each call, so it also notices a value that was changed in place. */
+  summarize(): BucketSummary {
     let hash = 0;
     this.scan(emptyBytes, undefined, (key, value) => {
       hash = combine32(combine32(hash, crc32c(key)), crc32c(value)) | 0;

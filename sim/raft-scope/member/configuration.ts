@@ -10,7 +10,7 @@ export const idOfSlot = (slot: number): MemberId => memberIdOf(BigInt(slot + 1))
 export const slotOfId = (id: MemberId): number => Number(id) - 1;
 export const slotOfName = (name: string): number => name.charCodeAt(1) - "1".charCodeAt(0);
 
-/** `includes` leaves compiled code for each bigint that it compares. */
+/** For bigints, this is faster than `includes`. */
 const contains = (ids: readonly MemberId[], id: MemberId): boolean => ids.some((other) => other === id);
 
 export const isVoter = ({ voters, outgoing }: Configuration, id: MemberId): boolean =>
