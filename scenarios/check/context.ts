@@ -3,12 +3,12 @@
  * is derived at most once.
  */
 import type { HistoryEvent } from "../history.ts";
-import { type Decision, decideLinearizable, fitReads } from "./linearizable/linearizable.ts";
+import { type Fit, fitOrder } from "./linearizable/fit-order.ts";
+import { type Decision, decideLinearizable } from "./linearizable/linearizable.ts";
 import { compileHistory } from "./operations/compile-history.ts";
 import type { ClusterEvent, CompactHistory } from "./operations/operations.ts";
-import { buildLog, type RevisionLog } from "./revision-log.ts";
-import { checkReads, mayDependOnOrder, staleReadsOf } from "./stale-reads.ts";
-import type { CheckBudget, CheckResult, Violation } from "./verdict.ts";
+import type { RevisionLog } from "./revision-log.ts";
+import { type CheckBudget, type CheckResult, type Violation, violationsMax } from "./verdict.ts";
 
 /** Parameters of the checks. The defaults suit members with default settings. */
 export interface CheckOptions {
@@ -74,7 +74,7 @@ export class CheckContext {
   #quiet: ClusterEvent | undefined;
   #history: CompactHistory | undefined;
   #decision: Decision | undefined;
-  #log: RevisionLog | undefined;
+  #fit: Fit | undefined;
   #compactions: readonly Compaction[] | undefined;
 
   constructor(events: readonly HistoryEvent[], options: Required<CheckOptions>, budget: CheckBudget) {
@@ -98,20 +98,14 @@ export class CheckContext {
   }
 
   get decision(): Decision {
-    this.#decision ??= this.#decide();
+    this.#decision ??= decideLinearizable(this.history, this.budget.steps);
     return this.#decision;
   }
 
-  /** Several orders can be legal. If one of them also fits the serializable reads, this returns that one. */
-  #decide(): Decision {
-    const { history, budget } = this;
-    const first = decideLinearizable(history, budget.steps);
-    const reads = staleReadsOf(history);
-    if (first.order === undefined || first.claims === undefined || reads.length === 0) return first;
-    const log = buildLog(history, first.order);
-    const decision = checkReads(reads, log).some(mayDependOnOrder) ? fitReads(history, first, budget.steps) : first;
-    if (decision.order === first.order) this.#log = log;
-    return decision;
+  /** Several orders can be legal. This is the one that agrees best with the watches and the serializable reads. */
+  get fit(): Fit {
+    this.#fit ??= fitOrder(this, this.decision, this.budget.steps);
+    return this.#fit;
   }
 
   /** Every compaction that may have happened: requested by a client whose call did not fail, or started by a member. */
@@ -121,14 +115,9 @@ export class CheckContext {
   }
 
   get log(): RevisionLog {
-    const { decision } = this;
-    // The decision may have built the log already.
-    this.#log ??= buildLog(this.history, decision.order);
-    return this.#log;
+    return this.fit.log;
   }
 }
-
-export const violationsMax = 10;
 
 /** Returns "holds", or "violated" with the first violations. */
 export function resultOf(

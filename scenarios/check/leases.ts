@@ -68,7 +68,7 @@ class LeaseCheck {
       (op) => op.role === "ordered" && op.outcome === "unknown" && mayWrite(op.step),
     );
     const { entries } = context.log;
-    const facts = context.decision.claims?.facts;
+    const facts = context.fit.claims?.facts;
     this.#unseen = [...entries.keys()].filter(
       (revision) =>
         entries[revision] !== undefined && entries[revision]?.op?.outcome !== "ok" && facts?.has(revision) !== true,
@@ -116,7 +116,7 @@ class LeaseCheck {
       if (had > 0 && attached.size === 0) yield* this.#late(operations, since, revision);
       if (entry.endedLease === operations.lease && entry.op === undefined && this.#isCertain(revision)) {
         yield* this.#early(operations, revision);
-        const seen = this.#context.decision.claims?.deadline[revision] ?? never;
+        const seen = this.#context.fit.claims?.deadline[revision] ?? never;
         yield* this.#renewedAfter(operations, seen, `ended at revision ${revision}`);
       }
     }
@@ -130,10 +130,10 @@ class LeaseCheck {
    * another change is equally possible.
    */
   #isCertain(revision: number): boolean {
-    const { decision, history, log } = this.#context;
-    const isSeen = decision.claims?.facts.has(revision) === true;
+    const { fit, history, log } = this.#context;
+    const isSeen = fit.claims?.facts.has(revision) === true;
     if (!isSeen && !this.#isOnlyLease) return false;
-    const deadline = decision.claims?.deadline[revision] ?? never;
+    const deadline = fit.claims?.deadline[revision] ?? never;
     const keys = log.entries[revision]?.changes.map(({ key }) => history.keyNumbers.get(key) ?? -1) ?? [];
     return !this.#openWrites.some(
       (op) => op.call <= deadline && (!isSeen || keys.some((key) => deletes(op.step, key))),
@@ -156,8 +156,7 @@ class LeaseCheck {
     moments.forEach((moment, position) => {
       for (const change of entries[moment]?.changes ?? []) keys.delete(change.key);
       if (this.#mayEnd(moment, keys)) keys.clear();
-      for (const { kv } of this.#context.decision.claims?.facts.get(moment) ?? [])
-        if (kv?.lease === lease) keys.add(kv.key);
+      for (const { kv } of this.#context.fit.claims?.facts.get(moment) ?? []) if (kv?.lease === lease) keys.add(kv.key);
       for (; shown[next]?.at === moment; next++) keys.add((shown[next] as ShownKey).key);
       if (keys.size === 0) return;
       const unseen = this.#unseen[firstIndex(this.#unseen, (revision) => revision > moment)] ?? end;
@@ -173,12 +172,12 @@ class LeaseCheck {
    * in the order that was found.
    */
   #mayEnd(revision: number, keys: ReadonlySet<string>): boolean {
-    const { decision, history, log } = this.#context;
+    const { fit, history, log } = this.#context;
     const entry = log.entries[revision];
     if (entry === undefined || entry.op?.outcome === "ok") return false;
-    if (decision.claims?.facts.get(revision)?.some((fact) => fact.kv !== undefined) === true) return false;
+    if (fit.claims?.facts.get(revision)?.some((fact) => fact.kv !== undefined) === true) return false;
     // It is not, if a watch covers one of the keys and would have reported its deletion.
-    const scopes = decision.claims?.scopes.get(revision) ?? [];
+    const scopes = fit.claims?.scopes.get(revision) ?? [];
     return ![...keys].some((key) => {
       const number = history.keyNumbers.get(key) ?? -1;
       return scopes.some(({ low, high, noDelete }) => !noDelete && low <= number && number < high);
@@ -187,7 +186,7 @@ class LeaseCheck {
 
   /** Finds an end that was observed before the time to live had passed since the last grant or renewal. */
   *#early(operations: LeaseOperations, revision: number): Generator<Violation> {
-    const seen = this.#context.decision.claims?.deadline[revision] ?? never;
+    const seen = this.#context.fit.claims?.deadline[revision] ?? never;
     const event = this.#context.events[seen];
     if (event === undefined || event.type === "meta") return;
     if (event.atMs >= this.#clockFaultMs) return;

@@ -6,7 +6,7 @@ import type { HistoryEvent } from "../history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
 import { opText } from "./operations/operation-text.ts";
 import type { Op } from "./operations/operations.ts";
-import { checkReads, mayDependOnOrder, staleReadsOf } from "./stale-reads.ts";
+import { staleReadsOf } from "./stale-reads.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkSerializable(context: CheckContext): CheckResult {
@@ -19,14 +19,12 @@ export function checkSerializable(context: CheckContext): CheckResult {
     const detail = "there is no verified order of writes to compare the reads with";
     return { name: "serializable", verdict: "unknown", detail, violations: [], judged: reads.length };
   }
-  const wrong = checkReads(reads, log);
-  if (context.decision.readsUnsettled && wrong.some(mayDependOnOrder)) {
-    if (violations.length > 0) return resultOf("serializable", violations, reads.length, "");
+  violations.push(...context.fit.wrongReads);
+  if (violations.length === 0 && context.fit.readsUnsettled) {
     const detail =
       "the reads contradict the order that was found, and the search for another one reached its limit; a watch on all keys would settle it";
     return { name: "serializable", verdict: "unknown", detail, violations: [], judged: reads.length };
   }
-  violations.push(...wrong);
   return resultOf(
     "serializable",
     violations,

@@ -1,6 +1,7 @@
 /*
  * Compares serializable reads with a revision log: each must return the state at the revision it reports.
- * serializable.ts checks that a member never goes back, and context.ts selects the log if several orders are legal.
+ * serializable.ts checks that a member never goes back, and linearizable/fit-order.ts selects the log if
+ * several orders are legal.
  */
 
 import type { ReplayStore } from "./linearizable/replay-store.ts";
@@ -12,15 +13,20 @@ import type { Violation } from "./verdict.ts";
 export const staleReadsOf = ({ ops }: CompactHistory): Op[] =>
   ops.filter((op) => op.role === "read" && op.outcome === "ok" && op.revision > 0);
 
-/** Returns no violations if there is no verified order. */
-export function checkReads(reads: readonly Op[], log: RevisionLog): Violation[] {
+/**
+ * Returns no violations if there is no verified order.
+ *
+ * @param exactUpTo states after this revision are not compared
+ */
+export function checkReads(reads: readonly Op[], log: RevisionLog, exactUpTo: number): Violation[] {
   const { past } = log;
   if (past === undefined) return [];
   const latest = latestWrites(log);
   const violations: Violation[] = [];
   for (const read of reads) {
     const violation = checkRead(past, latest, read);
-    if (violation !== undefined) violations.push(violation);
+    if (violation !== undefined && (stateOf(read) <= exactUpTo || !mayDependOnOrder(violation)))
+      violations.push(violation);
   }
   return violations;
 }

@@ -51,3 +51,6 @@ export function worstVerdict(words: readonly VerdictWord[]): VerdictWord {
   if (words.includes("violated")) return "violated";
   return words.length === 0 || words.includes("unknown") ? "unknown" : "holds";
 }
+
+/** A result lists at most this many violations. */
+export const violationsMax = 10;

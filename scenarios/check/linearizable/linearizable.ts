@@ -31,8 +31,6 @@ export interface Decision {
   readonly order: Order | undefined;
   readonly claims: RevisionClaims | undefined;
   readonly steps: number;
-  /** True if serializable reads contradict the order, and the search for another one reached its limit. */
-  readonly readsUnsettled?: boolean;
 }
 
 /** Part of the step limit that may be used to distinguish a wrong revision from wrong data. */
@@ -64,28 +62,6 @@ export function decideLinearizable(history: CompactHistory, stepsMax: number): D
   return { ...base, claims, ...decideByPlacement(history, claims, stepsMax), method: "witness" };
 }
 
-/**
- * Looks for an order that also fits the serializable reads, after a first order that does not. Returns the first
- * decision if there is none.
- *
- * Observations of watches may be wrong, so the search runs with and without them. If no order fits, the reads or the
- * observations are wrong, and that result is certain.
- */
-export function fitReads(history: CompactHistory, first: Decision, stepsMax: number): Decision {
-  const { claims } = first;
-  // If all writes were answered, there is only one order.
-  if (claims === undefined || (claims.unclaimed === 0 && claims.revokes.length === 0)) return first;
-  let { steps } = first;
-  for (const firmOnly of [false, true]) {
-    const placed = orderByRevision(history, claims, { firmOnly, fitsReads: true, stepsMax: stepsMax - steps });
-    steps += placed.steps;
-    if (placed.type === "exhausted") return { ...first, steps, readsUnsettled: !firmOnly };
-    if (placed.type === "order" && verifyOrder(history, placed.order, claims.seenAt) === undefined)
-      return { ...first, steps, order: placed.order };
-  }
-  return { ...first, steps };
-}
-
 type PartialDecision = Pick<Decision, "verdict" | "detail" | "violations" | "steps"> & Partial<Pick<Decision, "order">>;
 
 /** First uses all observations. If they contradict each other, uses only those that must be linearizable themselves. */
@@ -95,7 +71,7 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
   for (const facts of claims.facts.values()) if (facts.some((fact) => !fact.firm)) hints = true;
   let contradiction: Contradiction | undefined;
   for (const firmOnly of hints ? [false, true] : [true]) {
-    const placed = orderByRevision(history, claims, { firmOnly, fitsReads: false, stepsMax: stepsMax - steps });
+    const placed = orderByRevision(history, claims, { firmOnly, stepsMax: stepsMax - steps });
     steps += placed.steps;
     if (placed.type === "exhausted") {
       const where = `the search could not determine the write of revision ${placed.revision} within ${stepsMax} steps`;

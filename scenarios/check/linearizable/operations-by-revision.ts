@@ -31,12 +31,12 @@ export function gapsOf(history: CompactHistory, claims: RevisionClaims): (Op[] |
   return gaps;
 }
 
-/** Returns the serializable reads by the revision whose state they show. */
-export function readsOf(history: CompactHistory, claims: RevisionClaims): (Op[] | undefined)[] {
+/** Returns the serializable reads by the revision whose state they show, up to the revision `upTo`. */
+export function readsOf(history: CompactHistory, claims: RevisionClaims, upTo: number): (Op[] | undefined)[] {
   const reads: (Op[] | undefined)[] = new Array(claims.maxRevision + 1).fill(undefined);
   for (const read of staleReadsOf(history)) {
     const revision = stateOf(read);
-    if (revision <= claims.maxRevision) addAt(reads, revision, read);
+    if (revision <= Math.min(upTo, claims.maxRevision)) addAt(reads, revision, read);
   }
   return reads;
 }

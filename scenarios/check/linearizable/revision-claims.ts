@@ -7,6 +7,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history.ts";
 import { keyInterval } from "../operations/compile-history.ts";
 import { type CompactHistory, effects, never, type Op, type Step, type Watch } from "../operations/operations.ts";
+import { stateOf } from "../stale-reads.ts";
 
 /**
  * An observation of a revision without a known writers: the key got this key-value there (undefined: it was deleted).
@@ -54,6 +55,13 @@ export interface ClaimFault {
   readonly revision: number;
   readonly limit: number;
 }
+
+/** The last revision up to which the observations of the serializable reads, and of each watch, are used. */
+export interface Trust {
+  readonly readsUpTo: number;
+  readonly watchUpTo: (watch: Watch) => number;
+}
+const fullTrust: Trust = { readsUpTo: never, watchUpTo: () => never };
 
 export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFault {
   const { ops, startRevision } = history;
@@ -118,8 +126,9 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
     deadline[revision] = earliest;
   }
   const unclaimed = maxRevision - claimed;
-  const facts = unclaimed > 0 ? collectFacts(history, writers, maxRevision) : new Map<number, Fact[]>();
-  const scopes = unclaimed > 0 ? collectScopes(history, writers, maxRevision) : new Map<number, Scope[]>();
+  const facts = unclaimed > 0 ? collectFacts(history, { writers, maxRevision }, fullTrust) : new Map<number, Fact[]>();
+  const scopes =
+    unclaimed > 0 ? collectScopes(history, { writers, maxRevision }, fullTrust) : new Map<number, Scope[]>();
   return {
     maxRevision,
     writers: writers,
@@ -130,6 +139,11 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
     scopes,
     unclaimed,
   };
+}
+
+/** Returns the claims with only those facts and scopes that come from trusted observations. */
+export function trustedClaims(history: CompactHistory, claims: RevisionClaims, trust: Trust): RevisionClaims {
+  return { ...claims, facts: collectFacts(history, claims, trust), scopes: collectScopes(history, claims, trust) };
 }
 
 const claimFault = (
@@ -147,7 +161,9 @@ const claimFault = (
 
 export const isClaimFault = (value: RevisionClaims | ClaimFault): value is ClaimFault => "rule" in value;
 
-function collectFacts(history: CompactHistory, writers: Int32Array, maxRevision: number): Map<number, Fact[]> {
+type Writers = Pick<RevisionClaims, "writers" | "maxRevision">;
+
+function collectFacts(history: CompactHistory, { writers, maxRevision }: Writers, trust: Trust): Map<number, Fact[]> {
   const { startRevision } = history;
   const facts = new Map<number, Fact[]>();
   const add = (revision: number, key: string, fact: Omit<Fact, "key">): void => {
@@ -197,12 +213,15 @@ function collectFacts(history: CompactHistory, writers: Int32Array, maxRevision:
     }
   };
   for (const op of history.ops) {
-    if (op.answer !== undefined) learnAnswer(op.answer, op.step, op.role === "ordered", op);
+    const firm = op.role === "ordered";
+    if (op.answer !== undefined && (firm || stateOf(op) <= trust.readsUpTo)) learnAnswer(op.answer, op.step, firm, op);
   }
   for (const watch of history.watches) {
+    const upTo = trust.watchUpTo(watch);
     for (const { reply } of watch.replies) {
       for (const event of reply.events) {
         const { modRevision, key } = event.kv;
+        if (modRevision > upTo) continue;
         if (event.type === "put") learn(event.kv, false, watch);
         else if (writers[modRevision] === -1) {
           add(modRevision, key, { kv: undefined, firm: false, source: sourceText(watch) });
@@ -219,7 +238,7 @@ const sourceText = (seen: Op | Watch): string => ("open" in seen ? `watch ${seen
 /**
  * An event or a progress notification at a later revision also shows which changes a watch did not report before it.
  */
-function collectScopes(history: CompactHistory, writers: Int32Array, maxRevision: number): Map<number, Scope[]> {
+function collectScopes(history: CompactHistory, { writers, maxRevision }: Writers, trust: Trust): Map<number, Scope[]> {
   const scopes = new Map<number, Scope[]>();
   const unclaimed: number[] = [];
   for (let revision = history.startRevision + 1; revision <= maxRevision; revision++) {
@@ -244,6 +263,7 @@ function collectScopes(history: CompactHistory, writers: Int32Array, maxRevision
       }
     }
     if (start <= 0) continue;
+    covered = Math.min(covered, trust.watchUpTo(watch));
     for (let at = firstAtLeast(unclaimed, start); at < unclaimed.length; at++) {
       const revision = unclaimed[at] as number;
       if (revision > covered) break;

@@ -27,6 +27,7 @@ import { ReplayStore } from "./replay-store.ts";
 import type { Fact, RevisionClaims, Scope } from "./revision-claims.ts";
 import { UnknownWrites } from "./unknown-writes.ts";
 import type { Order } from "./verify-order.ts";
+import type { Agreement } from "./watch-observation.ts";
 
 export interface Contradiction {
   readonly rule: "real-time" | "wrong-answer" | "wrong-revision" | "revision-without-author" | "seen-too-early";
@@ -55,8 +56,13 @@ const noPriority: PlacementPriority = { priority: 0, due: openEnd };
 interface PlacingOptions {
   /** Use only answers that must be linearizable themselves. */
   readonly firmOnly: boolean;
-  /** Serializable reads must return the state at their revision. */
-  readonly fitsReads: boolean;
+  /** Observations that the order must also agree with. */
+  readonly observed?: {
+    /** Serializable reads up to this revision must return the state at their revision. */
+    readonly readsUpTo: number;
+    /** Compares the watches with the revision that the store has just written. `op` is undefined for an expiry. */
+    readonly compareWatches: (store: ReplayStore, op: Op | undefined) => Agreement;
+  };
   readonly stepsMax: number;
 }
 
@@ -69,6 +75,7 @@ class Placer {
   readonly #claims: RevisionClaims;
   readonly #firmOnly: boolean;
   readonly #stepsMax: number;
+  readonly #observed: PlacingOptions["observed"];
   readonly #store: ReplayStore;
   readonly #used: Uint8Array;
   readonly #entries: number[] = [];
@@ -106,11 +113,13 @@ class Placer {
     this.#claims = claims;
     this.#firmOnly = options.firmOnly;
     this.#stepsMax = options.stepsMax;
-    this.#store = new ReplayStore(history, { keepPast: history.readsPast || options.fitsReads, keepTrail: true });
+    const { observed } = options;
+    this.#observed = observed;
+    this.#store = new ReplayStore(history, { keepPast: history.readsPast || observed !== undefined, keepTrail: true });
     this.#store.explaining = true;
     this.#used = new Uint8Array(history.ops.length);
     this.#gaps = gapsOf(history, claims);
-    this.#reads = options.fitsReads ? readsOf(history, claims) : [];
+    this.#reads = observed === undefined ? [] : readsOf(history, claims, observed.readsUpTo);
     const open = history.ops.filter((op) => op.role === "ordered" && op.outcome === "unknown");
     this.#unknown = new UnknownWrites(open.filter((op) => mayWrite(op.step)));
     this.#grants = open.filter((op) => op.step.kind === "grant" && op.step.lease !== "0");
@@ -206,7 +215,7 @@ class Placer {
     this.#resetExcluded();
     this.#expiries.push(candidate.lease);
     this.#entries.push(-this.#expiries.length);
-    return this.#seenInTime(revision);
+    return this.#checkWrite(undefined, revision);
   }
 
   /** @returns the cause of the failure, see backjumping.ts */
@@ -237,7 +246,18 @@ class Placer {
     this.#used[op.index] = 1;
     this.#entries.push(op.index);
     if (op.answer === undefined) this.#resetExcluded();
-    return this.#store.revision === from ? noFailure : this.#seenInTime(revision);
+    return this.#store.revision === from ? noFailure : this.#checkWrite(op, revision);
+  }
+
+  /** Compares the revision that was just written with its observations. Returns the cause of the failure. */
+  #checkWrite(op: Op | undefined, revision: number): number {
+    const failure = this.#seenInTime(revision);
+    if (failure !== noFailure || this.#observed === undefined) return failure;
+    const agreement = this.#observed.compareWatches(this.#store, op);
+    if (agreement === "agrees") return noFailure;
+    this.#failed({ rule: "wrong-answer", revision, op, other: undefined });
+    if (agreement === "differs in every order") return this.#certain();
+    return op !== undefined && this.#fixed(op) ? this.#choices.groupOf(op) : anyChoice;
   }
 
   /** @returns the cause of the failure */
@@ -454,6 +474,8 @@ class Placer {
   #fitsFacts(facts: readonly Fact[]): boolean {
     return facts.every((fact) => {
       if (fact.key < 0 || !this.#store.changed.includes(fact.key)) return false;
+      // A transaction can change a key twice. A watch reports both changes, but the store shows only the last one.
+      if (!fact.firm && this.#store.changed.indexOf(fact.key) < this.#store.changed.lastIndexOf(fact.key)) return true;
       const record = this.#store.record(fact.key);
       return record === undefined || fact.kv === undefined
         ? record === fact.kv
