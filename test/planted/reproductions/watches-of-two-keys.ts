@@ -1,0 +1,24 @@
+/*
+ * Two watches of different keys are far behind at the same revision. Each receives the events of its own key.
+ */
+import { expect } from "vitest";
+import { streamIdOf } from "../../../core/ids.ts";
+import { WatchHub } from "../../../core/watch/hub.ts";
+import { TestMachine } from "../../kit/member-kit.ts";
+import { putOf, watchFrom } from "../../kit/requests.ts";
+
+export function reproduce(): void {
+  const member = new TestMachine({ watchRevisionsPerReplyMax: 4 });
+  for (const key of "abcdefgh") member.answer(putOf(key));
+  const seen: number[] = [];
+  const hub = new WatchHub({
+    source: member.machine.store,
+    config: member.config,
+    emit: (_id, { events }) => seen.push(...events.map(({ keyValue }) => keyValue.modRevision)),
+  });
+  const stream = streamIdOf(1);
+  hub.open(stream);
+  for (const key of "ab") hub.request(stream, watchFrom(key, undefined, 2));
+  hub.tick(1_000);
+  expect(seen).toEqual([2, 3]);
+}
