@@ -59,3 +59,4 @@ export { readLog } from "./storage/log-reader.ts";
 export type { DoubtfulBytes } from "./storage/log-store.ts";
 export { frameEnd } from "./storage/record.ts";
 export { installedAtName } from "./storage/snapshot.ts";
+export { withFields } from "./with-fields.ts";

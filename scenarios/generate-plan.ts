@@ -2,7 +2,7 @@
  * Generates a plan from a scenario and a seed. Every random decision of a run is made here, before the run starts. Each
  * decision uses a random stream with a name of its own, so a new one does not change the others.
  */
-import { defaultMemberConfig, type MemberConfig, type Random } from "../core/index.ts";
+import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../core/index.ts";
 import type { LinkParameters } from "./faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "./plan.ts";
 import { between, oneOf, someOf, withProbability } from "./random-values.ts";
@@ -21,7 +21,7 @@ export function generatePlan(
   const { seed, world } = options;
   const root = options.random.fork(`plan/${definition.name}`);
   const short = world === "sim" ? definition.shortRun?.(root.fork("short")) : undefined;
-  const scenario: Scenario = { ...definition, ...short };
+  const scenario = withFields(definition, short ?? {});
   const voters = countOf(scenario.cluster.voters, root.fork("voters"), world);
   const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), world));
   const members = names.slice(0, voters);
@@ -30,9 +30,20 @@ export function generatePlan(
   const link = scenario.link ?? generateLink(root.fork("link"), world);
   const safetyMs = short?.safetyMs ?? lengthOf(scenario, root.fork("duration"), world);
   const callsUntilMs = safetyMs + progressBoundMs;
-  const context = { world, members, spares, config, link, safetyMs, callsUntilMs, isShort: short !== undefined };
-  const workload = scenario.workload({ ...context, random: root.fork("workload") });
-  const faults = faultsOf(scenario, { ...context, random: root.fork("faults") });
+  const isShort = short !== undefined;
+  const contextOf = (random: Random): GenerationContext => ({
+    world,
+    members,
+    spares,
+    config,
+    link,
+    safetyMs,
+    callsUntilMs,
+    isShort,
+    random,
+  });
+  const workload = scenario.workload(contextOf(root.fork("workload")));
+  const faults = faultsOf(scenario, contextOf(root.fork("faults")));
   const core = generateCore(scenario, root.fork("core"), { members, faults });
   const overrides = overridesOf(config);
   return {
@@ -42,7 +53,7 @@ export function generatePlan(
     seed,
     members: names.map((name) => {
       const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, world });
-      return spares.includes(name) ? { ...member, joins: true } : member;
+      return spares.includes(name) ? withFields(member, { joins: true }) : member;
     }),
     link,
     syncMs: generateSync(root.fork("sync"), world),
@@ -83,8 +94,8 @@ function generateConfig(scenario: Scenario, random: Random, world: World): Membe
   const chosen = typeof own === "function" ? own(random.fork("own"), world) : own;
   const config = { ...defaultMemberConfig, ...generated, ...chosen };
   // etcd's rule: 5 s plus two election timeouts.
-  const requestTimeoutMs = chosen?.requestTimeoutMs ?? 5_000 + 2 * config.tickMs * config.electionTicks;
-  return { ...config, requestTimeoutMs };
+  config.requestTimeoutMs = chosen?.requestTimeoutMs ?? 5_000 + 2 * config.tickMs * config.electionTicks;
+  return config;
 }
 
 function generateMember(

@@ -67,7 +67,7 @@ export class Operator {
 
   /** Disarms NOSPACE alarms for some seconds. */
   disarm(): void {
-    this.#alarms.begin(this.#nowMs);
+    this.#alarms.begin(this.#nowMs());
   }
 
   /** Whether the removal of that member was ever requested. */
@@ -93,11 +93,11 @@ export class Operator {
       this.#forget(call);
       call.session.answered(call.callId, { type: "connectionLost" });
     }
-    for (const output of this.#alarms.wake(this.#nowMs)) this.#carryOut(this.#alarms, output);
+    for (const output of this.#alarms.wake(this.#nowMs())) this.#carryOut(this.#alarms, output);
     this.#reportConnections();
     // A change that ends is removed from the list.
     for (const entry of [...this.#changes]) this.#wakeChange(entry);
-    if (this.#nowMs >= this.#world.plan.phases.safetyMs) this.#startUnconfirmed();
+    if (this.#nowMs() >= this.#world.plan.phases.safetyMs) this.#startUnconfirmed();
   }
 
   /**
@@ -109,14 +109,14 @@ export class Operator {
     for (const host of hosts) {
       if (host.hasJoined || !hosts.some(({ member }) => member?.raft.configuration.voters.includes(host.memberId)))
         continue;
-      const sinceMs = this.#listedSinceMs.get(host) ?? this.#nowMs;
+      const sinceMs = this.#listedSinceMs.get(host) ?? this.#nowMs();
       this.#listedSinceMs.set(host, sinceMs);
-      if (this.#nowMs - sinceMs >= unconfirmedMsMax) host.join();
+      if (this.#nowMs() - sinceMs >= unconfirmedMsMax) host.join();
     }
   }
 
   #wakeChange({ change, session }: { readonly change: MemberChange; readonly session: OperatorSession }): void {
-    for (const output of session.wake(this.#nowMs)) {
+    for (const output of session.wake(this.#nowMs())) {
       if (output.type === "finished") this.#finish(change, session, output);
       else {
         if (output.type === "call" && output.request.type !== "memberList") {
@@ -167,7 +167,7 @@ export class Operator {
     this.#changes = this.#changes.filter((other) => other.session !== session);
     this.#recorder.record({
       type: "fault",
-      atMs: Math.floor(this.#nowMs),
+      atMs: Math.floor(this.#nowMs()),
       fault: change.fault,
       members: namesOf(change),
       result: problem ? "skipped" : "done",
@@ -219,7 +219,7 @@ export class Operator {
     return this.#world.hosts.filter(({ name }) => names.includes(name));
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return this.#world.timeUs / 1_000;
   }
 }

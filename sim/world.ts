@@ -136,7 +136,7 @@ export class World implements HostWorld<MemberHost> {
 
   /** Ends the fault phase now instead of at its planned time: the cluster is healed and must accept writes again. */
   endFaults(): void {
-    this.#carryOut(this.#phases.endFaults(this.#nowMs));
+    this.#carryOut(this.#phases.endFaults(this.#nowMs()));
   }
 
   /** Makes a fault now; it need not be part of the plan. @param salt see {@link Faults.make} */
@@ -221,7 +221,7 @@ export class World implements HostWorld<MemberHost> {
   }
 
   roleChanged(host: MemberHost, role: Role, term: number): void {
-    this.recorder.record({ type: "role", atMs: this.#nowMs, member: host.name, role, term });
+    this.recorder.record({ type: "role", atMs: this.#nowMs(), member: host.name, role, term });
   }
 
   alarmsChanged(host: MemberHost, records: readonly AlarmRecord[]): void {
@@ -229,11 +229,11 @@ export class World implements HostWorld<MemberHost> {
       const member = this.hosts.find((other) => other.memberId === memberId)?.name ?? "";
       return alarm === "none" ? [] : [{ member, alarm }];
     });
-    this.recorder.record({ type: "alarms", atMs: this.#nowMs, member: host.name, alarms });
+    this.recorder.record({ type: "alarms", atMs: this.#nowMs(), member: host.name, alarms });
   }
 
   compactedByItself(host: MemberHost, revision: number, retention: Retention): void {
-    this.recorder.record({ type: "autoCompaction", atMs: this.#nowMs, member: host.name, revision, retention });
+    this.recorder.record({ type: "autoCompaction", atMs: this.#nowMs(), member: host.name, revision, retention });
   }
 
   stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[]): void {
@@ -245,14 +245,14 @@ export class World implements HostWorld<MemberHost> {
   processStarted(host: MemberHost): void {
     if (this.checksInvariants) this.#rules.processStarted(host);
     const detail = `process ${host.processNumber}`;
-    this.recorder.record({ type: "life", atMs: this.#nowMs, member: host.name, event: "started", detail });
+    this.recorder.record({ type: "life", atMs: this.#nowMs(), member: host.name, event: "started", detail });
   }
 
   processEnded(host: MemberHost, detail: string): void {
     this.invariants.ended(host.slot);
     this.links.processEnded(host);
-    this.recorder.record({ type: "life", atMs: this.#nowMs, member: host.name, event: "ended", detail });
-    this.recorder.record({ type: "role", atMs: this.#nowMs, member: host.name, role: "down", term: 0 });
+    this.recorder.record({ type: "life", atMs: this.#nowMs(), member: host.name, event: "ended", detail });
+    this.recorder.record({ type: "role", atMs: this.#nowMs(), member: host.name, role: "down", term: 0 });
   }
 
   memberFailed(host: MemberHost, rule: string, reason: string): void {
@@ -266,7 +266,7 @@ export class World implements HostWorld<MemberHost> {
 
   finalFinished(missing: readonly string[]): void {
     this.missing = missing;
-    this.#carryOut(this.#phases.finalDone(this.#nowMs));
+    this.#carryOut(this.#phases.finalDone(this.#nowMs()));
   }
 
   // ---- events --------------------------------------------------------------------------------------------------
@@ -289,7 +289,7 @@ export class World implements HostWorld<MemberHost> {
       case kinds.phases:
         if (event.number === operatorNumber) this.#wakeOperator();
         else if (typeof event.payload === "function") event.payload();
-        else this.#carryOut(this.#phases.wake(this.#nowMs));
+        else this.#carryOut(this.#phases.wake(this.#nowMs()));
         return;
     }
     const host = this.hosts[event.slot];
@@ -466,7 +466,7 @@ export class World implements HostWorld<MemberHost> {
     }
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return Math.floor(this.timeUs / 1_000);
   }
 }

@@ -9,11 +9,13 @@
  * `cluster`, key `joint`, JSON of hex ids; absent when not joint.
  * Source: Raft thesis §4.3. etcd's API has no such call.
  */
+
 import { assert } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "../bytes.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
 import type { MemberRecord } from "../request.ts";
+import { withFields } from "../with-fields.ts";
 import type { ReconfigureCommand } from "./command.ts";
 
 /**
@@ -56,10 +58,12 @@ export function afterChange(
   change: ReconfigureCommand,
 ): { readonly records: readonly MemberRecord[]; readonly leaving: readonly MemberId[] } {
   const stay = known.map((record): MemberRecord => {
-    if (change.promote.includes(record.memberId)) return { ...record, isLearner: false };
-    return change.demote.includes(record.memberId) ? { ...record, isLearner: true, wasVoter: true } : record;
+    if (change.promote.includes(record.memberId)) return withFields(record, { isLearner: false });
+    return change.demote.includes(record.memberId) ? withFields(record, { isLearner: true, wasVoter: true }) : record;
   });
-  const come = change.add.map((one): MemberRecord => ({ ...one, name: "", clientUrls: [] }));
+  const come = change.add.map(
+    ({ memberId, peerUrls, isLearner }): MemberRecord => ({ memberId, name: "", peerUrls, clientUrls: [], isLearner }),
+  );
   const records = [...stay, ...come].sort((a, b) => compareIds(a.memberId, b.memberId));
   return { records, leaving: [...change.remove].sort(compareIds) };
 }

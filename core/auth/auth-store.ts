@@ -17,6 +17,7 @@ import { crc32c } from "../crc32c.ts";
 import type { RefusalName } from "../errors.ts";
 import type { Backend, Bucket } from "../ports.ts";
 import type { AuthAnswer, KeyRange, Permission } from "../request.ts";
+import { withFields } from "../with-fields.ts";
 import type { AuthChange } from "./change.ts";
 import { decodeRole, decodeUser, encodeRole, encodeUser, type Role, type User } from "./record.ts";
 import { allRights, type Interval, intervalOf, Rights, type UserRights } from "./rights.ts";
@@ -235,7 +236,12 @@ export class AuthStore {
         this.tokens.clear();
         return true;
       case "userAdd":
-        this.#storeUser({ ...change, roles: [] });
+        this.#storeUser({
+          name: change.name,
+          passwordHash: change.passwordHash,
+          noPassword: change.noPassword,
+          roles: [],
+        });
         return true;
       case "userDelete":
         this.#users.delete(change.name);
@@ -244,14 +250,14 @@ export class AuthStore {
         return true;
       case "userChangePassword": {
         const user = this.#knownUser(change.name);
-        this.#storeUser({ ...user, passwordHash: user.noPassword ? "" : change.passwordHash });
+        this.#storeUser(withFields(user, { passwordHash: user.noPassword ? "" : change.passwordHash }));
         this.tokens.dropUser(change.name);
         return true;
       }
       case "userGrantRole": {
         const user = this.#knownUser(change.name);
         if (user.roles.includes(change.role)) return false;
-        this.#storeUser({ ...user, roles: [...user.roles, change.role].sort(compareNames) });
+        this.#storeUser(withFields(user, { roles: [...user.roles, change.role].sort(compareNames) }));
         return true;
       }
       case "userRevokeRole":
@@ -302,12 +308,12 @@ export class AuthStore {
   }
 
   #takeRole(user: User, role: string): void {
-    this.#storeUser({ ...user, roles: user.roles.filter((other) => other !== role) });
+    this.#storeUser(withFields(user, { roles: user.roles.filter((other) => other !== role) }));
   }
 
-  #storeUser({ name, passwordHash, noPassword, roles }: User): void {
+  #storeUser(user: User): void {
+    const { name } = user;
     assert(name !== "", "a stored user has a name");
-    const user: User = { name, passwordHash, noPassword, roles };
     this.#users.set(name, user);
     this.#backend.put("authUsers", utf8Encode(name), encodeUser(user));
   }

@@ -6,7 +6,8 @@
 import { textBetween } from "../bytes.ts";
 import { KeyIndex } from "./key-index.ts";
 
-const slotsAtFirst = 128;
+/** V8 allocates up to 64 bytes inside its heap, which is much faster. */
+const slotsAtFirst = 8;
 
 export class KeyTable {
   readonly #keys: KeyIndex[] = [];

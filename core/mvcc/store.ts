@@ -501,8 +501,8 @@ export class Store implements HistorySource {
 
   /** Runs one bounded step of the current compaction, unless the pause after the previous step has not ended. */
   tick(): void {
-    reached("mvcc/compaction-waited-for-read", this.#compaction.isPending && this.#isHeld);
-    if (!this.#compaction.isPending || this.#isHeld) return;
+    reached("mvcc/compaction-waited-for-read", this.#compaction.isPending && this.#isHeld());
+    if (!this.#compaction.isPending || this.#isHeld()) return;
     this.#ticksToPiece -= 1;
     if (this.#ticksToPiece > 0) return;
     this.#ticksToPiece = this.#piecePlan.everyTicks;
@@ -512,7 +512,7 @@ export class Store implements HistorySource {
   // ---- helpers -------------------------------------------------------------------------------------------------
 
   /** Whether a read still needs entries that the pending compaction removes. */
-  get #isHeld(): boolean {
+  #isHeld(): boolean {
     for (const { revision } of this.#holds) if (revision < this.#compacted) return true;
     return false;
   }

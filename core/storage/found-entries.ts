@@ -26,7 +26,7 @@ const nothing: Piece = { bytes: new Uint8Array(0), from: 0 };
 export class EntryPlaces {
   readonly #segments: Uint8Array[] = [];
   /** Two numbers for each entry: the segment, and the offset in it. Both ascend. */
-  #places = new Uint32Array(64);
+  #places = new Uint32Array(16);
   #length = 0;
 
   get length(): number {

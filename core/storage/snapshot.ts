@@ -118,7 +118,7 @@ export class SnapshotOutbox {
     if (message.nextChunk > transfer.nextChunk) return [];
     if (message.nextChunk <= transfer.acknowledged) {
       // A late reply can say the same. It is believed only after a silence that made this member repeat chunks.
-      if (message.nextChunk === 0 && transfer.acknowledged > 0 && transfer.idleTicks >= this.#resendTicks) {
+      if (message.nextChunk === 0 && transfer.acknowledged > 0 && transfer.idleTicks >= this.#resendTicks()) {
         reached("snapshot/receiver-lost-chunks");
         transfer.receiverLostAll = true;
       }
@@ -141,7 +141,7 @@ export class SnapshotOutbox {
       const timeouts = transfer.window.length === 0 ? installTimeouts : giveUpTimeouts;
       const spent = transfer.idleTicks >= timeouts * this.#config.electionTicks;
       if (spent || transfer.receiverLostAll || transfer.term !== term) aborted.push(transfer.to);
-      else if (transfer.idleTicks % this.#resendTicks === 0) {
+      else if (transfer.idleTicks % this.#resendTicks() === 0) {
         reached("snapshot/chunks-repeated", transfer.window.length > 0);
         reached("snapshot/install-unconfirmed", transfer.window.length === 0);
         if (transfer.window.length > 0) messages.push(...transfer.window);
@@ -167,7 +167,7 @@ export class SnapshotOutbox {
     while (this.#transfers.length > 0) this.#drop((this.#transfers[0] as Transfer).to, "failed");
   }
 
-  get #resendTicks(): number {
+  #resendTicks(): number {
     return Math.max(1, this.#config.electionTicks >> 1);
   }
 

@@ -108,7 +108,7 @@ export class HistoryParts<Stream> {
     const { watchRevisionsPerReplyMax, keysPerStepMax } = this.#bounds;
     // A large revision takes a reply of its own. If it were smaller than a full reply, a watch might never catch up.
     const changesMax = Math.max(keysPerStepMax, watchRevisionsPerReplyMax);
-    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax, changesMax);
+    const read = this.#source.changesFrom(from, watchRevisionsPerReplyMax, this.#bytesMax(), changesMax);
     if (read.next === from) {
       this.#largeRevision = from;
       return undefined;
@@ -126,13 +126,13 @@ export class HistoryParts<Stream> {
     const { next, range } = watcher;
     if (watcher.isWide || this.#source.currentRevision - next < watchRevisionsPerReplyMax) return undefined;
     const keys = range.singleKey ? { from: range.from, to: `${range.from}\0` } : range;
-    const read = this.#source.changesOf(keys, next, watchRevisionsPerReplyMax, this.#bytesMax);
+    const read = this.#source.changesOf(keys, next, watchRevisionsPerReplyMax, this.#bytesMax());
     if (read !== undefined) return new HistoryPart(this.#source, next, read);
     watcher.isWide = true;
     return undefined;
   }
 
-  get #bytesMax(): number {
+  #bytesMax(): number {
     const { watchBytesPerReplyMax, watchStreamBytesMax } = this.#bounds;
     return Math.min(watchBytesPerReplyMax, watchStreamBytesMax);
   }

@@ -386,7 +386,7 @@ export class WatchHub {
   #catchUp(round: readonly Watcher<WatchStream>[], from: number): number {
     let searching: Watcher<WatchStream>[] = [];
     const position = this.#serveEach(round, from, searching);
-    while (searching.length > 0 && !this.#isSendLimitReached && !this.#isSearchLimitReached) {
+    while (searching.length > 0 && !this.#isSendLimitReached() && !this.#isSearchLimitReached()) {
       const turn = searching;
       searching = [];
       this.#serveEach(turn, 0, searching);
@@ -401,13 +401,13 @@ export class WatchHub {
   #serveEach(round: readonly Watcher<WatchStream>[], from: number, searching: Watcher<WatchStream>[]): number {
     const parts = new HistoryParts<WatchStream>(this.#source, this.#config);
     for (let position = from; position < round.length; position++) {
-      reached("watch/catch-up-limit-reached", this.#isSendLimitReached);
-      if (this.#isSendLimitReached) return position;
+      reached("watch/catch-up-limit-reached", this.#isSendLimitReached());
+      if (this.#isSendLimitReached()) return position;
       const watcher = at(round, position);
       // The watch may have been served in another way since the round began.
       if (watcher.state !== "behind" || !this.#replies.hasRoom(watcher.stream)) continue;
       // This limit delays only watches that found nothing in their last part of history.
-      if (watcher.isSearching && this.#isSearchLimitReached) continue;
+      if (watcher.isSearching && this.#isSearchLimitReached()) continue;
       if (watcher.next < this.#source.compactRevision) {
         this.#cancelCompacted(watcher);
         continue;
@@ -465,11 +465,11 @@ export class WatchHub {
   }
 
   /** Within the present interval. */
-  get #isSendLimitReached(): boolean {
+  #isSendLimitReached(): boolean {
     return this.#sentBytes >= this.#config.watchBytesPerCatchUpMax;
   }
 
-  get #isSearchLimitReached(): boolean {
+  #isSearchLimitReached(): boolean {
     const { watchBytesPerCatchUpMax, watchVainReadsPerCatchUpMax } = this.#config;
     return this.#unwantedBytes >= watchBytesPerCatchUpMax || this.#unwantedChanges >= watchVainReadsPerCatchUpMax;
   }

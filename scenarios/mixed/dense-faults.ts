@@ -3,7 +3,7 @@
  * election timeout. Episodes follow one another, so the cluster still commits entries between them. In half of the
  * runs a second, sparser sequence overlaps the first.
  */
-import { defaultMemberConfig, type Random } from "../../core/index.ts";
+import { defaultMemberConfig, type Random, withFields } from "../../core/index.ts";
 import type { CriticalMoment, PlannedFault } from "../faults.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../scenario.ts";
@@ -31,7 +31,7 @@ export function denseFaults(context: GenerationContext, options: DenseOptions): 
     ...options.classes,
   ];
   const electionMs = electionMsOf(context);
-  const episodeContext = { ...context, random, members: [...context.members, ...context.spares] };
+  const episodeContext = withFields(context, { random, members: [...context.members, ...context.spares] });
   const faults: PlannedFault[] = [];
   const addSequence = (firstMs: number, quietMsMax: number): void => {
     for (let fromMs = firstMs; fromMs < context.safetyMs; ) {

@@ -4,7 +4,7 @@
  * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
  */
-import type { MemberConfig, Random } from "../../core/index.ts";
+import { type MemberConfig, type Random, withFields } from "../../core/index.ts";
 import { withVisiblePauses } from "../clock/visible-pauses.ts";
 import type { PlannedFault } from "../faults.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
@@ -48,7 +48,7 @@ function workloadOf(topics: readonly Topic[], random: Random): Workload {
   // Most clients stay with their member, so that it gets requests while it is isolated and right after a restart.
   return (context) => {
     const { clients, watches } = workload(context);
-    return { clients: clients.map((client) => ({ ...client, failover: client.client <= 2 })), watches };
+    return { clients: clients.map((client) => withFields(client, { failover: client.client <= 2 })), watches };
   };
 }
 

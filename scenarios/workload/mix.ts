@@ -3,6 +3,7 @@
  * and weights others more. A bug that needs many deletes, for example, is rare in an even mix.
  */
 
+import { withFields } from "../../core/index.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../plan.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Workload } from "../scenario.ts";
@@ -50,7 +51,7 @@ export const mix =
 function generateSources(random: GenerationContext["random"], sources: readonly OperationSource[]): OperationSource[] {
   return sources
     .filter((_, position) => position === 0 || withProbability(random, 80))
-    .map((source) => ({ ...source, weight: source.weight * oneOf(random, [1, 1, 2, 4]) }));
+    .map((source) => withFields(source, { weight: source.weight * oneOf(random, [1, 1, 2, 4]) }));
 }
 
 function generateClient(
@@ -97,7 +98,9 @@ function generateCalls(
 
 /** A short run has few revisions, so its reads and compactions go less far back. */
 export const withinShortHistory = (operation: PlannedOperation): PlannedOperation =>
-  "revisionBack" in operation ? { ...operation, revisionBack: Math.floor(operation.revisionBack / 10) } : operation;
+  "revisionBack" in operation
+    ? withFields(operation, { revisionBack: Math.floor(operation.revisionBack / 10) })
+    : operation;
 
 /** Returns the position of the weight that contains this point of the sum of all weights. */
 function positionOf(weights: readonly number[], point: number): number {

@@ -38,7 +38,7 @@ function randomOptions(random: CallContext["random"]): RangeOptions {
         sortTarget: oneOf(random, ["key", "version", "create", "mod", "value"]),
       }
     : undefined;
-  return { ...limit, ...only, ...sorted };
+  return Object.assign({}, limit, only, sorted);
 }
 
 function randomRange(

@@ -3,6 +3,7 @@
  * others watch one key or a range, with filters, late starts or slow reading.
  */
 
+import { withFields } from "../../core/index.ts";
 import type { PlannedWatch } from "../plan.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../scenario.ts";
@@ -84,5 +85,5 @@ function partialWatch(
   // reply.
   const hearsOtherwise = planned.progressNotify || planned.progressRequestMs > 0;
   const asksAtOnce = !hearsOtherwise && withProbability(context.random.fork(`watch/asks/${options.number}`), 50);
-  return asksAtOnce ? { ...planned, asksAtOnce } : planned;
+  return asksAtOnce ? withFields(planned, { asksAtOnce }) : planned;
 }

@@ -51,37 +51,37 @@ export class PlannedSessions {
   }
 
   start(): void {
-    for (const caller of this.#sessions.keys()) this.#wakeAt(caller, this.#nowMs);
+    for (const caller of this.#sessions.keys()) this.#wakeAt(caller, this.#nowMs());
   }
 
   /** Starts a client that is not part of the plan. */
   startClient(client: PlannedClient): void {
-    this.#wakeAt(this.#addClient(client), this.#nowMs);
+    this.#wakeAt(this.#addClient(client), this.#nowMs());
   }
 
   beginFinal(): void {
     const isAsked = (slot: number): boolean => this.#world.hosts[slot]?.servesClients ?? false;
     const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
     const session = new FinalSession(options);
-    this.#wakeAt(this.#add(0, { kind: "final", requireLeader: false, session }), this.#nowMs);
+    this.#wakeAt(this.#add(0, { kind: "final", requireLeader: false, session }), this.#nowMs());
   }
 
   /** Clients make no new calls, and slow watchers read everything at once. */
   stopClients(): void {
     for (const [caller, { kind, session }] of this.#sessions) {
-      if (kind === "client") this.#carryOut(caller, session.step({ type: "stop", nowMs: this.#nowMs }));
-      else if (kind === "watch") this.#carryOut(caller, session.step({ type: "hurry", nowMs: this.#nowMs }));
+      if (kind === "client") this.#carryOut(caller, session.step({ type: "stop", nowMs: this.#nowMs() }));
+      else if (kind === "watch") this.#carryOut(caller, session.step({ type: "hurry", nowMs: this.#nowMs() }));
     }
   }
 
   closeWatches(): void {
     for (const [caller, { kind, session }] of this.#sessions) {
-      if (kind === "watch") this.#carryOut(caller, session.step({ type: "close", nowMs: this.#nowMs }));
+      if (kind === "watch") this.#carryOut(caller, session.step({ type: "close", nowMs: this.#nowMs() }));
     }
   }
 
   wake(caller: CallerId): void {
-    this.#step(caller, { type: "wake", nowMs: this.#nowMs });
+    this.#step(caller, { type: "wake", nowMs: this.#nowMs() });
   }
 
   #addClient(client: PlannedClient): CallerId {
@@ -97,7 +97,7 @@ export class PlannedSessions {
   }
 
   #inputOf(result: Result): ClientInput | WatchInput {
-    const nowMs = this.#nowMs;
+    const nowMs = this.#nowMs();
     switch (result.type) {
       case "watchReply":
         return { type: "reply", nowMs, watch: result.watch, reply: result.reply };
@@ -174,7 +174,7 @@ export class PlannedSessions {
     this.#world.schedule.add(atUs, order, kinds.sessionWake, caller, 0, 0, undefined);
   }
 
-  get #nowMs(): number {
+  #nowMs(): number {
     return Math.floor(this.#world.timeUs / 1_000);
   }
 }

@@ -78,14 +78,14 @@ export class LeaderDuties {
     }
   }
 
-  get #electionMs(): number {
+  #electionMs(): number {
     return this.#watched.config.electionTicks * this.#watched.config.tickMs;
   }
 
   #alarm(): Duty[] {
     if (!this.#isDiskFull || this.#watched.member.alarms.length > 0) return [];
     return [
-      { rule: "alarm-overdue", text: "raise the NOSPACE alarm for its full disk", limitMs: 2 * this.#electionMs },
+      { rule: "alarm-overdue", text: "raise the NOSPACE alarm for its full disk", limitMs: 2 * this.#electionMs() },
     ];
   }
 
@@ -100,7 +100,7 @@ export class LeaderDuties {
     this.#silentTicks = ready.some((progress) => progress?.recentActive) ? 0 : this.#silentTicks + 1;
     if (ready.length === 0 || this.#silentTicks > 1) return [];
     const text = `add a learner that has caught up to the voters ${voters.join(", ")}`;
-    return [{ rule: "promotion-overdue", text, limitMs: 3 * this.#electionMs }];
+    return [{ rule: "promotion-overdue", text, limitMs: 3 * this.#electionMs() }];
   }
 
   #version(): readonly Duty[] {
@@ -137,7 +137,7 @@ export class LeaderDuties {
     const stored = wasRenewed ? [] : entriesOf(backend, "lease");
     if (stored.length > Math.min(leasesMax, config.leaseCheckpointsPerCheckMax, config.leaseRevokesPerCheckMax))
       return [];
-    const limitMs = 1_000 + this.#electionMs + 2 * (config.leaseCheckpointMs + config.leaseCheckMs);
+    const limitMs = 1_000 + this.#electionMs() + 2 * (config.leaseCheckpointMs + config.leaseCheckMs);
     return stored.flatMap(([, value]) => {
       const { leaseId, ttlSeconds, remainingTtlSeconds } = decodeLease(value);
       const seconds = remainingTtlSeconds > 0 ? remainingTtlSeconds : ttlSeconds;

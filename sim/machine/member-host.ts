@@ -15,6 +15,7 @@ import {
   type Output,
   unreachable,
   type WriteId,
+  withFields,
   writeIdOf,
 } from "../../core/index.ts";
 import { SimClock } from "../clock.ts";
@@ -23,7 +24,7 @@ import { combine32, remainder } from "../random.ts";
 import type { ScheduledEvent } from "../schedule.ts";
 import { HostDisk } from "./host-disk.ts";
 import type { HostOptions, HostWorld, SimMember } from "./host-world.ts";
-import type { PasswordResult } from "./passwords.ts";
+import { inputOf, type PasswordResult } from "./passwords.ts";
 
 /** A crash that happens after a number of outputs. */
 interface ArmedCrash {
@@ -309,7 +310,7 @@ export class MemberHost {
         if (!this.hold(event)) this.#hear(kind, writeIdOf(number));
         return;
       case kinds.passwordDone:
-        if (!this.hold(event)) this.step({ ...(event.payload as PasswordResult), nowMs: this.nowMs });
+        if (!this.hold(event)) this.step(inputOf(event.payload as PasswordResult, this.nowMs));
         return;
       case kinds.crashDeadline:
         this.settleCrash();
@@ -454,8 +455,8 @@ export class MemberHost {
 
   #identity(): MemberStart["identity"] {
     const { name, memberId, clusterId } = this.#options;
-    const identity = { name, memberId, clusterId, clientUrls: [`http://${name}:2379`] };
-    return this.version === undefined ? identity : { ...identity, version: this.version };
+    const identity: MemberStart["identity"] = { name, memberId, clusterId, clientUrls: [`http://${name}:2379`] };
+    return this.version === undefined ? identity : withFields(identity, { version: this.version });
   }
 
   #guard<Result>(body: () => Result): Result | undefined {

@@ -11,6 +11,11 @@ export type PasswordResult =
   | Omit<Extract<Input, { readonly type: "passwordHashed" }>, "nowMs">
   | Omit<Extract<Input, { readonly type: "passwordChecked" }>, "nowMs">;
 
+export const inputOf = (result: PasswordResult, nowMs: number): Input =>
+  result.type === "passwordHashed"
+    ? { type: result.type, nowMs, requestId: result.requestId, hash: result.hash }
+    : { type: result.type, nowMs, requestId: result.requestId, matches: result.matches };
+
 /** Shortest duration of a hash, and how much longer it may take, in microseconds, as with bcrypt. */
 const workUs = { least: 40_000, spread: 60_000 };
 

@@ -78,18 +78,18 @@ export class StoreMember implements MemberView {
   }
 
   get isBusy(): boolean {
-    return this.#hasNewEntries || this.#applier.isBusy || this.#isReading || this.streams.isBusy;
+    return this.#hasNewEntries() || this.#applier.isBusy || this.#isReading() || this.streams.isBusy;
   }
 
   get acceptsSnapshot(): boolean {
     return !this.#applier.isBusy && !this.streams.hub.isNotifying;
   }
 
-  get #isReading(): boolean {
+  #isReading(): boolean {
     return this.host.pace !== "holdsReads" && (this.reads.isBusy || this.logins.isBusy);
   }
 
-  get #hasNewEntries(): boolean {
+  #hasNewEntries(): boolean {
     return this.host.pace !== "cutOff" && this.#receivedIndex < this.cluster.log.lastIndex;
   }
 
@@ -136,7 +136,7 @@ export class StoreMember implements MemberView {
   finishWork(): void {
     for (let slices = 0; this.isBusy; slices++) {
       if (slices > 1_000 && slices > this.slicesMax) {
-        const what = this.#isReading ? "a read" : this.streams.isBusy ? "a watch" : "an entry";
+        const what = this.#isReading() ? "a read" : this.streams.isBusy ? "a watch" : "an entry";
         fail(this, "work-never-ends", `${what} is not complete after ${slices} slices`);
       }
       this.#slice();
@@ -151,7 +151,7 @@ export class StoreMember implements MemberView {
 
   #slice(): void {
     const { log } = this.cluster;
-    if (this.#hasNewEntries) {
+    if (this.#hasNewEntries()) {
       this.#applier.add(log.after(this.#receivedIndex).map(({ entry }) => entry));
       this.#receivedIndex = log.lastIndex;
     }
@@ -159,7 +159,7 @@ export class StoreMember implements MemberView {
     this.#applier.beginStep();
     this.#applier.advance(this.run.nowMs);
     if (this.machine.appliedTerm === this.#leadsTerm) this.leaseTimers ??= new LeaseTimers(this);
-    if (this.#isReading) {
+    if (this.#isReading()) {
       this.reads.advance();
       this.logins.advance();
     }

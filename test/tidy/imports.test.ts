@@ -101,6 +101,7 @@ const modules: readonly (readonly string[])[] = [
     "ports",
     "incarnation",
     "sliced",
+    "with-fields",
     "request",
   ],
   ["raft", "mvcc", "lease", "auth"],

@@ -38,28 +38,28 @@ const classifyShare = 0.1;
 
 export function decideLinearizable(history: CompactHistory, stepsMax: number): Decision {
   const judged = history.orderedCount;
-  const base = { judged, order: undefined, claims: undefined, violations: [], steps: 0 } as const;
+  const decided = (result: PartialDecision, method: Decision["method"], claims?: RevisionClaims): Decision => {
+    const { verdict, detail, violations, steps, order } = result;
+    return { verdict, method, detail, violations, judged, order, claims, steps };
+  };
   if (history.malformed !== undefined) {
-    return {
-      ...base,
-      verdict: "unknown",
-      method: "witness",
-      detail: `the file is not a valid history: ${history.malformed}`,
-    };
+    const detail = `the file is not a valid history: ${history.malformed}`;
+    return decided({ verdict: "unknown", detail, violations: [], steps: 0 }, "witness");
   }
-  if (!history.revisioned) return { ...base, ...decideByValues(history, stepsMax) };
+  if (!history.revisioned) {
+    const result = decideByValues(history, stepsMax);
+    return decided(result, result.method);
+  }
   const claims = collectClaims(history);
-  if (isClaimFault(claims)) {
-    const violation = claimViolation(claims);
-    return { ...base, ...classified(history, violation, stepsMax), method: "witness" };
-  }
+  if (isClaimFault(claims)) return decided(classified(history, claimViolation(claims), stepsMax), "witness");
   if (claims.unclaimed === 0 && claims.revokes.length === 0) {
     const order = sortByRevision(history, claims);
     if (verifyOrder(history, order, claims.seenAt) === undefined) {
-      return { ...base, claims, order, verdict: "holds", method: "witness", detail: holdsText(judged, "revisions") };
+      const detail = holdsText(judged, "revisions");
+      return decided({ verdict: "holds", detail, violations: [], steps: 0, order }, "witness", claims);
     }
   }
-  return { ...base, claims, ...decideByPlacement(history, claims, stepsMax), method: "witness" };
+  return decided(decideByPlacement(history, claims, stepsMax), "witness", claims);
 }
 
 type PartialDecision = Pick<Decision, "verdict" | "detail" | "violations" | "steps"> & Partial<Pick<Decision, "order">>;

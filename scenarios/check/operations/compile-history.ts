@@ -110,7 +110,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
   }
   const startRevision = meta?.startRevision ?? 1;
   const readsPast = compiler.readsPast;
-  const numbers = columnsOf(ops);
+  const { columns, orderedCount, writesMax } = columnsOf(ops);
   return {
     events,
     clusterEvents,
@@ -120,7 +120,9 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
     keys,
     keyNumbers,
     watches,
-    ...numbers,
+    columns,
+    orderedCount,
+    writesMax,
     readsPast,
     revisioned,
     malformed,

@@ -76,7 +76,7 @@ export class RecoveryRules {
     const { raft } = this.#subject;
     this.#ticks += 1;
     if (raft.recoveryStatus === "normal" || (raft.recoveryStatus === "recovering" && this.#isRegistered())) return;
-    this.#due.push(...this.#configuration.voters.filter((id) => id !== raft.id));
+    this.#due.push(...this.#configuration().voters.filter((id) => id !== raft.id));
   }
 
   created(message: RaftMessage, cause: RaftMessage | undefined, before: EarlierState): void {
@@ -116,12 +116,12 @@ export class RecoveryRules {
     const { raft, history } = this.#subject;
     checkLimitsOfSupport(this.#subject, history.of(supported).member, {
       index: indexOf(Math.max(raft.appliedIndex, this.#reported?.index ?? 0)),
-      configuration: this.#configuration,
+      configuration: this.#configuration(),
     });
   }
 
   /** The newest configuration that this member knows.  */
-  get #configuration(): Configuration {
+  #configuration(): Configuration {
     const { member, raft } = this.#subject;
     const reported = this.#reported;
     // The indexes of two histories cannot be compared, and a sole voter cannot know whether its history has diverged.
@@ -132,7 +132,7 @@ export class RecoveryRules {
 
   #checkEndOfChecking(): void {
     const { member, config } = this.#subject;
-    const configuration = this.#configuration;
+    const configuration = this.#configuration();
     const hasAnswered = (id: MemberId): boolean =>
       id === member.id || this.#helloReplies.some(({ from }) => from === id);
     if (!halvesWith(configuration, member.id).every((half) => hasMajority(half, hasAnswered))) {
@@ -156,7 +156,7 @@ export class RecoveryRules {
 
   /** Whether, in two rounds, the voters that did not register this member were too few for a quorum. */
   #isRegistered(replies: readonly RegisterReply[] = this.#registerReplies): boolean {
-    const halves = halvesWith(this.#configuration, this.#subject.member.id);
+    const halves = halvesWith(this.#configuration(), this.#subject.member.id);
     const isComplete = (round: number): boolean =>
       halves.every(
         (half) => !hasMajority(half, (id) => !replies.some((reply) => reply.round === round && reply.from === id)),

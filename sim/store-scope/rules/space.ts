@@ -44,7 +44,7 @@ export class Space {
     });
   }
 
-  get #lacksSpace(): boolean {
+  #lacksSpace(): boolean {
     return this.#isFull.disk || this.#isFull.memory;
   }
 
@@ -59,7 +59,7 @@ export class Space {
     this.#quota.tick(run.nowMs);
     this.#bytesAtTick = this.#backend.size().allocatedBytes;
     const isActive = state.alarms.some(({ id, alarm }) => id === this.#alarm.id && alarm === "noSpace");
-    if (isActive || !this.#lacksSpace) this.#correctAtMs = run.nowMs;
+    if (isActive || !this.#lacksSpace()) this.#correctAtMs = run.nowMs;
     const waitedMs = run.nowMs - this.#correctAtMs;
     if (waitedMs > 2 * config.electionTicks * config.tickMs) {
       fail(this.#member, "wrong-quota", `the member has had no space for ${waitedMs} ms, but proposes no alarm`);
@@ -70,7 +70,7 @@ export class Space {
   admits(command: Command, request: CommandRequest): boolean {
     const { state, config, cluster, run, name } = this.#member;
     const bytes = quotaBytesOf(command);
-    const isRefused = this.#lacksSpace || refusalOfAlarms(state, command) === "noSpace";
+    const isRefused = this.#lacksSpace() || refusalOfAlarms(state, command) === "noSpace";
     const exceeds = config.quotaBytes >= 0 && this.#bytesAtTick + bytes >= config.quotaBytes;
     const expected = bytes > 0 && isRefused ? "refuse" : bytes > 0 && exceeds ? "raiseAlarm" : "pass";
     const actual = this.#quota.check(request);
