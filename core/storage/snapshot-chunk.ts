@@ -4,7 +4,7 @@
  * one counts as damaged. snapshot.ts decides when chunks are sent.
  */
 import { ByteWriter } from "../byte-io.ts";
-import { crc32c, crc32cOfSlice } from "../crc32c.ts";
+import { crc32cOfSlice } from "../crc32c.ts";
 import { type Bucket, buckets } from "../ports.ts";
 import type { SnapshotChunk } from "../raft/message.ts";
 import { UntrustedReader } from "../untrusted-reader.ts";
@@ -119,7 +119,9 @@ export function readChunk(
 }
 
 function placeSum(place: ChunkPlace): number {
-  const writer = new ByteWriter(new Uint8Array(64));
+  // The fields need at most 49 bytes, so the writer never replaces this buffer. `finish` would move it out of V8's heap.
+  const bytes = new Uint8Array(64);
+  const writer = new ByteWriter(bytes);
   writer.id(place.from);
   writer.varint(place.term);
   writer.varint(place.transferId);
@@ -127,5 +129,5 @@ function placeSum(place: ChunkPlace): number {
   writer.varint(place.snapshotTerm);
   writer.varint(place.chunk);
   writer.byte(place.last ? 1 : 0);
-  return crc32c(writer.finish());
+  return crc32cOfSlice(bytes, { from: 0, to: writer.length });
 }

@@ -36,7 +36,7 @@ export class Pool {
     setV8Flags(options.plannedRuns);
   }
 
-  /** Yields the runs in the order of the batches. A batch ends at its first failed run. */
+  /** Yields the runs in the order of the batches. A batch of a small scope ends at its first failed run. */
   async *run(batches: Iterable<readonly RunTask[]>): AsyncGenerator<FinishedTask> {
     const { jobs, mode, signal } = this.#options;
     if (jobs > 1) this.#threads ??= await startThreads(jobs, signal);

@@ -8,6 +8,9 @@ import type { RunTask } from "./worker.ts";
 /** Runs of each small scope that accompany one seed of a campaign over all scopes. */
 export const smallRunsPerSeed = 10;
 const batchRuns = 50;
+const clusterBatchRunsMax = 8;
+/** A campaign has at least this many batches of clusters, or one for each run, so that all threads end together. */
+const clusterBatchesMin = 1_000;
 
 /** The seeds `first`, `first + step` and so on. */
 export interface SeedSequence {
@@ -33,6 +36,12 @@ export function* smallBatches(
     const seeds = Array.from({ length: Math.min(batchRuns, count - done) }, (_, run) => first + (done + run) * step);
     yield seeds.map((seed) => ({ scope, scenario: scope, seed, variations: [], keep }));
   }
+}
+
+/** The runs of clusters alone. In a long campaign several share a batch, which saves messages between threads. */
+export function* clusterBatches(tasks: readonly RunTask[]): Generator<readonly RunTask[]> {
+  const runs = Math.max(1, Math.min(clusterBatchRunsMax, Math.floor(tasks.length / clusterBatchesMin)));
+  for (let first = 0; first < tasks.length; first += runs) yield tasks.slice(first, first + runs);
 }
 
 /** The runs of clusters. Before each new seed come runs of the small scopes, with seeds that no other seed gets. */

@@ -8,10 +8,14 @@ import { setFlagsFromString } from "node:v8";
  * generation. Helper threads of the collector would compete with other simulations for the cores.
  */
 const shortLivedObjects = "--no-allocation-site-pretenuring --no-parallel-scavenge";
-/** Node 20 has only the slow optimizing compiler, which takes half of the CPU time of the first seconds. */
-const compileLess = "--max-inlined-bytecode-size-cumulative=300 --no-use-osr --no-turbo-loop-peeling";
+/** Node 20 has only the slow optimizing compiler. The loops of a run are too short to repay these two optimizations. */
+const plainLoops = "--no-use-osr --no-turbo-loop-peeling";
+/** That compiler takes half of the CPU time of the first seconds. */
+const compileLess = "--max-inlined-bytecode-size-cumulative=300";
 /** Makes the first seconds cheaper, in which a search finds most bugs, but slows down the runs after them. */
 const compileLater = "--interrupt-budget=1000000";
+/** Messages, inputs and outputs have about 20 shapes each. By default, V8 optimizes a read of a field for up to four. */
+const moreShapes = "--max-valid-polymorphic-map-count=24";
 /** From this many runs on, fully optimized code repays its compilation. */
 const longCampaignRuns = 20_000;
 
@@ -21,6 +25,8 @@ export const youngGenerationMb = 192;
 /** @param plannedRuns 0 for a search, which ends at its first failure */
 export function setV8Flags(plannedRuns: number): void {
   setFlagsFromString(shortLivedObjects);
-  if (!process.version.startsWith("v20.") || plannedRuns >= longCampaignRuns) return;
-  setFlagsFromString(plannedRuns <= 1 ? `${compileLess} ${compileLater}` : compileLess);
+  if (!process.version.startsWith("v20.")) return;
+  setFlagsFromString(plainLoops);
+  setFlagsFromString(plannedRuns < longCampaignRuns ? compileLess : moreShapes);
+  if (plannedRuns <= 1) setFlagsFromString(compileLater);
 }

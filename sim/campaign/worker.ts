@@ -39,7 +39,7 @@ export interface TaskOutcome {
 export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: string };
 
 /**
- * Runs the tasks up to the first one that fails.
+ * Runs the tasks. A failure in a small scope ends the batch, because it also ends that scope.
  *
  * @throws an error that names the scenario and the seed
  */
@@ -52,7 +52,7 @@ export function runBatch({ tasks, mode }: Batch): BatchOutcome {
       if (error instanceof UsageError) return { usageError: error.message };
       throw new Error(`scenario ${task.scenario} with seed ${task.seed} cannot be run or checked`, { cause: error });
     }
-    if (outcomes.at(-1)?.result.verdict !== "holds") break;
+    if (task.scope !== "cluster" && outcomes.at(-1)?.result.verdict !== "holds") break;
   }
   return outcomes;
 }

@@ -11,7 +11,13 @@ import { simulatedScenarios } from "../../scenarios/index.ts";
 import type { Scenario } from "../../scenarios/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
-import { mixedBatches, seedsOfShard, smallBatches, smallRunsPerSeed } from "../campaign/seed-batches.ts";
+import {
+  clusterBatches,
+  mixedBatches,
+  seedsOfShard,
+  smallBatches,
+  smallRunsPerSeed,
+} from "../campaign/seed-batches.ts";
 import {
   type ChosenRun,
   chooseRuns,
@@ -133,7 +139,7 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
   if (flags.searchS !== undefined && flags.seeds === undefined) return { scope, count: 0, batches: [] };
   if (scope === "cluster") {
     const tasks = clusterTasks(selection, flags);
-    const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : tasks.map((task) => [task]);
+    const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks);
     return { scope, count: tasks.length, batches };
   }
   const given = seedsOf(flags.seed === undefined ? { seeds: `${smallSeedsDefault}`, ...flags } : flags);
