@@ -6,16 +6,15 @@ export { assert, unreachable } from "./assert.ts";
 export { equalBytes } from "./bytes.ts";
 export { defaultMemberConfig, type MemberConfig } from "./config.ts";
 export * from "./ids.ts";
-export { nextIncarnation } from "./incarnation.ts";
 export type { LogOperation, Output } from "./output.ts";
 export { describeMessage } from "./peer/describe.ts";
-
 export type { BackendInstall, BackendView, Random } from "./ports.ts";
 export { describeConfiguration } from "./raft/describe.ts";
 export { blankHardState } from "./raft/hard-state.ts";
 export type * from "./raft/message.ts";
 export { Raft } from "./raft/raft.ts";
 export type { Ready } from "./raft/ready.ts";
+export { nextIncarnation } from "./raft/recovery/next-incarnation.ts";
 export { LogWriter, type WritableLog } from "./server/log-writer.ts";
 export { Snapshots } from "./server/snapshots.ts";
 export { type LogPlace, noPlace, type OpenedLog, openLog } from "./storage/open-log.ts";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { seededRandom } from "../../chaos/member/random.ts";
-import { incarnationMax, nextIncarnation } from "../../core/incarnation.ts";
+import { incarnationMax, nextIncarnation } from "../../core/raft/recovery/next-incarnation.ts";
 
 const randomOf = (name: string) => seededRandom(`count/${name}`);
 

@@ -99,7 +99,6 @@ const modules: readonly (readonly string[])[] = [
     "counts",
     "coverage",
     "ports",
-    "incarnation",
     "sliced",
     "with-fields",
     "request",

@@ -85,7 +85,7 @@ export interface StoredIdentity {
   readonly members: readonly MemberRecord[];
   /** Members that a joining member found in the cluster. It uses their URLs until its own log contains its addition. */
   readonly contacts: readonly MemberRecord[];
-  /** Last incarnation that started on this directory; see core/incarnation.ts. */
+  /** Last incarnation that started on this directory; see core/raft/recovery/next-incarnation.ts. */
   readonly incarnation: number;
   /** Restored from a snapshot, with a generated token: --initial-cluster-token may differ then. */
   readonly isRestored?: boolean;

@@ -1,14 +1,14 @@
 /*
  * Determines which incarnation of a member is the latest: the one with the highest number. The number comes from the disk
- * and the clock (core/incarnation.ts). Both can be wrong, so a member that hears of a later incarnation than its own starts
+ * and the clock (next-incarnation.ts). Both can be wrong, so a member that hears of a later incarnation than its own starts
  * again with a higher number. README.md, "Incarnations out of order", has the counterexamples.
  */
 
 import { reached } from "../../coverage/reached.ts";
 import type { MemberId } from "../../ids.ts";
-import { incarnationMax } from "../../incarnation.ts";
 import { registeredIncarnation } from "../hard-state.ts";
 import type { RaftMessage } from "../message.ts";
+import { incarnationMax } from "./next-incarnation.ts";
 import type { MemberState } from "./recovery-state.ts";
 
 /** The latest incarnation of that member that this one knows of; 0: none. */

@@ -4,7 +4,7 @@
  * higher than those the disk does not know. If the clock is wrong too, the order is not guaranteed. A random part then
  * keeps the numbers different, and members that know a later incarnation report it (raft/recovery/incarnations.ts).
  */
-import type { Random } from "./ports.ts";
+import type { Random } from "../../ports.ts";
 
 /** Number of values within one unit of the clock. */
 const perUnit = 2 ** 18;
