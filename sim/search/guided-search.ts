@@ -35,8 +35,8 @@ interface Share {
 
 /** Variations find rare bugs of the store faster. In the other scopes, new seeds find more bugs in the same time. */
 const shares: { readonly [Scope in ScopeName]: Share } = {
-  raft: { runs: 24, variedPercent: 10 },
-  store: { runs: 6, variedPercent: 50 },
+  raft: { runs: 18, variedPercent: 10 },
+  store: { runs: 12, variedPercent: 50 },
   cluster: { runs: 1, variedPercent: 10 },
 };
 /** The small scopes find most bugs in the time that V8 needs to compile a whole cluster. */
