@@ -69,10 +69,11 @@ class LeaseCheck {
     );
     const { entries } = context.log;
     const facts = context.fit.claims?.facts;
-    this.#unseen = [...entries.keys()].filter(
-      (revision) =>
-        entries[revision] !== undefined && entries[revision]?.op?.outcome !== "ok" && facts?.has(revision) !== true,
-    );
+    const unseen: number[] = [];
+    entries.forEach((entry, revision) => {
+      if (entry !== undefined && entry.op?.outcome !== "ok" && facts?.has(revision) !== true) unseen.push(revision);
+    });
+    this.#unseen = unseen;
     this.#restarts = restartsOf(context);
     this.#clockFaultMs = clockFaultOf(context);
     const latest: (Op | undefined)[] = [];

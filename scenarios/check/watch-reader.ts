@@ -150,7 +150,7 @@ class WatchReader {
           `received revision ${revision} in a reply whose header has the older revision ${header}`,
         );
       } else {
-        this.#checkGap(revision - 1, `received revision ${revision}`);
+        if (this.#checked < revision) this.#checkGap(revision - 1, `received revision ${revision}`);
         this.#checkGroup(group, revision, at);
         this.#checked = revision + 1;
       }

@@ -54,13 +54,12 @@ export class ChoiceStack {
   readonly #history: CompactHistory;
   readonly #choices: Choice[] = [];
   #knownGroups: KeyGroups | undefined;
-  readonly #groupOfOp: Int32Array;
+  #groupOfOp: Int32Array | undefined;
   /** Number of choices so far that had several candidates. */
   made = 0;
 
   constructor(history: CompactHistory) {
     this.#history = history;
-    this.#groupOfOp = new Int32Array(history.ops.length);
   }
 
   /** Adds a choice with its first candidate as the current one. */
@@ -105,19 +104,20 @@ export class ChoiceStack {
 
   /** Returns the group of keys that the operation touches. */
   groupOf(op: Op): number {
+    this.#groupOfOp ??= new Int32Array(this.#history.ops.length);
     const known = this.#groupOfOp[op.index] as number;
     if (known !== 0) return known - groupOffset;
-    const group = this.#groups.ofStep(op.step);
+    const group = this.#groups().ofStep(op.step);
     this.#groupOfOp[op.index] = group + groupOffset;
     return group;
   }
 
   #touches(candidate: Candidate, groups: ReadonlySet<number>): boolean {
-    if (candidate.type === "expiry") return groups.has(this.#groups.ofLease(candidate.lease));
+    if (candidate.type === "expiry") return groups.has(this.#groups().ofLease(candidate.lease));
     return groups.has(this.groupOf(candidate.op));
   }
 
-  get #groups(): KeyGroups {
+  #groups(): KeyGroups {
     this.#knownGroups ??= new KeyGroups(this.#history);
     return this.#knownGroups;
   }

@@ -3,8 +3,10 @@
  * first observed, and what is known about revisions that no answered write claims. The search uses this as hints; only
  * `verifyOrder` decides.
  */
+
 import { unreachable } from "../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history.ts";
+import { ColumnBuffer } from "../operations/columns.ts";
 import { keyInterval } from "../operations/compile-history.ts";
 import { type CompactHistory, effects, never, type Op, type Step, type Watch } from "../operations/operations.ts";
 import { stateOf } from "../stale-reads.ts";
@@ -81,9 +83,10 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
   if (maxRevision > limit) {
     return { rule: "revision-beyond-writes", op: top, other: undefined, revision: maxRevision, limit };
   }
-  const writers = new Int32Array(maxRevision + 2).fill(-1);
-  const seenAt = new Int32Array(maxRevision + 2).fill(never);
-  const deadline = new Int32Array(maxRevision + 2).fill(never);
+  const buffer = new ColumnBuffer({ rows: maxRevision + 2, rowBytes: 3 * 4 });
+  const writers = buffer.take(Int32Array).fill(-1);
+  const seenAt = buffer.take(Int32Array).fill(never);
+  const deadline = buffer.take(Int32Array).fill(never);
   const revokes: Op[] = [];
   let claimed = startRevision;
   for (let index = 0; index < effect.length; index++) {

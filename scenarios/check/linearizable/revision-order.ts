@@ -8,6 +8,7 @@
  * `verifyOrder`, or a contradiction that no choice removes.
  */
 import type { HistoryKeyValue } from "../../history.ts";
+import { ColumnBuffer } from "../operations/columns.ts";
 import { type CompactHistory, mayWrite, never, type Op, type Step } from "../operations/operations.ts";
 import { showsState } from "../stale-reads.ts";
 import {
@@ -106,7 +107,8 @@ class Placer {
   #settled = false;
   /** An operation that might be the writer except for one answer, and that answer. */
   #ruledOut: { readonly op: Op; readonly by: Op | undefined } | undefined;
-  readonly #certainErrors: CertainErrors;
+  /** Created at the first wrong answer. */
+  #certainErrors: CertainErrors | undefined;
 
   constructor(history: CompactHistory, claims: RevisionClaims, options: PlacingOptions) {
     this.#history = history;
@@ -117,7 +119,9 @@ class Placer {
     this.#observed = observed;
     this.#store = new ReplayStore(history, { keepPast: history.readsPast || observed !== undefined, keepTrail: true });
     this.#store.explaining = true;
-    this.#used = new Uint8Array(history.ops.length);
+    const buffer = new ColumnBuffer({ rows: history.ops.length, rowBytes: 4 + 1 });
+    this.#reserved = buffer.take(Int32Array);
+    this.#used = buffer.take(Uint8Array);
     this.#gaps = gapsOf(history, claims);
     this.#reads = observed === undefined ? [] : readsOf(history, claims, observed.readsUpTo);
     const open = history.ops.filter((op) => op.role === "ordered" && op.outcome === "unknown");
@@ -126,11 +130,7 @@ class Placer {
     this.#aliveUpTo = lastRevisionsOfLeases(history);
     this.#excludedUpTo = new Int32Array(history.keys.length);
     this.#choices = new ChoiceStack(history);
-    this.#reserved = this.#reserve();
-    this.#certainErrors = new CertainErrors(history, claims, {
-      unknown: this.#unknown,
-      constraints: () => this.#constraints,
-    });
+    this.#reserve();
   }
 
   run(): Placement {
@@ -264,11 +264,15 @@ class Placer {
   #wrongAnswer(op: Op, revision: number): number {
     const { expected, actual } = this.#store.mismatch ?? { expected: "", actual: "" };
     this.#failed({ rule: "wrong-answer", revision, op, other: undefined, expected, actual });
+    this.#certainErrors ??= new CertainErrors(this.#history, this.#claims, {
+      unknown: this.#unknown,
+      constraints: () => this.#constraints(),
+    });
     return this.#certainErrors.isCertain(op, revision) ? this.#certain() : this.#choices.groupOf(op);
   }
 
-  #reserve(): Int32Array {
-    const reserved = new Int32Array(this.#history.ops.length);
+  #reserve(): void {
+    const reserved = this.#reserved;
     for (const [revision, facts] of this.#claims.facts) {
       for (const { kv, firm } of facts) {
         if (kv === undefined || (this.#firmOnly && !firm)) continue;
@@ -277,7 +281,6 @@ class Placer {
         if (only !== undefined && pool.length === 1 && reserved[only.index] === 0) reserved[only.index] = revision;
       }
     }
-    return reserved;
   }
 
   #resetExcluded(): void {
@@ -419,15 +422,15 @@ class Placer {
       version: (before?.version ?? 0) + 1,
       lease: step.lease,
     };
-    if (this.#constraints.priorityOf(step.low, revision, after) !== undefined) return false;
-    this.#excludedUpTo[step.low] = this.#constraints.ruledOutUpTo;
+    if (this.#constraints().priorityOf(step.low, revision, after) !== undefined) return false;
+    this.#excludedUpTo[step.low] = this.#constraints().ruledOutUpTo;
     return true;
   }
 
   #try(op: Op, revision: number, hints: Hints, found: Candidate[], weigh: boolean): void {
     // A quick test for the most common case: a put on a key that certainly did not change.
     if (weigh && op.step.kind === "put" && this.#isRuledOut(op.step, revision)) {
-      this.#ruledOut = { op, by: this.#constraints.basis };
+      this.#ruledOut = { op, by: this.#constraints().basis };
       return;
     }
     this.#steps++;
@@ -438,7 +441,7 @@ class Placer {
     if (this.#store.run(op.step, op.answer) && this.#store.revision === revision && this.#agrees(hints)) {
       const change = weigh ? this.#priorityOfChange(revision) : noPriority;
       if (change !== undefined) found.push({ type: "op", op, priority: change.priority, due: change.due });
-      else this.#ruledOut = { op, by: this.#constraints.basis };
+      else this.#ruledOut = { op, by: this.#constraints().basis };
     }
     while (this.#entries.length > length) this.#used[this.#entries.pop() as number] = 0;
     this.#latest = latest;
@@ -489,7 +492,7 @@ class Placer {
     let priority = 0;
     let due = openEnd;
     for (const key of this.#store.changed) {
-      const change = this.#constraints.priorityOf(key, revision, this.#store.record(key));
+      const change = this.#constraints().priorityOf(key, revision, this.#store.record(key));
       if (change === undefined) return undefined;
       priority = Math.max(priority, change.priority);
       due = Math.min(due, change.due);
@@ -497,7 +500,7 @@ class Placer {
     return { priority, due };
   }
 
-  get #constraints(): KeyConstraints {
+  #constraints(): KeyConstraints {
     this.#knownConstraints ??= new KeyConstraints(this.#history);
     return this.#knownConstraints;
   }

@@ -2,6 +2,7 @@
  * Builds the compact form of a history (operations.ts) from its events, in two passes: first the keys, then the
  * operations. Reports the first inconsistency of the file, and checks nothing else.
  */
+
 import { unreachable } from "../../../core/index.ts";
 import {
   closedByClient,
@@ -11,6 +12,7 @@ import {
   type Operation,
   type TxnOperation,
 } from "../../history.ts";
+import { ColumnBuffer } from "./columns.ts";
 import {
   answerWrote,
   type ClusterEvent,
@@ -131,8 +133,11 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
 
 function columnsOf(ops: readonly Op[]): Pick<CompactHistory, "columns" | "orderedCount" | "writesMax"> {
   const count = ops.length;
-  const [effect, call, ret] = [new Uint8Array(count), new Int32Array(count), new Int32Array(count)];
-  const revision = new Float64Array(count);
+  const buffer = new ColumnBuffer({ rows: count, rowBytes: 8 + 4 + 4 + 1 });
+  const revision = buffer.take(Float64Array);
+  const call = buffer.take(Int32Array);
+  const ret = buffer.take(Int32Array);
+  const effect = buffer.take(Uint8Array);
   let orderedCount = 0;
   let writesMax = 0;
   for (let index = 0; index < count; index++) {
