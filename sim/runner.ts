@@ -2,7 +2,7 @@
  * Runs a plan and returns its result: the simulated world produces a history, and the checks verify it. The check
  * `invariants`, which covers the internal state of members, comes first.
  */
-import { startMember } from "../core/index.ts";
+import { startMember, withFields } from "../core/index.ts";
 import { checkRun } from "../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../scenarios/check/verdict.ts";
 import { generatePlan } from "../scenarios/generate-plan.ts";
@@ -39,24 +39,30 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
   return resultOf(world, { startedMs });
 }
 
+/** A run that has ended, without its world. {@link checkHistory} completes its result. */
+export interface EndedRun {
+  readonly result: RunResult;
+  /** False if the result is already complete. */
+  readonly needsChecks: boolean;
+}
+
 /** Checks a run that has ended. */
-export function resultOf(world: World, how: { readonly startedMs: number }): RunResult {
+export const resultOf = (world: World, how: { readonly startedMs: number }): RunResult =>
+  checkHistory(endedRunOf(world, how));
+
+export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
   const { plan } = world;
-  const history = world.recorder.history;
-  const checks: CheckResult[] = [invariantsOf(world)];
   // A broken invariant ends the run early. The history is then incomplete, so the checks would report replies that
   // could not arrive any more.
-  if (world.broken === undefined) {
-    checks.push(finalOf(world));
-    checks.push(...checkRun(history, plan));
-  }
-  return {
+  const needsChecks = world.broken === undefined;
+  const checks = needsChecks ? [invariantsOf(world), finalOf(world)] : [invariantsOf(world)];
+  const result: RunResult = {
     scenario: plan.scenario,
     seed: plan.seed,
     world: "sim",
     target: "faultline",
     plan,
-    history,
+    history: world.recorder.history,
     checks,
     verdict: worstVerdict(checks.map((check) => check.verdict)),
     digest: `${world.digest}`,
@@ -65,6 +71,15 @@ export function resultOf(world: World, how: { readonly startedMs: number }): Run
     wallMs: Math.round(performance.now() - how.startedMs),
     operations: world.operations,
   };
+  return { result, needsChecks };
+}
+
+export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
+  if (!needsChecks) return result;
+  const startedMs = performance.now();
+  const checks = [...result.checks, ...checkRun(result.history, result.plan)];
+  const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
+  return withFields(result, { checks, verdict: worstVerdict(checks.map((check) => check.verdict)), wallMs });
 }
 
 /** Checks two runs of a plan side by side. They must not differ in any event. */

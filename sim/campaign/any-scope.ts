@@ -6,7 +6,7 @@ import type { Plan } from "../../scenarios/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/steps/any-plan.ts";
 import { verifyPlan } from "../replay.ts";
-import { resultOf, resultOfBoth, worldOf } from "../runner.ts";
+import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "../runner.ts";
 import { shrinkPlan, shrinkSteps } from "../shrink.ts";
 import { runSteps } from "../steps/run-steps.ts";
 import { smallScopes } from "../steps/scopes.ts";
@@ -22,22 +22,26 @@ export interface RunMode {
 export const defaultMode: RunMode = { verify: false, invariants: true };
 
 export function runAnyPlan(plan: AnyPlan, mode = defaultMode): RunResult<AnyPlan> {
-  if (!isStepPlan(plan)) return runCluster(plan, mode);
+  if (!isStepPlan(plan)) return checkHistory(simulateCluster(plan, mode));
   return stepResultOf(() => runSteps(smallScopes[plan.scope], plan), mode.verify);
 }
 
 /** @param onWorld receives each world before it runs */
-export function runCluster(plan: Plan, { verify, invariants }: RunMode, onWorld?: (world: World) => void): RunResult {
+export function simulateCluster(
+  plan: Plan,
+  { verify, invariants }: RunMode,
+  onWorld?: (world: World) => void,
+): EndedRun {
   const startedMs = performance.now();
   const newWorld = (): World => {
     const world = worldOf(plan, verify ? { recodeEvery: 1, invariants } : { invariants });
     onWorld?.(world);
     return world;
   };
-  if (verify) return resultOfBoth(verifyPlan(plan, newWorld), { startedMs });
+  if (verify) return { result: resultOfBoth(verifyPlan(plan, newWorld), { startedMs }), needsChecks: false };
   const world = newWorld();
   world.run();
-  return resultOf(world, { startedMs });
+  return endedRunOf(world, { startedMs });
 }
 
 /** The first violated check and its rule, for example `linearizable: real-time`; undefined when none is violated. */

@@ -8,7 +8,7 @@ import type { RunTask } from "./worker.ts";
 /** Runs of each small scope that accompany one seed of a campaign over all scopes. */
 export const smallRunsPerSeed = 10;
 const batchRuns = 50;
-const clusterBatchRunsMax = 8;
+export const clusterBatchRunsMax = 8;
 /** A campaign has at least this many batches of clusters, or one for each run, so that all threads end together. */
 const clusterBatchesMin = 1_000;
 

@@ -10,16 +10,18 @@ import { scenarioNamed } from "../../scenarios/index.ts";
 import type { Plan } from "../../scenarios/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import type { SmallScopeName } from "../../scenarios/steps/step-plan.ts";
 import { varyPlan } from "../../scenarios/vary-plan.ts";
 import { SimRandom } from "../random.ts";
-import { planOf } from "../runner.ts";
+import { checkHistory, type EndedRun, planOf } from "../runner.ts";
 import type { ScenarioRecipe } from "../search/guided-search.ts";
 import { type Recording, record } from "../search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "../search/points.ts";
 import { runSeed } from "../steps/run-steps.ts";
 import { smallScopes } from "../steps/scopes.ts";
 import { stepResultOf } from "../steps/step-result.ts";
-import { type RunMode, runCluster } from "./any-scope.ts";
+import type { World } from "../world.ts";
+import { type RunMode, simulateCluster } from "./any-scope.ts";
 
 export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */
@@ -28,6 +30,7 @@ export interface RunTask extends ScenarioRecipe {
   readonly keep?: boolean;
 }
 export interface Batch {
+  /** All of one scope. */
   readonly tasks: readonly RunTask[];
   readonly mode: RunMode;
 }
@@ -44,43 +47,69 @@ export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: strin
  * @throws an error that names the scenario and the seed
  */
 export function runBatch({ tasks, mode }: Batch): BatchOutcome {
+  const scope = tasks[0]?.scope ?? "cluster";
+  try {
+    return scope === "cluster" ? runClusters(tasks, mode) : runSmallScope(scope, tasks, mode);
+  } catch (error) {
+    if (error instanceof UsageError) return { usageError: error.message };
+    throw error;
+  }
+}
+
+/**
+ * Plans all tasks, then simulates all, then checks all, so that the code of each phase stays in the CPU's caches. Larger
+ * batches gain nothing more, because the garbage collector must copy their histories.
+ */
+function runClusters(tasks: readonly RunTask[], mode: RunMode): readonly TaskOutcome[] {
+  return tasks
+    .map((task) => ({ task, plan: forTask(task, () => planOfTask(task, mode)) }))
+    .map(({ task, plan }) => ({ task, ...forTask(task, () => simulateRecorded(plan, mode)) }))
+    .map(({ task, ended, reached }) => {
+      const run = forTask(task, () => checkHistory(ended));
+      return { result: resultToSend(task, mode, run), reached };
+    });
+}
+
+function simulateRecorded(plan: Plan, mode: RunMode): { readonly ended: EndedRun; readonly reached: ReachedPoints } {
+  const recording: Recording = { moments: new Map(), now: () => 0 };
+  const onWorld = (world: World): void => {
+    recording.now = () => {
+      const nextMs = Math.floor(world.timeUs / 1_000) + 1;
+      return nextMs < plan.phases.safetyMs ? nextMs : 0;
+    };
+  };
+  const ended = record(recording, () => simulateCluster(plan, mode, onWorld));
+  return { ended, reached: pointsOf(recording) };
+}
+
+function runSmallScope(scope: SmallScopeName, tasks: readonly RunTask[], mode: RunMode): readonly TaskOutcome[] {
   const outcomes: TaskOutcome[] = [];
   for (const task of tasks) {
-    try {
-      outcomes.push(runTask(task, mode));
-    } catch (error) {
-      if (error instanceof UsageError) return { usageError: error.message };
-      throw new Error(`scenario ${task.scenario} with seed ${task.seed} cannot be run or checked`, { cause: error });
-    }
-    if (task.scope !== "cluster" && outcomes.at(-1)?.result.verdict !== "holds") break;
+    let step = 0;
+    const recording: Recording = { moments: new Map(), now: () => step };
+    const onStep = (number = 0): void => {
+      step = number;
+    };
+    const simulate = () => runSeed(smallScopes[scope], task.seed, { variations: task.variations, onStep });
+    const run = forTask(task, () => record(recording, () => stepResultOf(simulate, mode.verify)));
+    outcomes.push({ result: resultToSend(task, mode, run), reached: pointsOf(recording) });
+    if (run.verdict !== "holds") break;
   }
   return outcomes;
 }
 
-function runTask(task: RunTask, mode: RunMode): TaskOutcome {
-  const recording: Recording = { moments: new Map(), now: () => 0 };
-  const run = record(recording, () => resultOfTask(task, mode, recording));
-  const isKept = task.keep === true || run.verdict !== "holds";
-  const result = Object.assign(run, originOf(task, mode), isKept ? {} : { plan: undefined, history: [] });
-  return { result, reached: pointsOf(recording) };
+function forTask<Result>({ scenario, seed }: RunTask, work: () => Result): Result {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    throw new Error(`scenario ${scenario} with seed ${seed} cannot be run or checked`, { cause: error });
+  }
 }
 
-function resultOfTask(task: RunTask, mode: RunMode, recording: Recording): RunResult<AnyPlan> {
-  const { scope, seed, variations } = task;
-  if (scope === "cluster") {
-    return runCluster(planOfTask(task, mode), mode, (world) => {
-      recording.now = () => {
-        const nextMs = Math.floor(world.timeUs / 1_000) + 1;
-        return nextMs < world.plan.phases.safetyMs ? nextMs : 0;
-      };
-    });
-  }
-  let step = 0;
-  recording.now = () => step;
-  const onStep = (number = 0): void => {
-    step = number;
-  };
-  return stepResultOf(() => runSeed(smallScopes[scope], seed, { variations, onStep }), mode.verify);
+function resultToSend(task: RunTask, mode: RunMode, run: RunResult<AnyPlan>): TaskOutcome["result"] {
+  const isKept = task.keep === true || run.verdict !== "holds";
+  return Object.assign(run, originOf(task, mode), isKept ? {} : { plan: undefined, history: [] });
 }
 
 function planOfTask({ scenario: name, file, seed, variations }: RunTask, { verify }: RunMode): Plan {

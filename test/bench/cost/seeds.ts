@@ -1,29 +1,24 @@
 /*
- * Runs consecutive seeds of a small scope or a scenario, with all checks. bundled-seeds.ts loads this file.
+ * Runs consecutive seeds of a small scope or a scenario with all checks, in batches as a long campaign does.
+ * bundled-seeds.ts loads this file.
  */
-import { scenarioNamed } from "../../../scenarios/index.ts";
-import { planOf, runPlan } from "../../../sim/runner.ts";
-import { runSeed } from "../../../sim/steps/run-steps.ts";
-import { smallScopes } from "../../../sim/steps/scopes.ts";
+import { defaultMode } from "../../../sim/campaign/any-scope.ts";
+import { clusterBatchRunsMax } from "../../../sim/campaign/seed-batches.ts";
+import { type RunTask, runBatch } from "../../../sim/campaign/worker.ts";
 
 /** @returns the number of events */
 export function runSeeds(name: string, seeds: { readonly after: number; readonly runs: number }): number {
+  const scope = name === "raft" || name === "store" ? name : "cluster";
+  const taskOf = (run: number): RunTask => ({ scope, scenario: name, seed: seeds.after + run + 1, variations: [] });
   let events = 0;
-  for (let seed = seeds.after + 1; seed <= seeds.after + seeds.runs; seed++) {
-    const run = runOne(name, seed);
-    if (!run.holds) throw new Error(`seed ${seed} of ${name} does not hold`);
-    events += run.events;
+  for (let done = 0; done < seeds.runs; done += clusterBatchRunsMax) {
+    const length = Math.min(clusterBatchRunsMax, seeds.runs - done);
+    const outcomes = runBatch({ tasks: Array.from({ length }, (_, run) => taskOf(done + run)), mode: defaultMode });
+    if ("usageError" in outcomes) throw new Error(outcomes.usageError);
+    for (const { result } of outcomes) {
+      if (result.verdict !== "holds") throw new Error(`seed ${result.seed} of ${name} does not hold`);
+      events += result.events ?? 0;
+    }
   }
   return events;
-}
-
-function runOne(name: string, seed: number): { readonly events: number; readonly holds: boolean } {
-  if (name === "raft" || name === "store") {
-    const { events, broken } = runSeed(smallScopes[name], seed);
-    return { events, holds: broken === undefined };
-  }
-  const scenario = scenarioNamed(name);
-  if (scenario === undefined) throw new Error(`expected raft, store or the name of a scenario, not "${name}"`);
-  const { events = 0, verdict } = runPlan(planOf(scenario, seed));
-  return { events, holds: verdict === "holds" };
 }
