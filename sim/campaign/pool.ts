@@ -87,6 +87,8 @@ async function startThreads(jobs: number, signal: AbortSignal): Promise<Piscina<
     resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },
     // A thread starts its second batch without waiting for the main thread.
     concurrentTasksPerWorker: 2,
+    // Otherwise a batch that finds all threads busy moves to the end of the queue, and all later results wait for it.
+    stricterFIFO: true,
     ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),
   });
   signal.addEventListener("abort", () => void stopThreads(threads));
