@@ -64,6 +64,12 @@ export function dueMsOf({ events, options, quietMs }: WatchContext, watch: Watch
 export const mayBeCompacted = ({ compactions }: WatchContext, where: { revision: number; at: number }): boolean =>
   compactions.some((asking) => asking.revision >= where.revision && asking.at < where.at);
 
+/** Returns true if the change is in the range of the watch, and no filter excludes it. */
+export const mustDeliver = (
+  request: Pick<Watch["open"], "key" | "rangeEnd" | "noPut" | "noDelete">,
+  { key, kv }: LogChange,
+): boolean => isInside(key, request) && !(kv === undefined ? request.noDelete : request.noPut);
+
 class WatchReader {
   readonly violations: Violation[] = [];
   events = 0;
@@ -338,8 +344,7 @@ class WatchReader {
   }
 
   #wants(change: LogChange): boolean {
-    const request = this.#request;
-    return isInside(change.key, request) && !(change.kv === undefined ? request.noDelete : request.noPut);
+    return mustDeliver(this.#request, change);
   }
 
   #wrong(rule: string, what: string, entry?: LogEntry): void {

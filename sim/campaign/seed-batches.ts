@@ -9,7 +9,7 @@ import type { RunTask } from "./worker.ts";
 export const smallRunsPerSeed = 10;
 const batchRuns = 50;
 export const clusterBatchRunsMax = 8;
-/** A campaign has at least this many batches of clusters, or one for each run, so that all threads end together. */
+/** Runs share a batch only if this many batches remain. With fewer, some threads would be idle near the end. */
 const clusterBatchesMin = 1_000;
 
 /** The seeds `first`, `first + step` and so on. */

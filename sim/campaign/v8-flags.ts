@@ -10,7 +10,7 @@ import { setFlagsFromString } from "node:v8";
 const shortLivedObjects = "--no-allocation-site-pretenuring --no-parallel-scavenge";
 /** Node 20 has only the slow optimizing compiler. The loops of a run are too short to repay these two optimizations. */
 const plainLoops = "--no-use-osr --no-turbo-loop-peeling";
-/** That compiler takes half of the CPU time of the first seconds. */
+/** The optimizing compiler takes half of the CPU time of the first seconds. */
 const compileLess = "--max-inlined-bytecode-size-cumulative=300";
 /** Makes the first seconds cheaper, in which a search finds most bugs, but slows down the runs after them. */
 const compileLater = "--interrupt-budget=1000000";

@@ -4,8 +4,8 @@
  */
 import type { HistoryWatchEvent } from "../../history.ts";
 import type { Watch } from "../operations/operations.ts";
-import { isInside, type LogChange, type LogEntry, type RevisionLog } from "../revision-log.ts";
-import { dueMsOf, mayBeCompacted, type WatchContext } from "../watch-reader.ts";
+import type { LogChange, LogEntry, RevisionLog } from "../revision-log.ts";
+import { dueMsOf, mayBeCompacted, mustDeliver, type WatchContext } from "../watch-reader.ts";
 import { sameKv, sameOptional } from "./key-values.ts";
 
 /** "differs in every order" refers to the orders that agree with the earlier events of the watch. */
@@ -53,7 +53,7 @@ export class WatchObservation {
     const isAnswered = op?.outcome === "ok";
     const isDue = isAnswered && this.#dueMs !== undefined && op.retMs <= this.#dueMs;
     if (this.#start === 0 || revision < this.#start || (revision > this.#covered && !isDue)) return "agrees";
-    const wanted = entry.changes.filter((change) => this.#wants(change));
+    const wanted = entry.changes.filter((change) => mustDeliver(this.#open, change));
     const { events, at } = this.#deliveries.get(revision) ?? { events: [], at: 0 };
     if (!entry.complete) return wanted.length <= events.length ? "agrees" : "differs";
     if (wanted.length !== events.length || wanted.some(({ key }, position) => key !== events[position]?.kv.key)) {
@@ -74,10 +74,6 @@ export class WatchObservation {
     else if (delivery.at === at) delivery.events.push(event);
     if (!this.#firstEvents.has(key)) this.#firstEvents.set(key, modRevision);
     this.#covered = Math.max(this.#covered, modRevision);
-  }
-
-  #wants({ key, kv }: LogChange): boolean {
-    return isInside(key, this.#open) && !(kv === undefined ? this.#open.noDelete : this.#open.noPut);
   }
 
   #shows(event: HistoryWatchEvent | undefined, change: LogChange, where: { revision: number; at: number }): boolean {

@@ -3,13 +3,13 @@
  * for a short history that allocation costs more than filling the array.
  */
 
-/** Cuts arrays of equal length, filled with zeros, from one buffer. Take those with the widest numbers first. */
+/** Cuts arrays of equal length, filled with zeros, from one buffer. Take the widest type first, so that each array is aligned. */
 export class ColumnBuffer {
   readonly #buffer: ArrayBuffer;
   readonly #rows: number;
   #usedBytes = 0;
 
-  /** @param size.rowBytes the bytes of one number of each array, together */
+  /** @param size.rowBytes the sum of the element sizes of all arrays */
   constructor(size: { readonly rows: number; readonly rowBytes: number }) {
     this.#buffer = new ArrayBuffer(size.rows * size.rowBytes);
     this.#rows = size.rows;
