@@ -6,7 +6,7 @@
  */
 
 import { assert } from "../assert.ts";
-import { emptyBytes } from "../bytes.ts";
+import { emptyBytes } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, type MemberId, memberIdOf } from "../ids.ts";

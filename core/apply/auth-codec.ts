@@ -5,7 +5,7 @@
 import { assert, unreachable } from "../assert.ts";
 import type { AuthChange } from "../auth/change.ts";
 import { type Identity, memberItself } from "../auth/identity.ts";
-import type { ByteReader, ByteWriter } from "../byte-io.ts";
+import type { ByteReader, ByteWriter } from "../bytes/byte-io.ts";
 import type { PermissionType } from "../request.ts";
 import { pick } from "./operation-codec.ts";
 

@@ -11,7 +11,7 @@
  */
 
 import { assert } from "../assert.ts";
-import { utf8Decode, utf8Encode } from "../bytes.ts";
+import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { hexOf, type MemberId } from "../ids.ts";

@@ -7,8 +7,8 @@
 import { assert, InvariantViolation, unreachable } from "../assert.ts";
 import type { AuthCommand } from "../auth/change.ts";
 import { anonymous, type Identity } from "../auth/identity.ts";
-import { ByteReader, ByteWriter } from "../byte-io.ts";
-import type { ByteSlab } from "../byte-slab.ts";
+import { ByteReader, ByteWriter } from "../bytes/byte-io.ts";
+import type { ByteSlab } from "../bytes/byte-slab.ts";
 import { type LeaseId, leaseIdOf, type MemberId, memberIdOf } from "../ids.ts";
 import type {
   AlarmRequest,

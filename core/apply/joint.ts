@@ -11,7 +11,7 @@
  */
 
 import { assert } from "../assert.ts";
-import { utf8Decode, utf8Encode } from "../bytes.ts";
+import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";
 import type { MemberRecord } from "../request.ts";

@@ -10,7 +10,7 @@
  */
 
 import { assert, unreachable } from "../assert.ts";
-import { utf8Decode, utf8Encode } from "../bytes.ts";
+import { utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { compareIds, hexOf, type MemberId, memberIdOf } from "../ids.ts";

@@ -3,7 +3,7 @@
  * then the fields that are set. Logs on disk contain these tags, flags and list positions: append only.
  */
 import { assert, unreachable } from "../assert.ts";
-import type { ByteReader, ByteWriter } from "../byte-io.ts";
+import type { ByteReader, ByteWriter } from "../bytes/byte-io.ts";
 import { leaseIdOf, noLease } from "../ids.ts";
 import type {
   Compare,

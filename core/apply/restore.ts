@@ -5,8 +5,8 @@
  */
 
 import { assert } from "../assert.ts";
-import { bytesOfCount } from "../byte-io.ts";
-import { utf8Encode } from "../bytes.ts";
+import { bytesOfCount } from "../bytes/byte-io.ts";
+import { utf8Encode } from "../bytes/bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import { indexOf, memberIdOf, type Revision, termOf } from "../ids.ts";
 import { encodeRevision } from "../mvcc/revision.ts";

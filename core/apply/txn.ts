@@ -14,7 +14,7 @@
  */
 
 import { assert, unreachable } from "../assert.ts";
-import { compareBytes, textOfBytes } from "../bytes.ts";
+import { compareBytes, textOfBytes } from "../bytes/bytes.ts";
 import type { KeyCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";

@@ -13,7 +13,7 @@
  */
 
 import { unreachable } from "../assert.ts";
-import { textOfBytes } from "../bytes.ts";
+import { textOfBytes } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { type LeaseId, noLease } from "../ids.ts";

@@ -6,8 +6,8 @@
  *    Role  1 name, 2 permission (repeated) { 1 type, 2 key, 3 range_end }
  */
 import { assert } from "../assert.ts";
-import { ByteReader, ByteWriter } from "../byte-io.ts";
-import { emptyBytes, utf8Decode, utf8Encode } from "../bytes.ts";
+import { ByteReader, ByteWriter } from "../bytes/byte-io.ts";
+import { emptyBytes, utf8Decode, utf8Encode } from "../bytes/bytes.ts";
 import type { Permission, PermissionType } from "../request.ts";
 
 export interface User {

@@ -5,7 +5,7 @@
  * Source: etcd v3 API, Auth, permission check.
  */
 import { at } from "../assert.ts";
-import { textOfBytes } from "../bytes.ts";
+import { textOfBytes } from "../bytes/bytes.ts";
 import type { KeyRange } from "../request.ts";
 
 /** All keys k with from ≤ k < to, as texts; `to` undefined: no upper end. */

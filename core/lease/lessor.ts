@@ -17,7 +17,7 @@
  */
 
 import { assert, at } from "../assert.ts";
-import { bytesOfId } from "../byte-io.ts";
+import { bytesOfId } from "../bytes/byte-io.ts";
 import { type MemberConfig, memberConfigFields } from "../config.ts";
 import { type LeaseCounts, newLeaseCounts, noteGrant } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";

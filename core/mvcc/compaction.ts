@@ -13,9 +13,9 @@
  * Source: etcd v3 API, KV.Compact; meta keys scheduledCompactRev and finishedCompactRev.
  */
 
-import { utf8Encode } from "../bytes.ts";
+import { utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
-import { crc32c } from "../crc32c.ts";
+import { crc32c } from "../bytes/crc32c.ts";
 import type { Backend } from "../ports.ts";
 import type { CompactionHash } from "./hash.ts";
 import { decodeKeyText } from "./key-value.ts";

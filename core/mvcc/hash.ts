@@ -8,8 +8,8 @@
  * compaction keeps count instead. Both rules are etcd's.
  * Source: etcd v3 API, HashKV; its test vectors are in test/mvcc/hash.test.ts.
  */
-import { utf8Encode } from "../bytes.ts";
-import { crc32c } from "../crc32c.ts";
+import { utf8Encode } from "../bytes/bytes.ts";
+import { crc32c } from "../bytes/crc32c.ts";
 import type { BackendReader } from "../ports.ts";
 import { costOf, finish, keysPerUnit, type Sliced } from "../sliced.ts";
 import { decodeKeyText } from "./key-value.ts";

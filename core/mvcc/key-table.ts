@@ -3,7 +3,7 @@
  * text for a Map would take longer than the rest of the load. A hash table with open addressing, filled once and then
  * discarded.
  */
-import { textBetween } from "../bytes.ts";
+import { textBetween } from "../bytes/bytes.ts";
 import { KeyIndex } from "./key-index.ts";
 
 /** V8 allocates up to 64 bytes inside its heap, which is much faster. */

@@ -4,9 +4,9 @@
  * 6 lease. A tombstone has only field 1.
  */
 import { assert } from "../assert.ts";
-import { copyInto, varintLength } from "../byte-io.ts";
-import type { ByteSlab } from "../byte-slab.ts";
-import { emptyBytes, textBetween } from "../bytes.ts";
+import { copyInto, varintLength } from "../bytes/byte-io.ts";
+import type { ByteSlab } from "../bytes/byte-slab.ts";
+import { emptyBytes, textBetween } from "../bytes/bytes.ts";
 import { type LeaseId, leaseIdOf, noLease, revisionOf } from "../ids.ts";
 import type { KeyValue } from "../request.ts";
 

@@ -2,7 +2,7 @@
  * Evaluates one range request on one state of the store: filters, order and limit, in the same order as etcd. The store
  * fetches the key-values; this file decides how many and which of them to return. Source: etcd v3 API, KV.Range.
  */
-import { compareBytes, emptyBytes } from "../bytes.ts";
+import { compareBytes, emptyBytes } from "../bytes/bytes.ts";
 import { type LeaseId, noLease } from "../ids.ts";
 import type { KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { type Sliced, sortSliced } from "../sliced.ts";

@@ -4,7 +4,7 @@
  * Source: etcd's `key` bucket (storage form of the v3 API).
  */
 import { assert } from "../assert.ts";
-import { readCount, writeCount } from "../byte-io.ts";
+import { readCount, writeCount } from "../bytes/byte-io.ts";
 
 const underscore = 0x5f;
 const letterT = 0x74;

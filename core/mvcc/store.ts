@@ -11,8 +11,8 @@
  */
 
 import { assert } from "../assert.ts";
-import { ByteSlab } from "../byte-slab.ts";
-import { bytesOfText, emptyBytes, textOfBytes } from "../bytes.ts";
+import { ByteSlab } from "../bytes/byte-slab.ts";
+import { bytesOfText, emptyBytes, textOfBytes } from "../bytes/bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";

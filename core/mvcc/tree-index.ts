@@ -6,7 +6,7 @@
  * backend has an entry for every revision here.
  */
 import { assert } from "../assert.ts";
-import { textOfBytes } from "../bytes.ts";
+import { textOfBytes } from "../bytes/bytes.ts";
 import type { KeyRange } from "../request.ts";
 import type { KeyIndex } from "./key-index.ts";
 

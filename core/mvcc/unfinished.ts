@@ -6,7 +6,7 @@
  * - Snapshots and hashes of the backend read it through a view without them.
  */
 
-import { compareBytes, equalBytes, utf8Encode } from "../bytes.ts";
+import { compareBytes, equalBytes, utf8Encode } from "../bytes/bytes.ts";
 import { reached } from "../coverage/reached.ts";
 import type { Backend, BackendReader, BackendView } from "../ports.ts";
 import { encodeRevision } from "./revision.ts";

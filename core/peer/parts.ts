@@ -3,7 +3,7 @@
  * It rejects values that no correct member sends: entries with a gap, unsorted lists, and terms or indexes that are
  * too large.
  */
-import { utf8Decode } from "../bytes.ts";
+import { utf8Decode } from "../bytes/bytes.ts";
 import { type RefusalName, refusals } from "../errors.ts";
 import {
   indexOf,
@@ -25,7 +25,7 @@ import type {
   KnownMatch,
   Registration,
 } from "../raft/message.ts";
-import type { UntrustedReader } from "../untrusted-reader.ts";
+import type { UntrustedReader } from "../bytes/untrusted-reader.ts";
 
 /** Terms and indexes grow by one, so no cluster reaches a higher value. */
 const placeMax = 2 ** 52;

@@ -1,7 +1,7 @@
 /*
  * Writes the fields of a peer message as bytes. parts.ts reads them.
  */
-import { ByteWriter } from "../byte-io.ts";
+import { ByteWriter } from "../bytes/byte-io.ts";
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";

@@ -14,7 +14,7 @@ import {
 } from "../apply/command.ts";
 import type { Applied } from "../apply/state-machine.ts";
 import { anonymous, type Identity, memberItself } from "../auth/identity.ts";
-import { ByteSlab } from "../byte-slab.ts";
+import { ByteSlab } from "../bytes/byte-slab.ts";
 import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";

@@ -7,10 +7,10 @@
  * smaller part.
  */
 import { assert } from "../assert.ts";
-import { ByteSlab } from "../byte-slab.ts";
+import { ByteSlab } from "../bytes/byte-slab.ts";
 import { indexOf, type LogIndex, type Term } from "../ids.ts";
 import type { Entry, EntryList } from "../raft/message.ts";
-import { UntrustedReader } from "../untrusted-reader.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { readEntry } from "./log-record.ts";
 
 /** A part of one segment. */

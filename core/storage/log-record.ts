@@ -3,9 +3,9 @@
  * replay.ts the rules for the order of records.
  */
 import { assert } from "../assert.ts";
-import { ByteWriter, writeId } from "../byte-io.ts";
-import type { ByteSlab } from "../byte-slab.ts";
-import { crc32c } from "../crc32c.ts";
+import { ByteWriter, writeId } from "../bytes/byte-io.ts";
+import type { ByteSlab } from "../bytes/byte-slab.ts";
+import { crc32c } from "../bytes/crc32c.ts";
 import {
   type ClusterId,
   clusterIdOf,
@@ -19,7 +19,7 @@ import {
 } from "../ids.ts";
 import { noRegistrations } from "../raft/hard-state.ts";
 import type { Entry, EntryKind, HardState, Registration } from "../raft/message.ts";
-import { UntrustedReader } from "../untrusted-reader.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { headerBytes, recordOverheadBytes, type Seal, sealRecord } from "./record.ts";
 
 /** The owner of a log. */

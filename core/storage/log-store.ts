@@ -8,7 +8,7 @@
  */
 
 import { assert } from "../assert.ts";
-import { ByteSlab } from "../byte-slab.ts";
+import { ByteSlab } from "../bytes/byte-slab.ts";
 import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import { type LogIndex, noIndex, noTerm, type Term } from "../ids.ts";

@@ -15,7 +15,7 @@
  * payload has its end mark and no empty sector, the record was written completely. If its sums are wrong, it was
  * damaged later. Only a last record whose payload has a sector of zeros can be an interrupted write.
  */
-import { crc32cOfSlice, crc32cOfView } from "../crc32c.ts";
+import { crc32cOfSlice, crc32cOfView } from "../bytes/crc32c.ts";
 
 /** A position in the log: `offset` bytes into the segment with that sequence. Ordered by sequence, then by offset. */
 export interface LogPosition {

@@ -14,7 +14,7 @@
  * Source: Alagappan et al., Protocol-Aware Recovery for Consensus-Based Storage (FAST 2018): a damaged entry must
  * neither be cut off nor be treated as absent.
  */
-import { ByteSlab } from "../byte-slab.ts";
+import { ByteSlab } from "../bytes/byte-slab.ts";
 import type { MemberConfig } from "../config.ts";
 import { indexOf, type LogIndex, noIndex } from "../ids.ts";
 import type { LogOperation } from "../output.ts";

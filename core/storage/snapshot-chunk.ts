@@ -3,11 +3,11 @@
  * and the checksum of all entries. The checksum of a chunk includes its transfer and position, so a chunk with another
  * one counts as damaged. snapshot.ts decides when chunks are sent.
  */
-import { ByteWriter } from "../byte-io.ts";
-import { crc32cOfSlice } from "../crc32c.ts";
+import { ByteWriter } from "../bytes/byte-io.ts";
+import { crc32cOfSlice } from "../bytes/crc32c.ts";
 import { type Bucket, buckets } from "../ports.ts";
 import type { SnapshotChunk } from "../raft/message.ts";
-import { UntrustedReader } from "../untrusted-reader.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 
 const formatVersion = 1;
 const entryTag = 1;

@@ -12,8 +12,8 @@
  */
 
 import { assert } from "../assert.ts";
-import { bytesOfCount, readCount } from "../byte-io.ts";
-import { emptyBytes, utf8Encode } from "../bytes.ts";
+import { bytesOfCount, readCount } from "../bytes/byte-io.ts";
+import { emptyBytes, utf8Encode } from "../bytes/bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";

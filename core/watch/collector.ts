@@ -2,7 +2,7 @@
  * Sorts the changes of one revision into a list of events for each watch that wants any. A revision is sent in one reply,
  * so a large one is collected over several steps first.
  */
-import { textOfBytes } from "../bytes.ts";
+import { textOfBytes } from "../bytes/bytes.ts";
 import type { Change, HistorySource } from "../mvcc/change.ts";
 import type { WatchEvent } from "../request.ts";
 import { costOf, keysPerUnit } from "../sliced.ts";

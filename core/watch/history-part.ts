@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../assert.ts";
-import { textOfBytes } from "../bytes.ts";
+import { textOfBytes } from "../bytes/bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import type { Revision } from "../ids.ts";

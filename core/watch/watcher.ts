@@ -2,7 +2,7 @@
  * One watch: its range and options, its progress, and the conversion of changes to events. hub.ts decides when it is
  * served, replies.ts what its stream can receive. Source: etcd v3 API, Watch.
  */
-import { textOfBytes } from "../bytes.ts";
+import { textOfBytes } from "../bytes/bytes.ts";
 import { type Revision, revisionOf, type WatchId } from "../ids.ts";
 import type { Change, HistorySource } from "../mvcc/change.ts";
 import type { WatchCreateRequest, WatchEvent } from "../request.ts";

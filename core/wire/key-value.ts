@@ -3,7 +3,7 @@
  * ResponseHeader and mvccpb.KeyValue.
  */
 import { create } from "@bufbuild/protobuf";
-import { emptyBytes } from "../bytes.ts";
+import { emptyBytes } from "../bytes/bytes.ts";
 import { clusterIdOf, leaseIdOf, memberIdOf, type Revision, revisionOf, termOf } from "../ids.ts";
 import type { Header, KeyValue } from "../request.ts";
 import { ResponseHeaderSchema, type ResponseHeader as WireHeader } from "./gen/etcdserverpb/rpc_pb.ts";

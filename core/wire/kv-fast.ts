@@ -5,8 +5,8 @@
  * It reads only the usual fields. Messages with unknown fields, numbers beyond 53 bits or missing bytes are left to the
  * generated code, so only one place decides how to treat them.
  */
-import { ByteWriter, varintLength } from "../byte-io.ts";
-import { emptyBytes } from "../bytes.ts";
+import { ByteWriter, varintLength } from "../bytes/byte-io.ts";
+import { emptyBytes } from "../bytes/bytes.ts";
 import { leaseIdOf, noLease } from "../ids.ts";
 import type { Header, KeyValue, PutAnswer, PutRequest, RangeAnswer, RangeRequest } from "../request.ts";
 import { sortOrders, sortTargets } from "./kv.ts";

@@ -5,7 +5,7 @@
  */
 import { toBinary } from "@bufbuild/protobuf";
 import { unreachable } from "../assert.ts";
-import { ByteWriter, varintLength } from "../byte-io.ts";
+import { ByteWriter, varintLength } from "../bytes/byte-io.ts";
 import { clusterIdOf, memberIdOf, termOf } from "../ids.ts";
 import type { Answer, Header, KeyValue, RangeAnswer, TxnResponse, WatchEvent, WatchReply } from "../request.ts";
 import type { Sliced } from "../sliced.ts";

@@ -3,7 +3,7 @@
  * possibly compressed with gzip. Invalid bytes are reported with their place. They are never replaced, because a plan,
  * a key or a password would silently become another one.
  */
-import { codePointOf, textOfBytes, utf8Length } from "../bytes.ts";
+import { codePointOf, textOfBytes, utf8Length } from "../bytes/bytes.ts";
 
 export type DecodedText =
   | { readonly ok: true; readonly text: string }

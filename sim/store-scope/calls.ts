@@ -11,7 +11,7 @@ import {
   refusalOfRequest,
   refusalOfShownKeys,
   refusalOfWatch,
-} from "../../core/server/store-only.ts";
+} from "../../core/store-only.ts";
 import type { LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history.ts";
 import { keysOfLease } from "../../scenarios/model/kv.ts";
 import { keyRangeOf } from "../../scenarios/session/convert.ts";

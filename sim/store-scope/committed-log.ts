@@ -3,7 +3,7 @@
  * known before any member applies the entry.
  */
 import { assert, ByteSlab, type Entry, emptyBytes, indexOf, memberIdOf, termOf } from "../../core/index.ts";
-import { encodeCommand, type Identity, memberItself } from "../../core/server/store-only.ts";
+import { encodeCommand, type Identity, memberItself } from "../../core/store-only.ts";
 import { ObservedState } from "../../scenarios/session/observed-state.ts";
 import { applyCommand, isDataCommand, type ModelState, type Outcome } from "./model/state.ts";
 import type { Command } from "./operations.ts";

@@ -2,7 +2,7 @@
  * The state that the parts of a run share, and the view that the rules have of one member.
  */
 import type { MemberConfig } from "../../core/index.ts";
-import type { StateMachine } from "../../core/server/store-only.ts";
+import type { StateMachine } from "../../core/store-only.ts";
 import { HistoryKeyValues } from "../../scenarios/session/history-key-values.ts";
 import { Digest } from "../digest.ts";
 import { CommittedLog } from "./committed-log.ts";

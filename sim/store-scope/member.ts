@@ -3,7 +3,7 @@
  * core/member.ts, and takes its entries from the committed log.
  */
 import type { Entry, MemberConfig } from "../../core/index.ts";
-import { type Applied, Applier, StateMachine } from "../../core/server/store-only.ts";
+import { type Applied, Applier, StateMachine } from "../../core/store-only.ts";
 import type { SimBackend } from "../backend.ts";
 import type { Cluster, MemberView, Run } from "./context.ts";
 import type { ModelState } from "./model/state.ts";

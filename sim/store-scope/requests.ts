@@ -11,7 +11,7 @@ import {
   type Request,
   unreachable,
 } from "../../core/index.ts";
-import type { AuthChange, CommandRequest } from "../../core/server/store-only.ts";
+import type { AuthChange, CommandRequest } from "../../core/store-only.ts";
 import { keyRangeOf, requestOf } from "../../scenarios/session/convert.ts";
 import { initialCluster, type ListedMember, learnersMax } from "./model/cluster.ts";
 import type { Command, KeyRead, Query, UserChange } from "./operations.ts";

@@ -11,7 +11,7 @@ import {
   restoreState,
   textOfBytes,
 } from "../../core/index.ts";
-import { SnapshotInbox, SnapshotOutbox } from "../../core/server/store-only.ts";
+import { SnapshotInbox, SnapshotOutbox } from "../../core/store-only.ts";
 import { SimBackend } from "../backend.ts";
 import type { StoreMember } from "./member.ts";
 import { initialCluster } from "./model/cluster.ts";

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Command, decodeCommand, encodeCommand } from "../../core/apply/command.ts";
-import { ByteSlab } from "../../core/byte-slab.ts";
+import { ByteSlab } from "../../core/bytes/byte-slab.ts";
 import { memberIdOf } from "../../core/ids.ts";
 import { plain } from "../kit/plain.ts";
 import { commandRequests, configurationRequests, versionRequests } from "../kit/request-arbitraries.ts";

@@ -8,7 +8,7 @@ import { decodeCommand, encodeCommand } from "../../core/apply/command.ts";
 import type { LongRead, LongRequest } from "../../core/apply/long-read.ts";
 import { isReadOnly } from "../../core/apply/quota-cost.ts";
 import { StateMachine } from "../../core/apply/state-machine.ts";
-import { equalBytes, textOfBytes } from "../../core/bytes.ts";
+import { equalBytes, textOfBytes } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { indexOf, memberIdOf, revisionOf, termOf } from "../../core/ids.ts";
 import { isTombstone, mainRevisionOf, subRevisionOf } from "../../core/mvcc/revision.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Membership } from "../../core/apply/membership.ts";
 import { isReadOnly, quotaCost } from "../../core/apply/quota-cost.ts";
-import { textOfBytes, utf8Decode } from "../../core/bytes.ts";
+import { textOfBytes, utf8Decode } from "../../core/bytes/bytes.ts";
 import { indexOf, leaseIdOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { AlarmRequest } from "../../core/request.ts";
 import { bytes, memberRecord, readAtOnce, TestMachine } from "../kit/member-kit.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { CommandRequest } from "../../core/apply/command.ts";
-import { compareBytes, equalBytes } from "../../core/bytes.ts";
+import { compareBytes, equalBytes } from "../../core/bytes/bytes.ts";
 import type { RefusalName } from "../../core/errors.ts";
 import { leaseIdOf, noLease, revisionOf } from "../../core/ids.ts";
 import type { Change } from "../../core/mvcc/change.ts";

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { refusalOfCall, refusalOfKeepAlive, refusalOfShownKeys, refusalOfWatch } from "../../core/auth/access.ts";
 import { anonymous, type Identity, memberItself } from "../../core/auth/identity.ts";
-import { bytesOfText } from "../../core/bytes.ts";
+import { bytesOfText } from "../../core/bytes/bytes.ts";
 import { leaseIdOf, memberIdOf } from "../../core/ids.ts";
 import type { Permission, Request, TxnOperation, TxnRequest } from "../../core/request.ts";
 import { as, change, keyRange, permission, userAdd, usersAndRoles } from "../kit/auth.ts";

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { AuthStore } from "../../core/auth/auth-store.ts";
 import type { AuthChange } from "../../core/auth/change.ts";
 import { decodeRole, decodeUser, encodeRole, encodeUser } from "../../core/auth/record.ts";
-import { bytesOfText } from "../../core/bytes.ts";
+import { bytesOfText } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
 import { change, keyRange, permission, userAdd, usersAndRoles } from "../kit/auth.ts";
 import { TestMachine } from "../kit/member-kit.ts";

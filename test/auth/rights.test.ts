@@ -4,7 +4,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { intervalOf, Rights } from "../../core/auth/rights.ts";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import type { KeyRange } from "../../core/request.ts";
 
 const range = (key: string, rangeEnd?: string): KeyRange => ({

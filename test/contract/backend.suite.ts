@@ -3,7 +3,7 @@
  * views, and atomic installs. After a crash it holds a prefix of the commits that contains at least all synced ones.
  */
 import { describe, expect, test } from "vitest";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import type { Backend, BackendReader, Bucket } from "../../core/ports.ts";
 import { type Contract, testsOf } from "./contract.ts";
 

@@ -4,10 +4,10 @@
 import { deepStrictEqual, strictEqual } from "node:assert";
 import fc from "fast-check";
 import { test } from "vitest";
-import { ByteReader, bytesOfCount, bytesOfId, readCount } from "../../core/byte-io.ts";
-import { ByteSlab } from "../../core/byte-slab.ts";
-import { textBetween, utf8Decode, utf8Encode } from "../../core/bytes.ts";
-import { UntrustedReader } from "../../core/untrusted-reader.ts";
+import { ByteReader, bytesOfCount, bytesOfId, readCount } from "../../core/bytes/byte-io.ts";
+import { ByteSlab } from "../../core/bytes/byte-slab.ts";
+import { textBetween, utf8Decode, utf8Encode } from "../../core/bytes/bytes.ts";
+import { UntrustedReader } from "../../core/bytes/untrusted-reader.ts";
 
 const aroundPowersOfTwo = (bits: number): readonly bigint[] =>
   Array.from({ length: bits }, (_none, bit) => [-1n, 0n, 1n].map((offset) => (1n << BigInt(bit)) + offset)).flat();

@@ -15,7 +15,7 @@ import {
   ScalarType,
   toBinary,
 } from "@bufbuild/protobuf";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 
 export type Plain = string | number | bigint | boolean | readonly Plain[] | { readonly [field: string]: Plain };
 

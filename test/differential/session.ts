@@ -7,7 +7,7 @@
  * arrive.
  */
 import { fromBinary } from "@bufbuild/protobuf";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import {
   AlarmResponseSchema,
   AuthenticateRequestSchema,

@@ -4,7 +4,7 @@
  * never split, and the revision of a reply is not older than its events.
  */
 import { fromBinary } from "@bufbuild/protobuf";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import {
   type WatchCreateRequest,
   WatchRequestSchema,

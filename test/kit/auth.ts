@@ -3,7 +3,7 @@
  */
 import type { AuthChange, AuthCommand } from "../../core/auth/change.ts";
 import type { Identity } from "../../core/auth/identity.ts";
-import { bytesOfText } from "../../core/bytes.ts";
+import { bytesOfText } from "../../core/bytes/bytes.ts";
 import type { AuthRequest, KeyRange, Permission, PermissionType } from "../../core/request.ts";
 
 export const change = (what: AuthChange): AuthCommand => ({ type: "auth", change: what });

@@ -5,7 +5,7 @@ import { type CommandRequest, encodeCommand } from "../../core/apply/command.ts"
 import type { LongRequest } from "../../core/apply/long-read.ts";
 import { type Applied, type Result, StateMachine } from "../../core/apply/state-machine.ts";
 import { anonymous, type Identity } from "../../core/auth/identity.ts";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { Entry } from "../../core/raft/message.ts";

@@ -2,7 +2,7 @@
  * An implementation of the Backend port in memory. The test decides when commits and syncs happen, and how many commits
  * survive a crash. Buckets are Maps; a scan sorts the keys when necessary.
  */
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import type { Backend, BackendInstall, BackendReader, BackendView, Bucket, Visit } from "../../core/ports.ts";
 
 const keyBytesMax = 511;

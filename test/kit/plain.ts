@@ -2,7 +2,7 @@
  * Converts any answer to text, with bytes as Latin-1, ids as decimals and fields sorted by name. Two answers are equal
  * if their texts are equal. Undefined fields are omitted.
  */
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 
 export function plain(value: unknown): string {
   return JSON.stringify(value, (_name, part: unknown) => {

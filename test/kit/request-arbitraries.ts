@@ -4,7 +4,7 @@
  */
 import * as fc from "fast-check";
 import type { CommandRequest, ConfigurationRequest } from "../../core/apply/command.ts";
-import { bytesOfText } from "../../core/bytes.ts";
+import { bytesOfText } from "../../core/bytes/bytes.ts";
 import { leaseIdOf, memberIdOf } from "../../core/ids.ts";
 import type {
   Compare,

@@ -2,7 +2,7 @@
  * Builds requests. Fields that a test does not set have etcd's default values.
  */
 import { plainRange } from "../../chaos/client/plain-range.ts";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import { leaseIdOf, watchIdOf } from "../../core/ids.ts";
 import type {
   Answer,

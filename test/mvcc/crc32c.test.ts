@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { utf8Encode } from "../../core/bytes.ts";
-import { crc32c, crc32cOfSlice, crc32cOfView } from "../../core/crc32c.ts";
+import { utf8Encode } from "../../core/bytes/bytes.ts";
+import { crc32c, crc32cOfSlice, crc32cOfView } from "../../core/bytes/crc32c.ts";
 
 /** Bit by bit, straight from the definition. */
 function slowCrc32c(bytes: Uint8Array): number {

@@ -3,7 +3,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { revisionOf } from "../../core/ids.ts";
 import type { Change } from "../../core/mvcc/change.ts";
 import { TestMachine } from "../kit/member-kit.ts";

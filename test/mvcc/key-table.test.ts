@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { bytesOfText } from "../../core/bytes.ts";
+import { bytesOfText } from "../../core/bytes/bytes.ts";
 import { KeyTable } from "../../core/mvcc/key-table.ts";
 import { forAll } from "../kit/for-all.ts";
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { ByteSlab } from "../../core/byte-slab.ts";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { ByteSlab } from "../../core/bytes/byte-slab.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import { leaseIdOf, revisionOf } from "../../core/ids.ts";
 import { decodeKeyText, decodeKeyValue, encodeKeyValue, encodeTombstone } from "../../core/mvcc/key-value.ts";
 import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "../../core/mvcc/revision.ts";

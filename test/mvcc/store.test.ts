@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { leaseIdOf, revisionOf } from "../../core/ids.ts";
 import type { Change } from "../../core/mvcc/change.ts";
 import { bytes, TestMachine, texts } from "../kit/member-kit.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { crc32c } from "../../core/crc32c.ts";
+import { crc32c } from "../../core/bytes/crc32c.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import { decodePeerMessage, encodePeerMessage, peerCodecVersion } from "../../core/peer/codec.ts";
 import type { PeerMessage } from "../../core/peer/message.ts";

@@ -4,7 +4,7 @@
  * which message arrives and which write finishes.
  */
 import { assert } from "../../core/assert.ts";
-import { emptyBytes, utf8Decode, utf8Encode } from "../../core/bytes.ts";
+import { emptyBytes, utf8Decode, utf8Encode } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import {
   hexOf,

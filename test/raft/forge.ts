@@ -2,7 +2,7 @@
  * Converts the options of a command to members, numbers, entries and messages. This includes messages that no correct
  * member sends.
  */
-import { utf8Encode } from "../../core/bytes.ts";
+import { utf8Encode } from "../../core/bytes/bytes.ts";
 import { indexOf, type LogIndex, type MemberId, memberIdOf, type Term, termOf } from "../../core/ids.ts";
 import type { Entry, RaftMessage } from "../../core/raft/message.ts";
 import type { Command } from "../kit/datadriven.ts";

@@ -23,7 +23,7 @@
  *   disk 1 as=old          copies a disk;  restore 1 as=old: stops the member and replaces its disk with the copy
  *   status / log 1 / progress 1       roles; entries of a log; what a leader knows of the others
  */
-import { utf8Encode } from "../../core/bytes.ts";
+import { utf8Encode } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { hexOf, indexOf, type MemberId, termOf } from "../../core/ids.ts";
 import { describeMessage } from "../../core/peer/describe.ts";

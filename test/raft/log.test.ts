@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { emptyBytes } from "../../core/bytes.ts";
+import { emptyBytes } from "../../core/bytes/bytes.ts";
 import { indexOf, noIndex, noTerm, termOf } from "../../core/ids.ts";
 import { entryBytes, RaftLog } from "../../core/raft/log.ts";
 import type { Entry } from "../../core/raft/message.ts";

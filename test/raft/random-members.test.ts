@@ -5,7 +5,7 @@
  */
 import fc from "fast-check";
 import { expect } from "vitest";
-import { utf8Decode, utf8Encode } from "../../core/bytes.ts";
+import { utf8Decode, utf8Encode } from "../../core/bytes/bytes.ts";
 import { compareIds, indexOf, type MemberId, memberIdOf } from "../../core/ids.ts";
 import type { Configuration, RaftMessage } from "../../core/raft/message.ts";
 import { SimRandom } from "../../sim/random.ts";

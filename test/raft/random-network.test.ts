@@ -6,7 +6,7 @@
 import fc from "fast-check";
 import { expect } from "vitest";
 import { assert } from "../../core/assert.ts";
-import { utf8Decode, utf8Encode } from "../../core/bytes.ts";
+import { utf8Decode, utf8Encode } from "../../core/bytes/bytes.ts";
 import { compareIds, indexOf, type LogIndex, type MemberId, memberIdOf, noTerm } from "../../core/ids.ts";
 import type { Configuration, Entry, RaftMessage } from "../../core/raft/message.ts";
 import { majorityOf } from "../../core/raft/quorum.ts";

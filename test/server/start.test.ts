@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { readCount } from "../../core/byte-io.ts";
-import { utf8Encode } from "../../core/bytes.ts";
+import { readCount } from "../../core/bytes/byte-io.ts";
+import { utf8Encode } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
 import { clusterIdOf, indexOf, memberIdOf } from "../../core/ids.ts";
 import { blankHardState } from "../../core/raft/hard-state.ts";

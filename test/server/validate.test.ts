@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { leaseIdOf } from "../../core/ids.ts";
 import type { KeyRange, Request, TxnOperation, TxnRequest } from "../../core/request.ts";
 import { refusalOfRequest } from "../../core/server/requests/validate.ts";

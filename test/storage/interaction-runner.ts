@@ -16,7 +16,7 @@
  *   segments               prints their names, and whether they are empty
  */
 import { assert } from "../../core/assert.ts";
-import { utf8Encode } from "../../core/bytes.ts";
+import { utf8Encode } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
 import { hexOf, memberIdOf, noIndex } from "../../core/ids.ts";
 import type { LogOperation } from "../../core/output.ts";

@@ -2,7 +2,7 @@
  * Shared by the tests of the log: a disk of named segments that can be cut anywhere, a slow model of a log, and
  * functions that create entries.
  */
-import { textOfBytes, utf8Encode } from "../../core/bytes.ts";
+import { textOfBytes, utf8Encode } from "../../core/bytes/bytes.ts";
 import { clusterIdOf, indexOf, memberIdOf, noIndex, noTerm, termOf } from "../../core/ids.ts";
 import type { LogOperation } from "../../core/output.ts";
 import { blankHardState, noRegistrations } from "../../core/raft/hard-state.ts";

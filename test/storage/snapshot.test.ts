@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { bytesOfText, textOfBytes } from "../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import { type Backend, type BackendView, type Bucket, buckets } from "../../core/ports.ts";
 import type { SnapshotChunk, SnapshotChunkReply } from "../../core/raft/message.ts";

@@ -78,7 +78,7 @@ test("other folders enter core only through its index", () => {
     file.imports
       .map((specifier) => resolveImport(file, specifier))
       .filter((target) => target.startsWith("core/") && !target.startsWith("core/wire/"))
-      .filter((target) => !["core/index.ts", "core/raft-only.ts", "core/server/store-only.ts"].includes(target))
+      .filter((target) => !["core/index.ts", "core/raft-only.ts", "core/store-only.ts"].includes(target))
       .map((target) => `${file.path} imports ${target}`),
   );
   expect(found).toEqual([]);

@@ -1,7 +1,7 @@
 /*
  * A watch hub over a simple store, for tests: short requests, and replies as one line each.
  */
-import { emptyBytes, textOfBytes, utf8Encode } from "../../core/bytes.ts";
+import { emptyBytes, textOfBytes, utf8Encode } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
 import { leaseIdOf, type Revision, revisionOf, streamIdOf, watchIdOf } from "../../core/ids.ts";
 import type { Change, History, HistorySource } from "../../core/mvcc/change.ts";

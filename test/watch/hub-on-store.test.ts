@@ -3,7 +3,7 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { streamIdOf } from "../../core/ids.ts";
 import type { History, HistorySource } from "../../core/mvcc/change.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { textOfBytes } from "../../core/bytes.ts";
+import { textOfBytes } from "../../core/bytes/bytes.ts";
 import { revisionOf, streamIdOf } from "../../core/ids.ts";
 import type { WatchCreateRequest } from "../../core/request.ts";
 import { cancel, create, progress, stageOf } from "./hub-kit.ts";

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../assert.ts";
-import { emptyBytes } from "../../bytes.ts";
+import { emptyBytes } from "../../bytes/bytes.ts";
 import { reached } from "../../coverage/reached.ts";
 import type { RaftMessage } from "../message.ts";
 import type { RaftState } from "../state.ts";

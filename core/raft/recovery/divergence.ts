@@ -9,7 +9,7 @@
  * that have not answered yet.
  */
 
-import { equalBytes } from "../../bytes.ts";
+import { equalBytes } from "../../bytes/bytes.ts";
 import { reached } from "../../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId } from "../../ids.ts";
 import { isSameConfiguration, votersOf } from "../cluster-configuration.ts";

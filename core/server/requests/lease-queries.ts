@@ -2,7 +2,7 @@
  * Reads the remaining time and the keys of a lease at the leader. A lease can have any number of keys, so they are sorted
  * and copied in slices. Source: etcd v3 API, LeaseTimeToLive.
  */
-import { bytesOfText } from "../../bytes.ts";
+import { bytesOfText } from "../../bytes/bytes.ts";
 import type { MemberConfig } from "../../config.ts";
 import type { LeaseId } from "../../ids.ts";
 import type { Lessor } from "../../lease/lessor.ts";

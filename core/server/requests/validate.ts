@@ -4,7 +4,7 @@
  * Source: etcd v3 API, KV.Range, KV.Put, KV.DeleteRange, KV.Txn (limits, static checks, duplicate-key rule).
  */
 import { unreachable } from "../../assert.ts";
-import { textOfBytes, utf8Encode } from "../../bytes.ts";
+import { textOfBytes, utf8Encode } from "../../bytes/bytes.ts";
 import type { MemberConfig } from "../../config.ts";
 import type { RefusalName } from "../../errors.ts";
 import { noLease } from "../../ids.ts";

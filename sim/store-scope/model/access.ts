@@ -3,7 +3,7 @@
  * Source: etcd v3 API, Auth, permission check.
  */
 import type { RefusalName } from "../../../core/index.ts";
-import type { Identity } from "../../../core/server/store-only.ts";
+import type { Identity } from "../../../core/store-only.ts";
 import type { KvOperation } from "../../../scenarios/history.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import {

@@ -3,7 +3,7 @@
  * (scenarios/model/kv.ts). States are immutable, so the log keeps the state after each entry.
  */
 import type { RefusalName } from "../../../core/index.ts";
-import type { Identity } from "../../../core/server/store-only.ts";
+import type { Identity } from "../../../core/store-only.ts";
 import type { KvOperation, OperationAnswer } from "../../../scenarios/history.ts";
 import { applyKv, emptyKvState, type KvState } from "../../../scenarios/model/kv.ts";
 import type { AlarmChange, Command } from "../operations.ts";

@@ -2,7 +2,7 @@
  * Compares the answers to writes and to reads of keys with those of the model.
  */
 import { type Answer, type RefusalName, textOfBytes } from "../../../core/index.ts";
-import type { Applied } from "../../../core/server/store-only.ts";
+import type { Applied } from "../../../core/store-only.ts";
 import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scenarios/history.ts";
 import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
 import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";

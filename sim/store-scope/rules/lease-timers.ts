@@ -3,7 +3,7 @@
  * that any leader has promised. It expires soon after its time, and its checkpoints follow its remaining time.
  * Source: etcd v3 API, Lease; expiry and leader change.
  */
-import { revokeRetryMs } from "../../../core/server/store-only.ts";
+import { revokeRetryMs } from "../../../core/store-only.ts";
 import type { MemberView } from "../context.ts";
 import type { LeaseGrant } from "../model/state.ts";
 import { idOfLease } from "../requests.ts";

@@ -9,7 +9,7 @@ import {
   anonymous,
   type CommandRequest,
   type Outbox,
-} from "../../../core/server/store-only.ts";
+} from "../../../core/store-only.ts";
 import type { LoginOperation } from "../../../scenarios/history.ts";
 import { SimRandom } from "../../random.ts";
 import type { MemberView } from "../context.ts";

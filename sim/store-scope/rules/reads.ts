@@ -12,7 +12,7 @@ import {
   requestIdOf,
   textOfBytes,
 } from "../../../core/index.ts";
-import { LeaseQueries, LongReads, Outbox } from "../../../core/server/store-only.ts";
+import { LeaseQueries, LongReads, Outbox } from "../../../core/store-only.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";

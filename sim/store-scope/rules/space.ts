@@ -3,7 +3,7 @@
  * members through an alarm in the log. Source: etcd v3 API, Alarm, NOSPACE.
  */
 import type { Backend } from "../../../core/index.ts";
-import { type CommandRequest, memberItself, Quota } from "../../../core/server/store-only.ts";
+import { type CommandRequest, memberItself, Quota } from "../../../core/store-only.ts";
 import type { MemberView } from "../context.ts";
 import { quotaBytesOf, refusalOfAlarms } from "../model/state.ts";
 import type { AlarmChange, Command } from "../operations.ts";

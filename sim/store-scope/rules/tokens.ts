@@ -3,7 +3,7 @@
  * this member. Source: etcd v3 API, Auth, identity of a call.
  */
 import type { Credential } from "../../../core/index.ts";
-import { type Applied, Authenticator, anonymous, type Identity } from "../../../core/server/store-only.ts";
+import { type Applied, Authenticator, anonymous, type Identity } from "../../../core/store-only.ts";
 import type { Committed } from "../committed-log.ts";
 import type { MemberView } from "../context.ts";
 import type { Caller } from "../plan.ts";

@@ -3,7 +3,7 @@
  * replies at once or late. watch.ts checks the events. Source: etcd v3 API, Watch.
  */
 import { type RefusalName, refusals, type StreamId, streamIdOf, unreachable, watchIdOf } from "../../../core/index.ts";
-import { WatchHub, type WatchReplyBody } from "../../../core/server/store-only.ts";
+import { WatchHub, type WatchReplyBody } from "../../../core/store-only.ts";
 import { keyRangeOf } from "../../../scenarios/session/convert.ts";
 import type { MemberView } from "../context.ts";
 import { isEmptyRange } from "../model/users.ts";

@@ -1,6 +1,6 @@
 /*
  * Divides the CPU profile of a bundle among the components of Faultline. A sample belongs to the innermost function that
- * has a component, so the time of Node and of helpers such as core/bytes.ts counts for their caller.
+ * has a component, so the time of Node and of helpers such as core/bytes/bytes.ts counts for their caller.
  */
 import type { Profiler } from "node:inspector";
 import type { CpuTime } from "./cpu-time.ts";

@@ -3,7 +3,7 @@
  * its left, and a prefix of only 0xff bytes has no end.
  */
 import { expect } from "vitest";
-import { textOfBytes } from "../../../core/bytes.ts";
+import { textOfBytes } from "../../../core/bytes/bytes.ts";
 import { bytes, TestMachine } from "../../kit/member-kit.ts";
 import { deleteOf, putOf, rangeOf, txnOf } from "../../kit/requests.ts";
 

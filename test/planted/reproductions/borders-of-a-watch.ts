@@ -2,7 +2,7 @@
  * A watch of a range must not deliver events of the key at the range's end, neither new events nor past ones.
  */
 import { expect } from "vitest";
-import { textOfBytes } from "../../../core/bytes.ts";
+import { textOfBytes } from "../../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { streamIdOf } from "../../../core/ids.ts";
 import { WatchHub } from "../../../core/watch/hub.ts";

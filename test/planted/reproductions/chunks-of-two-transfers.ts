@@ -3,7 +3,7 @@
  * The receiver either starts the newer transfer with its first chunk, or continues the older one and ignores the other.
  */
 import { expect } from "vitest";
-import { bytesOfText, textOfBytes } from "../../../core/bytes.ts";
+import { bytesOfText, textOfBytes } from "../../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { indexOf, memberIdOf, termOf } from "../../../core/ids.ts";
 import type { SnapshotChunk } from "../../../core/raft/message.ts";

@@ -2,7 +2,7 @@
  * An entry that replaces a durable one is not durable until its own write is complete.
  */
 import { expect } from "vitest";
-import { emptyBytes } from "../../../core/bytes.ts";
+import { emptyBytes } from "../../../core/bytes/bytes.ts";
 import { indexOf, termOf } from "../../../core/ids.ts";
 import { RaftLog } from "../../../core/raft/log.ts";
 

@@ -3,7 +3,7 @@
  * whereas the others know them in the order of attachment.
  */
 import { expect } from "vitest";
-import { textOfBytes } from "../../../core/bytes.ts";
+import { textOfBytes } from "../../../core/bytes/bytes.ts";
 import { leaseIdOf } from "../../../core/ids.ts";
 import { TestMachine } from "../../kit/member-kit.ts";
 import { putOf } from "../../kit/requests.ts";

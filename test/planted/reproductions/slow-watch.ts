@@ -3,7 +3,7 @@
  * changes from history later, and every change arrives once and in order.
  */
 import { expect } from "vitest";
-import { textOfBytes } from "../../../core/bytes.ts";
+import { textOfBytes } from "../../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
 import { streamIdOf } from "../../../core/ids.ts";
 import { WatchHub } from "../../../core/watch/hub.ts";

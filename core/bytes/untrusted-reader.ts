@@ -1,5 +1,5 @@
 /*
- * Reads binary data from a disk or a peer, in the encoding of core/byte-io.ts. It never throws and never reads past the
+ * Reads binary data from a disk or a peer, in the encoding of core/bytes/byte-io.ts. It never throws and never reads past the
  * end. An invalid read sets `failed` and returns an empty value, so a decoder needs to check only once, after its last
  * read.
  */

@@ -2,7 +2,7 @@
  * Writes and reads the binary formats of core: numbers as base-128 varints (as in protobuf), 64-bit ids as eight
  * big-endian bytes, and byte strings after their length. Reading past the end is a broken invariant.
  */
-import { assert } from "./assert.ts";
+import { assert } from "../assert.ts";
 import { utf8Decode, utf8Encode } from "./bytes.ts";
 
 /** Number of bytes of a varint; 0 ≤ value < 2^53. */
