@@ -5,7 +5,7 @@ export { type CheckOptions, checkHistory, type HistoryVerdict } from "./reports/
 export { type History, type ReadOptions, readHistory } from "./reports/history/read-history.ts";
 export { toHold } from "./reports/history/to-hold.ts";
 export type { CheckResult, Violation } from "./scenarios/check/verdict.ts";
-export type { HistoryEvent, KvOperation } from "./scenarios/history.ts";
+export type { HistoryEvent, KvOperation } from "./scenarios/history/history.ts";
 export { type FaultPlanOptions, faultPlan } from "./sim/properties/fault-plan.ts";
 export { type KvHistoryOptions, kvHistory } from "./sim/properties/kv-history.ts";
 export { type KvRequestOptions, kvRequest } from "./sim/properties/kv-request.ts";

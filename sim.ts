@@ -6,8 +6,8 @@ import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Program } from "./sim/program/run-program.ts";
 import type { Environment, SimulatedRun } from "./sim/program/simulate.ts";
 
-export type { ProgramFault, ProgramFaultKind } from "./scenarios/program/program-faults.ts";
-export { at } from "./scenarios/timeline.ts";
+export type { ProgramFault, ProgramFaultKind } from "./scenarios/generate/program-faults.ts";
+export { at } from "./scenarios/plan/timeline.ts";
 export type { ClientOptions } from "./sim/program/client/channel.ts";
 export { MisuseError, SimulationFailure } from "./sim/program/errors.ts";
 export type { Simulation } from "./sim/program/run-program.ts";

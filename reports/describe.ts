@@ -3,7 +3,7 @@
  * program parses these lines.
  */
 
-import { authText } from "../scenarios/check/operations/auth-text.ts";
+import { authText } from "../scenarios/history/auth-text.ts";
 import type {
   CompareOperation,
   HistoryKeyValue,
@@ -11,7 +11,7 @@ import type {
   OperationAnswer,
   ReturnEvent,
   WatchOpenEvent,
-} from "../scenarios/history.ts";
+} from "../scenarios/history/history.ts";
 import { quoteBytes } from "./html.ts";
 
 /** `"a"`, `["a", "b")`, `keys ≥ "a"`, `all keys`. */

@@ -5,8 +5,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { allChecks } from "../scenarios/check/all.ts";
-import { drilledOn, type FaultName, faultMeanings } from "../scenarios/faults.ts";
-import { scenarios } from "../scenarios/index.ts";
+import { drilledOn, type FaultName, faultMeanings } from "../scenarios/plan/faults.ts";
+import { scenarios } from "../scenarios/catalog/index.ts";
 import { runVerb } from "./command.ts";
 import { UsageError } from "./exit-code.ts";
 

@@ -6,9 +6,9 @@
 import { gzipSync } from "node:zlib";
 import { allChecks } from "../scenarios/check/all.ts";
 import type { CheckResult, Violation } from "../scenarios/check/verdict.ts";
-import { type FaultName, faultMeanings } from "../scenarios/faults.ts";
-import type { WatchOpenEvent } from "../scenarios/history.ts";
-import { scenarioNamed } from "../scenarios/index.ts";
+import { type FaultName, faultMeanings } from "../scenarios/plan/faults.ts";
+import type { WatchOpenEvent } from "../scenarios/history/history.ts";
+import { scenarioNamed } from "../scenarios/catalog/index.ts";
 import type { RunResult } from "../scenarios/run.ts";
 import { script } from "./assets/script.ts";
 import { style } from "./assets/style.ts";

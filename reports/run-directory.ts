@@ -6,8 +6,8 @@
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { jsonTextsOf } from "../scenarios/check/formats/format.ts";
-import type { HistoryEvent } from "../scenarios/history.ts";
-import type { Plan } from "../scenarios/plan.ts";
+import type { HistoryEvent } from "../scenarios/history/history.ts";
+import type { Plan } from "../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../scenarios/run.ts";
 import { UsageError } from "./exit-code.ts";
 import { junitOf } from "./junit.ts";

@@ -2,7 +2,7 @@
  * Figures of a history: outcomes and latencies by kind of operation, and the longest time without an acknowledged
  * write.
  */
-import type { HistoryEvent, Operation } from "../scenarios/history.ts";
+import type { HistoryEvent, Operation } from "../scenarios/history/history.ts";
 import { type OperationPair, pairOperations } from "./timeline.ts";
 
 export interface OperationFigures {

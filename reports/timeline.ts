@@ -3,7 +3,7 @@
  * run has a hundred thousand of them. `page/data.ts` gives their columns names again.
  */
 import type { CheckResult } from "../scenarios/check/verdict.ts";
-import type { CallEvent, HistoryEvent, ReturnEvent, WatchOpenEvent, WatchReplyEvent } from "../scenarios/history.ts";
+import type { CallEvent, HistoryEvent, ReturnEvent, WatchOpenEvent, WatchReplyEvent } from "../scenarios/history/history.ts";
 import { operationText, returnText, watchText } from "./describe.ts";
 import { quoteBytes } from "./html.ts";
 import { type MemberLane, memberLanes } from "./members.ts";

@@ -2,7 +2,7 @@
  * The result of a run as lines for a terminal, as a JSON object and as an exit code, and the command that repeats it.
  */
 import { type CheckResult, type VerdictWord, worstVerdict } from "../scenarios/check/verdict.ts";
-import type { FaultEvent, HistoryEvent } from "../scenarios/history.ts";
+import type { FaultEvent, HistoryEvent } from "../scenarios/history/history.ts";
 import type { RunResult } from "../scenarios/run.ts";
 import { exitCodes } from "./exit-code.ts";
 import { countText, durationText } from "./html.ts";

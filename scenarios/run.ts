@@ -2,9 +2,9 @@
  * The result of a run, as both worlds return it and reports read it.
  */
 import type { CheckResult, VerdictWord } from "./check/verdict.ts";
-import type { HistoryEvent } from "./history.ts";
-import type { Plan } from "./plan.ts";
-import type { SmallScopeName } from "./steps/step-plan.ts";
+import type { HistoryEvent } from "./history/history.ts";
+import type { Plan } from "./plan/plan.ts";
+import type { SmallScopeName } from "./plan/step-plan.ts";
 
 export interface RunResult<Kind = Plan> {
   /** Absent: a whole cluster. The run of a small scope has no history, and its operations are its steps. */

@@ -3,7 +3,7 @@
  * the history: as done, or as skipped with the reason.
  */
 import { unreachable } from "../core/index.ts";
-import { criticalMoments, type Fault, type FaultName, type FaultTarget } from "../scenarios/faults.ts";
+import { criticalMoments, type Fault, type FaultName, type FaultTarget } from "../scenarios/plan/faults.ts";
 import {
   isMembershipFault,
   type MembershipFault,

@@ -3,7 +3,7 @@
  * repairs it later. Such a moment lasts less than a millisecond, so a fault at a random time rarely meets it.
  */
 import { type MemberEvent, type Output, type PeerMessage, unreachable } from "../core/index.ts";
-import { type CriticalMoment, criticalMoments, type Fault, type Interrupt } from "../scenarios/faults.ts";
+import { type CriticalMoment, criticalMoments, type Fault, type Interrupt } from "../scenarios/plan/faults.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 
 export interface InterruptWorld {

@@ -2,11 +2,11 @@
  * The simulated network between members. Each direction of a link can be cut or clogged, and link parameters determine
  * loss, delay and copies of messages. What happens to a message depends only on the seed, its link and the number of
  * messages that the link has carried, so a plan with one fault or operation less leaves all other messages as they are
- * (scenarios/message-delivery.ts).
+ * (scenarios/plan/message-delivery.ts).
  */
 import type { PeerMessage } from "../core/index.ts";
-import type { LinkParameters } from "../scenarios/faults.ts";
-import { deliveryOf } from "../scenarios/message-delivery.ts";
+import type { LinkParameters } from "../scenarios/plan/faults.ts";
+import { deliveryOf } from "../scenarios/plan/message-delivery.ts";
 
 const nothing: readonly number[] = [];
 

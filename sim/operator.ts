@@ -4,7 +4,7 @@
  */
 
 import { type Reply, requestIdOf } from "../core/index.ts";
-import type { Plan } from "../scenarios/plan.ts";
+import type { Plan } from "../scenarios/plan/plan.ts";
 import { AlarmDisarmer, type AlarmOutput } from "../scenarios/session/alarm-disarmer.ts";
 import {
   joiningOf,

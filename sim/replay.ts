@@ -2,7 +2,7 @@
  * Runs one plan in two worlds side by side and compares their digests after each event. It shows the first event after
  * which they differ, and the events before it.
  */
-import type { Plan } from "../scenarios/plan.ts";
+import type { Plan } from "../scenarios/plan/plan.ts";
 import type { ScheduledEvent } from "./schedule.ts";
 import { traceLine } from "./trace.ts";
 import type { World } from "./world.ts";

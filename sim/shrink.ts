@@ -3,10 +3,10 @@
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
  */
 
-import type { Plan } from "../scenarios/plan.ts";
-import { checkPlan } from "../scenarios/plan-format.ts";
-import { type AnyPlan, isStepPlan } from "../scenarios/steps/any-plan.ts";
-import type { StepPlan } from "../scenarios/steps/step-plan.ts";
+import type { Plan } from "../scenarios/plan/plan.ts";
+import { checkPlan } from "../scenarios/plan/plan-format.ts";
+import { type AnyPlan, isStepPlan } from "../scenarios/plan/any-plan.ts";
+import type { StepPlan } from "../scenarios/plan/step-plan.ts";
 import { shrinkItems } from "./shrink-items.ts";
 
 export interface ShrinkOptions<Kind = Plan> {

@@ -20,9 +20,9 @@ import {
   type StreamReply,
   unreachable,
 } from "../core/index.ts";
-import type { Fault } from "../scenarios/faults.ts";
-import type { HistoryEvent } from "../scenarios/history.ts";
-import type { Plan, PlannedClient } from "../scenarios/plan.ts";
+import type { Fault } from "../scenarios/plan/faults.ts";
+import type { HistoryEvent } from "../scenarios/history/history.ts";
+import type { Plan, PlannedClient } from "../scenarios/plan/plan.ts";
 import { needsOperator } from "../scenarios/session/operator.ts";
 import { operatorEveryMs } from "../scenarios/session/operator-call.ts";
 import { type PhaseOutput, PhaseSchedule } from "../scenarios/session/phase-schedule.ts";

@@ -2,7 +2,7 @@
  * What a drill chooses for its cluster: the members and their program, and the machine they run on.
  */
 import type { Random } from "../../core/index.ts";
-import type { PlannedMember } from "../../scenarios/plan.ts";
+import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";

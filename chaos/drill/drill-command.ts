@@ -10,10 +10,10 @@ import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/scenario-fi
 import { readTextFile } from "../../reports/text-file.ts";
 import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
-import { scenarios } from "../../scenarios/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { parsePlan } from "../../scenarios/plan-format.ts";
-import type { Scenario } from "../../scenarios/scenario.ts";
+import { scenarios } from "../../scenarios/catalog/index.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { parsePlan } from "../../scenarios/plan/plan-format.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { Interruption } from "../cluster/interruption.ts";
 import {
   type DrilledRun,

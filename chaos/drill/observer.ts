@@ -1,7 +1,7 @@
 /*
  * Base class of observers: each asks the members the same question repeatedly and records what it sees.
  */
-import type { HistoryEvent } from "../../scenarios/history.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Cluster } from "./cluster.ts";
 
 export interface Observation {

@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { unreachable } from "../../core/index.ts";
-import type { Fault } from "../../scenarios/faults.ts";
-import type { Plan, PlannedClient } from "../../scenarios/plan.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
+import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
 import { ClientSession } from "../../scenarios/session/client.ts";
 import { FinalSession } from "../../scenarios/session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../scenarios/session/phase-schedule.ts";

@@ -2,7 +2,7 @@
  * The target of a drill: Faultline's own member, a stock etcd binary, or a cluster that is already running. The first
  * two take the same flags, so a drill treats both as black boxes. The third gets faults only if a file describes its nodes.
  */
-import type { PlannedMember } from "../../scenarios/plan.ts";
+import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { type InitialCluster, jsonLogFlags, type MemberAddresses, memberFlags } from "../cluster/member-flags.ts";

@@ -5,9 +5,9 @@
 import type { Random } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { Fault } from "../../scenarios/faults.ts";
-import type { HistoryEvent } from "../../scenarios/history.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";

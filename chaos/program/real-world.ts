@@ -5,8 +5,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { Fault } from "../../scenarios/faults.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { probeMachine } from "../drill/machine/probe-machine.ts";

@@ -7,7 +7,7 @@ import { exitCodes } from "../../reports/exit-code.ts";
 import { fileNameOf, RunDirectory } from "../../reports/run-directory.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun, shellWord } from "../../reports/verdict.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { loadPlan } from "../../scenarios/runbooks/load.ts";
 import { type Runbook, typedCommand } from "../../scenarios/runbooks/runbook.ts";

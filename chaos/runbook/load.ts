@@ -3,7 +3,7 @@
  * TLS, the clients use the certificate of the user app, and all observers that of root.
  */
 import { join } from "node:path";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { clientUrl, type Site } from "../../scenarios/runbooks/site.ts";
 import type { Recorder } from "../../scenarios/session/recorder.ts";
 import { EtcdClient } from "../client/client.ts";

@@ -5,8 +5,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { HistoryEvent, Operation } from "../../scenarios/history.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkNoFailedRequest } from "../../scenarios/runbooks/load.ts";
 import {
   type Answer,

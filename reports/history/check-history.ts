@@ -5,10 +5,10 @@
 import { checkNames, checksByNames } from "../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../scenarios/check/check-run.ts";
 import type { FormatName, ParsedHistory } from "../../scenarios/check/formats/format.ts";
-import { checkIndependentKeys } from "../../scenarios/check/search/independent-keys.ts";
-import { checkSets } from "../../scenarios/check/search/sets.ts";
+import { checkIndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
+import { checkSets } from "../../scenarios/check/order/sets.ts";
 import { type CheckResult, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { HistoryEvent } from "../../scenarios/history.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { isRecord, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 import { type History, historyOfText } from "./read-history.ts";
 

@@ -16,8 +16,8 @@ import {
 import { missingIn } from "../../scenarios/check/formats/missing.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { RobustnessReport } from "../../scenarios/check/formats/robustness.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { parsePlan } from "../../scenarios/plan-format.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
 import { readTextFile } from "../text-file.ts";
 import { compressedEndings, textOfHistory } from "./decompress.ts";

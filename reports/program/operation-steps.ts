@@ -5,7 +5,7 @@
  */
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { CheckContext, defaultCheckOptions } from "../../scenarios/check/context.ts";
-import type { WatchOpenEvent } from "../../scenarios/history.ts";
+import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
 import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { operationText, returnText, watchText } from "../describe.ts";

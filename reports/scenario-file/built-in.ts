@@ -1,8 +1,8 @@
 /*
  * Finds the built-in scenario that a command line names.
  */
-import { scenarioNamed, scenarios } from "../../scenarios/index.ts";
-import type { Scenario } from "../../scenarios/scenario.ts";
+import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { UsageError } from "../exit-code.ts";
 

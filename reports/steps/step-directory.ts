@@ -3,9 +3,9 @@
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { serialisePlan } from "../../scenarios/plan-format.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { junitOf } from "../junit.ts";
 import { readJson } from "../run-directory.ts";
 import { type StepExplanation, stepPageOf } from "./step-page.ts";

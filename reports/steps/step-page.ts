@@ -3,7 +3,7 @@
  * result of trying the failure in whole clusters.
  */
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { StepPlan, StepTrace } from "../../scenarios/steps/step-plan.ts";
+import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
 import { style } from "../assets/style.ts";
 import { countText, escapeHtml, htmlTable } from "../html.ts";
 import { repeatLine } from "../verdict.ts";

@@ -4,9 +4,9 @@
  */
 import { coveragePoints } from "../../core/index.ts";
 import { checkNames } from "../check/all.ts";
-import { standardChecks } from "../checks.ts";
-import type { PlannedFault } from "../faults.ts";
-import type { Scenario } from "../scenario.ts";
+import { standardChecks } from "../plan/checks.ts";
+import type { PlannedFault } from "../plan/faults.ts";
+import type { Scenario } from "../plan/scenario.ts";
 import {
   aFunction,
   describeValue,

@@ -1,15 +1,15 @@
 /*
  * The workload of a user's scenario: kinds of operations by name and weight, and the user's own sources.
  */
-import type { Workload } from "../scenario.ts";
+import type { Workload } from "../plan/scenario.ts";
 import { aFunction, listOf, name, objectOf, requireShape, wholeNumber } from "../shape.ts";
-import { leases } from "../workload/lease.ts";
-import { locks } from "../workload/lock.ts";
-import { standardWorkload } from "../workload/mix.ts";
-import { compactions, rangeDeletes, ranges } from "../workload/range.ts";
-import { deletes, gets, oldGets, puts, serializableGets } from "../workload/register.ts";
-import type { OperationSource } from "../workload/source.ts";
-import { compareAndSets, wideTxns } from "../workload/txn.ts";
+import { leases } from "../generate/workload/lease.ts";
+import { locks } from "../generate/workload/lock.ts";
+import { standardWorkload } from "../generate/workload/mix.ts";
+import { compactions, rangeDeletes, ranges } from "../generate/workload/range.ts";
+import { deletes, gets, oldGets, puts, serializableGets } from "../generate/workload/register.ts";
+import type { OperationSource } from "../generate/workload/source.ts";
+import { compareAndSets, wideTxns } from "../generate/workload/txn.ts";
 
 const sourceOfKind = {
   put: puts,

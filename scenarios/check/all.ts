@@ -2,7 +2,7 @@
  * All checks. Checks created by one call share what they derive from a history, so that linearizability is decided only
  * once for a run.
  */
-import type { HistoryEvent } from "../history.ts";
+import type { HistoryEvent } from "../history/history.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
 import { checkCorruption } from "./corruption.ts";
 import { checkDurable } from "./durable.ts";

@@ -2,8 +2,8 @@
  * Runs the checks of a plan on the history of its run. The simulator, the drill and `faultline check` all use this
  * function and this budget, so that a history has the same verdict everywhere.
  */
-import type { HistoryEvent } from "../history.ts";
-import type { Plan } from "../plan.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import type { Plan } from "../plan/plan.ts";
 import { withExpectedViolation } from "./expected-violation.ts";
 import { checksOfPlan } from "./of-plan.ts";
 import type { CheckBudget, CheckResult } from "./verdict.ts";

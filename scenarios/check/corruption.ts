@@ -2,9 +2,9 @@
  * Checks the CORRUPT alarm. It must be raised for every member whose stored data was changed by a fault, and for no
  * other member. Once a member reports it, no later write may be accepted.
  */
-import type { AlarmsEvent } from "../history.ts";
+import type { AlarmsEvent } from "../history/history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { type ClusterEvent, compareText, mayWrite } from "./operations/operations.ts";
+import { type ClusterEvent, compareText, mayWrite } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkCorruption(context: CheckContext): CheckResult {

@@ -2,10 +2,10 @@
  * Checks that every acknowledged write is in the final reads, unless a later write replaced it. The linearizability
  * check also detects a lost write; this one names it.
  */
-import type { HistoryKeyValue, OperationAnswer } from "../history.ts";
+import type { HistoryKeyValue, OperationAnswer } from "../history/history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { kvText } from "./linearizable/key-values.ts";
-import { opText } from "./operations/operation-text.ts";
+import { kvText } from "./order/key-values.ts";
+import { opText } from "../history/operation-text.ts";
 import {
   answerWrote,
   type CompactHistory,
@@ -14,7 +14,7 @@ import {
   mayWrite,
   type Op,
   type Step,
-} from "./operations/operations.ts";
+} from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 /**

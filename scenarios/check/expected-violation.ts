@@ -6,7 +6,7 @@
  * A single seed may produce no violation. So a run passes if all its other checks hold, and `missingViolations` looks
  * at many runs together.
  */
-import type { ExpectedViolation } from "../plan.ts";
+import type { ExpectedViolation } from "../plan/plan.ts";
 import type { CheckResult } from "./verdict.ts";
 
 /** Returns the checks of a run, in which the expected violation counts as "holds". "unknown" stays unknown. */

@@ -18,8 +18,8 @@ import {
   touchedRevisions,
   ttlMsOf,
 } from "./lease-operations.ts";
-import { firstIndex } from "./linearizable/binary-search.ts";
-import { mayWrite, never, type Op, type Step } from "./operations/operations.ts";
+import { firstIndex } from "./order/binary-search.ts";
+import { mayWrite, never, type Op, type Step } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkLeases(context: CheckContext): CheckResult {

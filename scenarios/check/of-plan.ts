@@ -2,7 +2,7 @@
  * Creates the checks of a plan, with parameters that fit its members.
  */
 import { defaultMemberConfig, type MemberConfig } from "../../core/index.ts";
-import type { Plan } from "../plan.ts";
+import type { Plan } from "../plan/plan.ts";
 import { type CheckOptions, checksByNames } from "./all.ts";
 import type { Check } from "./verdict.ts";
 

@@ -3,7 +3,7 @@
  * or no client tried to write.
  */
 import { type CheckContext, resultOf } from "./context.ts";
-import { answerWrote, mayWrite } from "./operations/operations.ts";
+import { answerWrote, mayWrite } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkProgress(context: CheckContext): CheckResult {

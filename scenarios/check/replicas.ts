@@ -3,7 +3,7 @@
  * hash. At the end of a run all members must have the same revision.
  */
 import { type CheckContext, resultOf } from "./context.ts";
-import { compareText } from "./operations/operations.ts";
+import { compareText } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 interface Sample {

@@ -3,9 +3,9 @@
  * must stay readable. The history contains each automatic compaction with its setting. The order of writes tells which
  * revision was current at which time, so the check requires a verified order.
  */
-import type { AutoCompactionEvent } from "../history.ts";
+import type { AutoCompactionEvent } from "../history/history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import type { Op } from "./operations/operations.ts";
+import type { Op } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkRetention(context: CheckContext): CheckResult {

@@ -3,9 +3,9 @@
  * one, only what answered writes say about themselves. Watches, leases and serializable reads are compared with this
  * log.
  */
-import type { HistoryKeyValue, OperationAnswer } from "../history.ts";
-import { ReplayStore } from "./linearizable/replay-store.ts";
-import type { Order } from "./linearizable/verify-order.ts";
+import type { HistoryKeyValue, OperationAnswer } from "../history/history.ts";
+import { ReplayStore } from "./order/replay-store.ts";
+import type { Order } from "./order/verify-order.ts";
 import {
   type CompactHistory,
   compareText,
@@ -14,7 +14,7 @@ import {
   type Op,
   type Step,
   unreported,
-} from "./operations/operations.ts";
+} from "../history/operations.ts";
 
 export interface LogChange {
   readonly key: string;

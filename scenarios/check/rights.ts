@@ -9,7 +9,7 @@
  * attached and that no later operation may have detached.
  */
 import { unreachable } from "../../core/index.ts";
-import type { KvOperation } from "../history.ts";
+import type { KvOperation } from "../history/history.ts";
 import {
   intervalOf,
   type KeyInterval,
@@ -20,8 +20,8 @@ import {
   type Window,
 } from "../model/rights.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { opText } from "./operations/operation-text.ts";
-import type { Op } from "./operations/operations.ts";
+import { opText } from "../history/operation-text.ts";
+import type { Op } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 const deniedText = "etcdserver: permission denied";

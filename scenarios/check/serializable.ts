@@ -2,10 +2,10 @@
  * Checks serializable reads. Each returns the state at the revision it reports, which may be old but must exist
  * already. Within one incarnation, a member never goes back to an older revision.
  */
-import type { HistoryEvent } from "../history.ts";
+import type { HistoryEvent } from "../history/history.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { opText } from "./operations/operation-text.ts";
-import type { Op } from "./operations/operations.ts";
+import { opText } from "../history/operation-text.ts";
+import type { Op } from "../history/operations.ts";
 import { staleReadsOf } from "./stale-reads.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 

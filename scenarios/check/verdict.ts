@@ -2,7 +2,7 @@
  * The result of a check: "holds", "violated" with the smallest evidence, or "unknown" if the search reached its limit
  * or the history contains too little. A run with an unknown check has not passed.
  */
-import type { HistoryEvent } from "../history.ts";
+import type { HistoryEvent } from "../history/history.ts";
 
 export type VerdictWord = "holds" | "violated" | "unknown";
 

@@ -14,7 +14,7 @@ import type {
   OperationAnswer,
   RangeOperation,
   TxnOperation,
-} from "../history.ts";
+} from "../history/history.ts";
 
 export interface KvChange {
   readonly revision: number;

@@ -10,7 +10,7 @@
  * Source: etcd v3 API, Auth, permission check.
  */
 import { unreachable } from "../../core/index.ts";
-import type { AuthOperation, KvOperation } from "../history.ts";
+import type { AuthOperation, KvOperation } from "../history/history.ts";
 
 /** A period as positions in the history, from the request to its reply. `to` is {@link unanswered} if there was no reply. */
 export interface Window {

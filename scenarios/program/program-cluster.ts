@@ -1,8 +1,8 @@
 /*
  * The cluster that a program under test runs against, as both worlds provide it.
  */
-import type { Fault } from "../faults.ts";
-import type { Plan, PlannedClient } from "../plan.ts";
+import type { Fault } from "../plan/faults.ts";
+import type { Plan, PlannedClient } from "../plan/plan.ts";
 import type { Recorder } from "../session/recorder.ts";
 import type { Transport } from "./transport.ts";
 

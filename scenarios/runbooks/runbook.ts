@@ -2,7 +2,7 @@
  * The format of a runbook: shell commands with their expected answers, as a pure function of the machines. page.ts
  * renders the steps for an operator, and chaos/runbook runs the same steps on local members.
  */
-import type { Operation } from "../history.ts";
+import type { Operation } from "../history/history.ts";
 import type { Machine, Program, Site } from "./site.ts";
 
 export interface Runbook {

@@ -13,7 +13,7 @@ import {
   refusals,
   unreachable,
 } from "../../core/index.ts";
-import type { Operation, OperationAnswer, ReturnEvent } from "../history.ts";
+import type { Operation, OperationAnswer, ReturnEvent } from "../history/history.ts";
 import { answerOf, refusalOfStatus, requestOf } from "./convert.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
 

@@ -7,8 +7,8 @@
  * Results of abandoned calls are ignored.
  */
 import { refusals } from "../../core/index.ts";
-import type { Operation } from "../history.ts";
-import type { PlannedCall, PlannedClient } from "../plan.ts";
+import type { Operation } from "../history/history.ts";
+import type { PlannedCall, PlannedClient } from "../plan/plan.ts";
 import {
   type ClientInput,
   type ClientOutput,

@@ -39,7 +39,7 @@ import type {
   StatusTopic,
   TxnOperation,
   WatchReplyEvent,
-} from "../history.ts";
+} from "../history/history.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
 
 /** All operations except a keep-alive, which is a request on a stream. */

@@ -6,7 +6,7 @@
  * meantime, all steps start again.
  */
 import { refusals } from "../../core/index.ts";
-import type { OperationAnswer, RangeOperation } from "../history.ts";
+import type { OperationAnswer, RangeOperation } from "../history/history.ts";
 import {
   type ClientInput,
   type ClientOutput,

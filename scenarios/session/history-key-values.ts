@@ -3,7 +3,7 @@
  * times. A cache of the newest changes lets all of them share one converted object.
  */
 import { equalBytes, type KeyValue, noLease, textOfBytes } from "../../core/index.ts";
-import type { HistoryKeyValue } from "../history.ts";
+import type { HistoryKeyValue } from "../history/history.ts";
 
 /** Size of the cache: more than the changes that clients see at one time. A power of two. */
 const recentMax = 512;

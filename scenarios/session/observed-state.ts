@@ -3,8 +3,8 @@
  * compare that fails for this reason is as useful a test as one that succeeds.
  */
 import { unreachable } from "../../core/index.ts";
-import type { CompareOperation, HistoryKeyValue, KvOperation, Operation, OperationAnswer } from "../history.ts";
-import type { LastSeen, PlannedCompare, PlannedKvOperation, PlannedOperation } from "../plan.ts";
+import type { CompareOperation, HistoryKeyValue, KvOperation, Operation, OperationAnswer } from "../history/history.ts";
+import type { LastSeen, PlannedCompare, PlannedKvOperation, PlannedOperation } from "../plan/plan.ts";
 
 interface Seen {
   /** Header revision of the reply. Older replies do not replace newer ones. */

@@ -11,8 +11,8 @@
  * Source: etcd v3 API, Cluster; etcd operations guide, runtime reconfiguration.
  */
 import { type MemberId, type MemberRecord, memberIdOf, type Request, unreachable } from "../../core/index.ts";
-import type { Fault, FaultTarget } from "../faults.ts";
-import type { Plan } from "../plan.ts";
+import type { Fault, FaultTarget } from "../plan/faults.ts";
+import type { Plan } from "../plan/plan.ts";
 import { type CallOutput, OperatorCall, type OperatorResult } from "./operator-call.ts";
 
 export type MembershipFault = Extract<

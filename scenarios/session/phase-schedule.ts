@@ -6,9 +6,9 @@
  * Usage: call `wake(nowMs)` at the start and at each `wakeAt`, and carry out the outputs in order.
  */
 import { unreachable } from "../../core/index.ts";
-import type { Fault, PlannedFault } from "../faults.ts";
-import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history.ts";
-import type { Plan } from "../plan.ts";
+import type { Fault, PlannedFault } from "../plan/faults.ts";
+import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history/history.ts";
+import type { Plan } from "../plan/plan.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
 

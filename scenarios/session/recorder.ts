@@ -2,8 +2,8 @@
  * Writes the history of a run: events in their order, each passed on at once. Also assigns the numbers that must be
  * unique in a history.
  */
-import type { HistoryEvent } from "../history.ts";
-import type { Plan } from "../plan.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import type { Plan } from "../plan/plan.ts";
 import { HistoryKeyValues } from "./history-key-values.ts";
 
 export class Recorder {

@@ -12,8 +12,8 @@ import {
   type WatchReply,
   watchIdOf,
 } from "../../core/index.ts";
-import { closedByClient, type WatchOpenEvent } from "../history.ts";
-import type { PlannedWatch } from "../plan.ts";
+import { closedByClient, type WatchOpenEvent } from "../history/history.ts";
+import type { PlannedWatch } from "../plan/plan.ts";
 import { certificateOf } from "./call.ts";
 import { keyRangeOf, watchReplyEventOf } from "./convert.ts";
 import type { Recorder } from "./recorder.ts";

@@ -3,7 +3,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { serialisePlan } from "../../scenarios/plan-format.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { failureOf, runAnyPlan } from "../campaign/any-scope.ts";
 import { sizeOf } from "../shrink.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";

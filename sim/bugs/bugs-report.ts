@@ -1,7 +1,7 @@
 /*
  * The results of `faultline bugs` as a Markdown table, headed by what a reader needs to repeat and compare them.
  */
-import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
+import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 
 export interface BugReport {
   readonly bug: string;

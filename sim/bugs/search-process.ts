@@ -4,8 +4,8 @@
  */
 
 import type { RunResult } from "../../scenarios/run.ts";
-import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
-import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
 import { Pool } from "../campaign/pool.ts";
 import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";

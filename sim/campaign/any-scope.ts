@@ -2,9 +2,9 @@
  * Runs and shrinks a plan of any scope.
  */
 import { setImmediate } from "node:timers/promises";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/steps/any-plan.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { verifyPlan } from "../replay.ts";
 import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "../runner.ts";
 import { shrinkPlan, shrinkSteps } from "../shrink.ts";

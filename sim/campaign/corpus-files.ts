@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile, replaceTextFile } from "../../reports/text-file.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
-import { scopeNames } from "../../scenarios/steps/step-plan.ts";
+import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { Recipe } from "../search/corpus.ts";
 
 /** Older files are deleted. */

@@ -3,8 +3,8 @@
  */
 import { coveragePoints } from "../../core/index.ts";
 import type { Coverage } from "../../reports/shards/coverage.ts";
-import type { Scenario } from "../../scenarios/scenario.ts";
-import { scopeNames } from "../../scenarios/steps/step-plan.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { arePointsRecorded, pointNames } from "../search/points.ts";
 import type { FinishedTask } from "./pool.ts";
 

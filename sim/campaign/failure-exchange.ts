@@ -9,7 +9,7 @@ import { setImmediate } from "node:timers/promises";
 import { fileNameOf } from "../../reports/run-directory.ts";
 import type { KnownFailures } from "../../reports/shards/known-failures.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./any-scope.ts";
 import { readPlan } from "./read-plan.ts";
 

@@ -7,7 +7,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile } from "../../reports/text-file.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { issueText } from "../../scenarios/shape.ts";
-import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/steps/any-plan.ts";
+import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { stepPlanIssue } from "../steps/scopes.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */

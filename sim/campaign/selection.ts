@@ -4,7 +4,7 @@
  * With a single seed, every chosen scenario runs with it. With a range of seeds and several scenarios, seed s runs only
  * scenario s mod count, so the number of runs equals the number of seeds. Seed s belongs to shard s mod n + 1.
  */
-import type { Scenario } from "../../scenarios/scenario.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
 
 export interface SeedRange {
   readonly from: number;

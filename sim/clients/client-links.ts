@@ -18,7 +18,7 @@ import {
   streamIdOf,
   unreachable,
 } from "../../core/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";
 import type { MemberHost } from "../machine/member-host.ts";
 import { combine32, remainder } from "../random.ts";

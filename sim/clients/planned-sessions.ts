@@ -3,7 +3,7 @@
  * machines of scenarios/session; this file wakes them, sends what they ask for, and hands them the results.
  */
 import { unreachable } from "../../core/index.ts";
-import type { Plan, PlannedClient } from "../../scenarios/plan.ts";
+import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../../scenarios/session/client.ts";
 import { FinalSession } from "../../scenarios/session/final.ts";
 import type { Recorder } from "../../scenarios/session/recorder.ts";

@@ -12,7 +12,7 @@ import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/text-file.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
-import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
+import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { noSeeds, searchExhaustively, searchSeeds } from "../bugs/bug-search.ts";
 import { type BugReport, markdownOf } from "../bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../bugs/planted-bugs.ts";

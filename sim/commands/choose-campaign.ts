@@ -7,9 +7,9 @@ import { join, resolve } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
-import { simulatedScenarios } from "../../scenarios/index.ts";
-import type { Scenario } from "../../scenarios/scenario.ts";
-import { type ScopeName, scopeNames } from "../../scenarios/steps/step-plan.ts";
+import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
 import {
   clusterBatches,

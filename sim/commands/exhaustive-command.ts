@@ -11,8 +11,8 @@ import { Progress } from "../../reports/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { fileNameOf, toolVersion } from "../../reports/run-directory.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
-import { smallScenarioNamed, smallScenarios } from "../../scenarios/small/index.ts";
-import type { SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
+import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { type Ending, Explorer } from "../exhaustive/explorer.ts";
 import { describePath } from "../exhaustive/path.ts";
 

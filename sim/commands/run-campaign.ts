@@ -13,7 +13,7 @@ import { type Coverage, linesOfCoverage, missedPoints, rarestFirst } from "../..
 import { KnownFailures, lineOfFailure } from "../../reports/shards/known-failures.ts";
 import { listedRunsMax } from "../../reports/shards/totals.ts";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
-import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
+import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";

@@ -9,7 +9,7 @@ import { runNameOf, summaryOf } from "../../reports/run-directory.ts";
 import { RunCounter, type RunTotals } from "../../reports/shards/totals.ts";
 import { jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { AnyPlan } from "../../scenarios/steps/any-plan.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
 import { replayLine, writeRun } from "./write-run-command.ts";
 

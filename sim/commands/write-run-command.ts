@@ -8,10 +8,10 @@ import { RunDirectory, summaryOf } from "../../reports/run-directory.ts";
 import { type ClusterTrial, clusterTrialText } from "../../reports/steps/cluster-trial.ts";
 import { createStepDirectory, writeStepVerdict } from "../../reports/steps/step-directory.ts";
 import { shellWord, worstFirst } from "../../reports/verdict.ts";
-import { serialisePlan } from "../../scenarios/plan-format.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/steps/any-plan.ts";
-import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
 import { clusterAttempts, traceOf, tryInCluster } from "../steps/explain.ts";
 

@@ -3,7 +3,7 @@
  * in one. A code contains the member and the kind of choice; for a delivery, it contains the number of the message.
  */
 import { memberIdOf, unreachable } from "../../core/index.ts";
-import type { SmallBudgets } from "../../scenarios/small/small-scenario.ts";
+import type { SmallBudgets } from "../../scenarios/catalog/small/small-scenario.ts";
 import type { Messages } from "./messages.ts";
 import type { Choice } from "./small-member.ts";
 

@@ -6,7 +6,7 @@
  * Two kinds of choices are omitted because they reach no additional state. A delivery without effect is equal to the
  * loss of the message. A message that can never have an effect again is removed from the messages in flight.
  */
-import type { SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { CanonicalForm, renamings } from "./canonical-form.ts";
 import { type Code, Codebook, codeAt, codeOfCopy, codeOfDelivery, type Step, used } from "./choices.ts";
 import { Fingerprint } from "./fingerprint.ts";

@@ -5,7 +5,7 @@
  * An expanded state is kept as a hash, its predecessor and the step between them. Only the states of the current and
  * the next depth are kept completely.
  */
-import type { SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import type { Code } from "./choices.ts";
 import { SmallCluster } from "./cluster.ts";
 import { doubled } from "./hash64-list.ts";

@@ -16,7 +16,7 @@ import {
   type RaftMessage,
   type Role,
 } from "../../core/index.ts";
-import type { SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { type CanonicalForm, hashText, type Renaming } from "./canonical-form.ts";
 import type { Step } from "./choices.ts";
 import { Hash64List } from "./hash64-list.ts";

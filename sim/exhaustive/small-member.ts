@@ -23,7 +23,7 @@ import {
   unreachable,
   utf8Encode,
 } from "../../core/index.ts";
-import type { SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 
 /** The possible steps of a member. Writes and reads are numbered from 0 over the whole path. */
 export type Choice =

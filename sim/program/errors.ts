@@ -1,7 +1,7 @@
 /*
  * The errors of `simulate`.
  */
-import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 
 /** The options or the program cannot be simulated. The message names the remedy. */
 export class MisuseError extends Error {

@@ -3,7 +3,7 @@
  * and in real time.
  */
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
-import { type ClientFault, type ProgramFault, repairs } from "../../scenarios/program/program-faults.ts";
+import { type ClientFault, type ProgramFault, repairs } from "../../scenarios/generate/program-faults.ts";
 import type { Clients } from "./client/clients.ts";
 import { MisuseError } from "./errors.ts";
 import { OperatorClient } from "./operator-client.ts";

@@ -1,10 +1,10 @@
 /*
  * The options of `simulate`: their validation, their defaults, and the plan that they give for a seed.
  */
-import { standardChecks } from "../../scenarios/checks.ts";
-import { type Plan, planFormat, planVersion } from "../../scenarios/plan.ts";
-import { checkPlan } from "../../scenarios/plan-format.ts";
-import { faultShapes } from "../../scenarios/plan-shape.ts";
+import { standardChecks } from "../../scenarios/plan/checks.ts";
+import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
+import { faultShapes } from "../../scenarios/plan/plan-shape.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
 import {
@@ -15,7 +15,7 @@ import {
   type ProgramFault,
   type ProgramFaultKind,
   programFaultKinds,
-} from "../../scenarios/program/program-faults.ts";
+} from "../../scenarios/generate/program-faults.ts";
 import { oneOf } from "../../scenarios/random-values.ts";
 import {
   byTag,

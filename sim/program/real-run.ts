@@ -5,7 +5,7 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 import { assert } from "../../core/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";

@@ -4,7 +4,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
-import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../clients/simulated-transport.ts";

@@ -5,14 +5,14 @@
 import fc from "fast-check";
 import seedrandom from "seedrandom";
 import type { Random } from "../../core/index.ts";
-import { memberNames } from "../../scenarios/generate-plan.ts";
+import { memberNames } from "../../scenarios/generate/generate-plan.ts";
 import {
   mayHaveDuration,
   type ProgramFault,
   type ProgramFaultKind,
   programFaultKinds,
   tracks,
-} from "../../scenarios/program/program-faults.ts";
+} from "../../scenarios/generate/program-faults.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 
 export interface FaultPlanOptions {

@@ -5,7 +5,7 @@
 import fc from "fast-check";
 import { assert } from "../../core/index.ts";
 import { foreignMeta } from "../../scenarios/check/formats/foreign.ts";
-import type { CallEvent, HistoryEvent, KvOperation, ReturnEvent } from "../../scenarios/history.ts";
+import type { CallEvent, HistoryEvent, KvOperation, ReturnEvent } from "../../scenarios/history/history.ts";
 import { applyKv, emptyKvState } from "../../scenarios/model/kv.ts";
 import { listOf, name, objectOf, requireShape, trueOrFalse, wholeNumber } from "../../scenarios/shape.ts";
 import { type KvRequestOptions, kvRequest } from "./kv-request.ts";

@@ -3,7 +3,7 @@
  * often affect each other.
  */
 import fc from "fast-check";
-import type { CompareOperation, KvOperation } from "../../scenarios/history.ts";
+import type { CompareOperation, KvOperation } from "../../scenarios/history/history.ts";
 import { listOf, name, objectOf, requireShape } from "../../scenarios/shape.ts";
 
 export interface KvRequestOptions {

@@ -4,7 +4,7 @@
  * Source: the corpus of libFuzzer, and its preference for rare features (Böhme et al., "Boosting fuzzer efficiency", 2020).
  */
 import type { Random } from "../../core/index.ts";
-import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
+import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import type { Variation } from "../steps/run-steps.ts";
 import { pointNames, type ReachedPoints } from "./points.ts";
 

@@ -3,10 +3,10 @@
  * only on the options and on earlier results, never on time, so a search repeats exactly.
  */
 import type { Random } from "../../core/index.ts";
-import { simulatedScenarios } from "../../scenarios/index.ts";
-import mixedEverything from "../../scenarios/mixed/mixed-everything.ts";
+import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
+import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
 import { withProbability } from "../../scenarios/random-values.ts";
-import type { ScopeName } from "../../scenarios/steps/step-plan.ts";
+import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { SimRandom } from "../random.ts";
 import { Corpus, type Recipe } from "./corpus.ts";
 import type { ReachedPoints } from "./points.ts";

@@ -2,9 +2,9 @@
  * Collects what the report of a small scope shows: the events of each step, and a whole cluster that fails too.
  */
 
-import mixedEverything from "../../scenarios/mixed/mixed-everything.ts";
+import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { StepPlan, StepTrace } from "../../scenarios/steps/step-plan.ts";
+import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
 import { planOf, runPlan } from "../runner.ts";
 import { runSteps } from "./run-steps.ts";
 import { smallScopes } from "./scopes.ts";

@@ -2,7 +2,7 @@
  * Runs a small scope, either from a seed, which produces a plan, or from such a plan.
  */
 import { InvariantViolation } from "../../core/index.ts";
-import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../scenarios/steps/step-plan.ts";
+import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../scenarios/plan/step-plan.ts";
 import { SimRandom } from "../random.ts";
 import { BrokenRule, type SmallScope, type StepWorld, type WorldStart } from "./small-scope.ts";
 

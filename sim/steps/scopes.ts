@@ -2,7 +2,7 @@
  * The small scopes by name.
  */
 import { listOf, type ValidationIssue } from "../../scenarios/shape.ts";
-import type { SmallScopeName, StepPlan } from "../../scenarios/steps/step-plan.ts";
+import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { raftScope } from "../raft-scope/scope.ts";
 import { storeScope } from "../store-scope/scope.ts";
 import type { SmallScope } from "./small-scope.ts";

@@ -2,9 +2,9 @@
  * The interface of a small scope. Searching, shrinking, replaying and reporting use nothing else of a scope.
  */
 import type { Random } from "../../core/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Shape } from "../../scenarios/shape.ts";
-import type { SmallScopeName, StepPlan } from "../../scenarios/steps/step-plan.ts";
+import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
 
 export interface SmallScope<Setup = unknown, Step = unknown> {
   readonly name: SmallScopeName;

@@ -3,7 +3,7 @@
  */
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { runSteps, type StepRun } from "./run-steps.ts";
 import { smallScopes } from "./scopes.ts";
 

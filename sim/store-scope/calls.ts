@@ -12,7 +12,7 @@ import {
   refusalOfShownKeys,
   refusalOfWatch,
 } from "../../core/store-only.ts";
-import type { LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history.ts";
+import type { LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history/history.ts";
 import { keysOfLease } from "../../scenarios/model/kv.ts";
 import { keyRangeOf } from "../../scenarios/session/convert.ts";
 import type { StoreMember } from "./member.ts";

@@ -1,7 +1,7 @@
 /*
  * The operations of the store scope: those of a history, and further ones that only operators and members send.
  */
-import type { AuthOperation, Operation, RangeOperation } from "../../scenarios/history.ts";
+import type { AuthOperation, Operation, RangeOperation } from "../../scenarios/history/history.ts";
 
 export type OperationOf<Op extends Operation["op"]> = Extract<Operation, { readonly op: Op }>;
 

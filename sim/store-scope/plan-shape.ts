@@ -2,7 +2,7 @@
  * Validates the setup and the steps of a plan file. It follows the types in plan.ts and operations.ts.
  */
 import { memberConfigFields } from "../../core/index.ts";
-import { authShapes, lease, operationShapes } from "../../scenarios/plan-shape.ts";
+import { authShapes, lease, operationShapes } from "../../scenarios/plan/plan-shape.ts";
 import {
   byTag,
   bytes,

@@ -2,7 +2,7 @@
  * The setup and the steps of a run. plan-shape.ts validates them.
  */
 import type { MemberConfig } from "../../core/index.ts";
-import type { PlannedOperation } from "../../scenarios/plan.ts";
+import type { PlannedOperation } from "../../scenarios/plan/plan.ts";
 import type {
   AlarmChange,
   FilteredRange,

@@ -1,7 +1,7 @@
 /*
  * The store scope: keys, transactions, watches, leases, compaction and users against reference models, without Raft.
  */
-import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { runSteps } from "../steps/run-steps.ts";
 import type { SmallScope, WorldStart } from "../steps/small-scope.ts";
 import { generateSetup } from "./generate/setup.ts";

@@ -2,8 +2,8 @@
  * Converts a plan of the store scope into a short plan for a cluster of three, so that a report can show what clients
  * observe. Calls, watches and faults keep their order. Steps that a cluster plan cannot express are left out.
  */
-import { standardChecks } from "../../scenarios/checks.ts";
-import type { Fault, PlannedFault } from "../../scenarios/faults.ts";
+import { standardChecks } from "../../scenarios/plan/checks.ts";
+import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import { allKeys } from "../../scenarios/model/kv.ts";
 import {
   type Plan,
@@ -13,8 +13,8 @@ import {
   type PlannedWatch,
   planFormat,
   planVersion,
-} from "../../scenarios/plan.ts";
-import type { StepPlan } from "../../scenarios/steps/step-plan.ts";
+} from "../../scenarios/plan/plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { txnOfFill } from "./calls.ts";
 import { isEmptyRange } from "./model/users.ts";
 import type { Caller, CallStep, MemberName, Settings, StepOperation, StoreSetup, StoreStep } from "./plan.ts";

@@ -2,7 +2,7 @@
  * The oracle for tiny histories. It tries every order, every outcome of unknown operations and every lease expiry, and
  * compares the answers with the slow model of the store. It shares no code with the checks.
  */
-import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { applyKv, emptyKvState, endLease, type KvState } from "../../scenarios/model/kv.ts";
 
 interface Call {

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { checksByNames } from "../../scenarios/check/all.ts";
-import type { HistoryEvent, HistoryWatchEvent } from "../../scenarios/history.ts";
+import type { HistoryEvent, HistoryWatchEvent } from "../../scenarios/history/history.ts";
 import { generate, HistoryRandom } from "./generate.ts";
 import { deleteEvent, kv, putEvent, Recorder } from "./history-kit.ts";
 

@@ -4,7 +4,7 @@ import { checkHistory } from "../../reports/history/check-history.ts";
 import { historyOfText } from "../../reports/history/read-history.ts";
 import { FormatError, type FormatName } from "../../scenarios/check/formats/format.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
-import { scenarioNamed } from "../../scenarios/index.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { planOf, runPlan } from "../../sim/runner.ts";
 import { generate } from "./generate.ts";
 

@@ -10,7 +10,7 @@ import type {
   KvOperation,
   Operation,
   OperationAnswer,
-} from "../../scenarios/history.ts";
+} from "../../scenarios/history/history.ts";
 import { applyKv, emptyKvState, endLease, type KvState } from "../../scenarios/model/kv.ts";
 
 /** A small generator of integers from a seed (mulberry32). */

@@ -11,7 +11,7 @@ import {
   type OperationAnswer,
   type WatchOpenEvent,
   type WatchReplyEvent,
-} from "../../scenarios/history.ts";
+} from "../../scenarios/history/history.ts";
 
 export class Recorder {
   readonly events: HistoryEvent[] = [

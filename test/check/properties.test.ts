@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory, faultPlan, type HistoryEvent, kvHistory, kvRequest, toHold } from "../../check.ts";
-import type { ProgramFault } from "../../scenarios/program/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 import { settingsOf } from "../../sim/program/options.ts";
 
 expect.extend({ toHold });

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { checkByName } from "../../scenarios/check/all.ts";
-import type { AuthOperation, Operation, OperationAnswer } from "../../scenarios/history.ts";
+import type { AuthOperation, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { isCovered } from "../../scenarios/model/rights.ts";
 import { Recorder } from "./history-kit.ts";
 

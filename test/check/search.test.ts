@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { ConfigurationSet } from "../../scenarios/check/search/configurations.ts";
-import { smallestEvidence } from "../../scenarios/check/search/evidence.ts";
-import { searchInTurn } from "../../scenarios/check/search/in-turn.ts";
-import { checkIndependentKeys, type IndependentKeys } from "../../scenarios/check/search/independent-keys.ts";
-import { changed, fits, type KeyOperation, type KeyValue } from "../../scenarios/check/search/key-operation.ts";
+import { ConfigurationSet } from "../../scenarios/check/order/search/configurations.ts";
+import { smallestEvidence } from "../../scenarios/check/order/search/evidence.ts";
+import { searchInTurn } from "../../scenarios/check/order/search/in-turn.ts";
+import { checkIndependentKeys, type IndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
+import { changed, fits, type KeyOperation, type KeyValue } from "../../scenarios/check/order/search/key-operation.ts";
 import { independentKeys, type KeyWorkload } from "../bench/history-load.ts";
 import { HistoryRandom } from "./generate.ts";
 

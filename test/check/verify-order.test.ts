@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { collectClaims, isClaimFault } from "../../scenarios/check/linearizable/revision-claims.ts";
-import { type OrderFault, verifyOrder } from "../../scenarios/check/linearizable/verify-order.ts";
-import { compileHistory } from "../../scenarios/check/operations/compile-history.ts";
-import { never } from "../../scenarios/check/operations/operations.ts";
+import { collectClaims, isClaimFault } from "../../scenarios/check/order/revisions/revision-claims.ts";
+import { type OrderFault, verifyOrder } from "../../scenarios/check/order/verify-order.ts";
+import { compileHistory } from "../../scenarios/history/compile-history.ts";
+import { never } from "../../scenarios/history/operations.ts";
 import { kv, Recorder } from "./history-kit.ts";
 
 /** Calls by id in the order to verify. A string is a lease that the server ends. */

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { $ } from "zx";
 import { countText } from "../../reports/html.ts";
-import { smallScenarios } from "../../scenarios/small/index.ts";
+import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { root } from "../tidy/sources.ts";
 
 const manual = readFileSync(new URL("../../sim/README.md", import.meta.url), "utf8").split("\n");

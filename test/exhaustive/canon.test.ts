@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { RaftMessage } from "../../core/index.ts";
 import { memberIdOf } from "../../core/index.ts";
-import { smallScenarios } from "../../scenarios/small/index.ts";
-import type { SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
+import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { CanonicalForm, hiding, type Renaming, renamings } from "../../sim/exhaustive/canonical-form.ts";
 import { type Choice, SmallMember } from "../../sim/exhaustive/small-member.ts";
 import { SimRandom } from "../../sim/random.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { smallScenarioNamed } from "../../scenarios/small/index.ts";
+import { smallScenarioNamed } from "../../scenarios/catalog/small/index.ts";
 import { run } from "../../sim/cli.ts";
 import { Rules } from "../../sim/exhaustive/rules.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";

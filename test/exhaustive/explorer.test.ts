@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from "vitest";
 import { checkMemberConfig } from "../../core/index.ts";
-import { smallScenarioNamed, smallScenarios } from "../../scenarios/small/index.ts";
-import { noBudgets, type SmallScenario } from "../../scenarios/small/small-scenario.ts";
+import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
+import { noBudgets, type SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { budgetMax, type Code, codeAt, codeOfDelivery } from "../../sim/exhaustive/choices.ts";
 import { SmallCluster } from "../../sim/exhaustive/cluster.ts";
 import { Explorer } from "../../sim/exhaustive/explorer.ts";

@@ -4,8 +4,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { scenarioNamed } from "../../scenarios/index.ts";
-import { smallScenarios } from "../../scenarios/small/index.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { root } from "../tidy/sources.ts";
 
 const here = join(root, "test", "raft");

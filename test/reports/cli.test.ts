@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { run } from "../../reports/cli.ts";
 import { RunDirectory, summaryOf } from "../../reports/run-directory.ts";
 import { writeBlob } from "../../reports/shards/blob.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 import { syntheticRun } from "./synthetic.ts";
 

@@ -6,7 +6,7 @@ import { pageOf } from "../../reports/page.ts";
 import { summaryOf } from "../../reports/run-directory.ts";
 import { longestWriteGap } from "../../reports/summary.ts";
 import { operationsShownMax, type Timeline, timelineOf } from "../../reports/timeline.ts";
-import type { HistoryEvent } from "../../scenarios/history.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 const hostile = `</script><img src=x onerror=alert(1)>"'&\0`;

@@ -4,8 +4,8 @@
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { HistoryEvent } from "../../scenarios/history.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 
 export interface SyntheticShape {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { Answer, KeyValue, Reply } from "../../core/index.ts";
 import { bytesOfText, clusterIdOf, leaseIdOf, memberIdOf, refusals, revisionOf, termOf } from "../../core/index.ts";
-import type { HistoryEvent } from "../../scenarios/history.ts";
-import type { PlannedCall, PlannedClient, PlannedOperation } from "../../scenarios/plan.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { PlannedCall, PlannedClient, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../../scenarios/session/client.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 

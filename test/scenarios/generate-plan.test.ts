@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { checkMemberConfig, defaultMemberConfig, memberConfigFields } from "../../core/index.ts";
-import { faultMeanings } from "../../scenarios/faults.ts";
-import { generatePlan } from "../../scenarios/generate-plan.ts";
-import { type Operation, statusTopics } from "../../scenarios/history.ts";
-import { scenarioNamed, scenarios } from "../../scenarios/index.ts";
-import type { Plan, PlannedKvOperation, PlannedOperation } from "../../scenarios/plan.ts";
-import { checkPlan, serialisePlan } from "../../scenarios/plan-format.ts";
-import type { Scenario, World } from "../../scenarios/scenario.ts";
-import { at } from "../../scenarios/timeline.ts";
+import { faultMeanings } from "../../scenarios/plan/faults.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { type Operation, statusTopics } from "../../scenarios/history/history.ts";
+import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
+import type { Plan, PlannedKvOperation, PlannedOperation } from "../../scenarios/plan/plan.ts";
+import { checkPlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import type { Scenario, World } from "../../scenarios/plan/scenario.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 const planOf = (scenario: Scenario, seed: number, world: World = "sim"): Plan =>

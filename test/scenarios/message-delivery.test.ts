@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { LinkParameters } from "../../scenarios/faults.ts";
-import { deliveryOf } from "../../scenarios/message-delivery.ts";
+import type { LinkParameters } from "../../scenarios/plan/faults.ts";
+import { deliveryOf } from "../../scenarios/plan/message-delivery.ts";
 import { forAll } from "../kit/for-all.ts";
 
 const parametersArbitrary: fc.Arbitrary<LinkParameters> = fc

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { PlannedFault } from "../../scenarios/faults.ts";
-import { generatePlan } from "../../scenarios/generate-plan.ts";
-import { scenarioNamed, scenarios } from "../../scenarios/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { checkPlan, parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
-import type { Scenario } from "../../scenarios/scenario.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { checkPlan, parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { forAll } from "../kit/for-all.ts";
 

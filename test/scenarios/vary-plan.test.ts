@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { expect, test } from "vitest";
-import { withVisiblePauses } from "../../scenarios/clock/visible-pauses.ts";
-import { mayStopMember, type PlannedFault } from "../../scenarios/faults.ts";
-import mixed from "../../scenarios/mixed/mixed-everything.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { checkPlan } from "../../scenarios/plan-format.ts";
+import { withVisiblePauses } from "../../scenarios/generate/visible-pauses.ts";
+import { mayStopMember, type PlannedFault } from "../../scenarios/plan/faults.ts";
+import mixed from "../../scenarios/catalog/mixed-everything.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { needsOperator } from "../../scenarios/session/operator.ts";
-import steady from "../../scenarios/steady.ts";
-import { at } from "../../scenarios/timeline.ts";
-import { varyPlan } from "../../scenarios/vary-plan.ts";
+import steady from "../../scenarios/catalog/steady.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { planOf, worldOf } from "../../sim/runner.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { withVisiblePauses } from "../../scenarios/clock/visible-pauses.ts";
-import { at } from "../../scenarios/timeline.ts";
+import { withVisiblePauses } from "../../scenarios/generate/visible-pauses.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 
 const pause = [at(10_000).pause("leader"), at(11_000).resume("all")];
 const jumpsAt = (...timesMs: number[]): readonly number[] =>

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { WatchEvent, WatchReply } from "../../core/index.ts";
 import { bytesOfText, clusterIdOf, leaseIdOf, memberIdOf, revisionOf, termOf, watchIdOf } from "../../core/index.ts";
-import type { PlannedWatch } from "../../scenarios/plan.ts";
+import type { PlannedWatch } from "../../scenarios/plan/plan.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { type WatchInput, type WatchOutput, WatchSession } from "../../scenarios/session/watch.ts";
 import { forAll } from "../kit/for-all.ts";

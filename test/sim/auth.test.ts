@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { type Credential, type Reply, type Request, requestIdOf } from "../../core/index.ts";
-import { scenarioNamed } from "../../scenarios/index.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { planOf, worldOf } from "../../sim/runner.ts";
 import type { World } from "../../sim/world.ts";
 import { putOf } from "../kit/requests.ts";

@@ -2,9 +2,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { scenarioNamed } from "../../scenarios/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
-import { serialisePlan } from "../../scenarios/plan-format.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { run } from "../../sim/cli.ts";
 import { planOf } from "../../sim/runner.ts";

@@ -12,9 +12,9 @@ import {
   startMember,
   utf8Encode,
 } from "../../core/index.ts";
-import type { PlannedFault } from "../../scenarios/faults.ts";
-import type { Plan, PlannedOperation } from "../../scenarios/plan.ts";
-import { at } from "../../scenarios/timeline.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import type { Plan, PlannedOperation } from "../../scenarios/plan/plan.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import type { StartMember } from "../../sim/machine/host-world.ts";
 import { World } from "../../sim/world.ts";
 import { quietPlan } from "./quiet-plan.ts";

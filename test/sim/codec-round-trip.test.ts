@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { leaseIdOf, memberIdOf, type PeerMessage, startMember } from "../../core/index.ts";
-import { at } from "../../scenarios/timeline.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import { changedField, MessageSample, roundTrip } from "../../sim/codec-round-trip.ts";
 import { World } from "../../sim/world.ts";
 import { quietPlan } from "./quiet-plan.ts";

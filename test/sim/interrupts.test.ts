@@ -2,9 +2,9 @@
  * Faults that only the simulator makes: interrupts at critical moments, and changes of release.
  */
 import { expect, test } from "vitest";
-import type { PlannedFault } from "../../scenarios/faults.ts";
-import { parsePlan, serialisePlan } from "../../scenarios/plan-format.ts";
-import { at } from "../../scenarios/timeline.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import { parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import { worldOf } from "../../sim/runner.ts";
 import { traceLine } from "../../sim/trace.ts";
 import type { World } from "../../sim/world.ts";

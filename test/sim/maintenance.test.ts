@@ -2,8 +2,8 @@
  * Automatic maintenance in the simulator: the scenarios exercise it, and their checks hold.
  */
 import { expect, test } from "vitest";
-import { scenarioNamed } from "../../scenarios/index.ts";
-import type { Plan, PlannedCall } from "../../scenarios/plan.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { Plan, PlannedCall } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { planOf, runPlan } from "../../sim/runner.ts";
 

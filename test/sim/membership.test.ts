@@ -3,8 +3,8 @@
  */
 import { describe, expect, test } from "vitest";
 import { memberIdOf, requestIdOf } from "../../core/index.ts";
-import { scenarioNamed } from "../../scenarios/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type MemberChange, type MembershipFault, memberChangeOf } from "../../scenarios/session/operator.ts";
 import { planOf, worldOf } from "../../sim/runner.ts";
 import type { World } from "../../sim/world.ts";

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { parsePlan } from "../../scenarios/plan-format.ts";
+import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import { runPlan } from "../../sim/runner.ts";
 import { root } from "../tidy/sources.ts";
 

@@ -6,7 +6,7 @@ import { run as runDrill } from "../../chaos/drill/drill-command.ts";
 import { run as runReports } from "../../reports/cli.ts";
 import { compileScenario } from "../../reports/scenario-file/compile.ts";
 import { planOfFile } from "../../reports/scenario-file/load.ts";
-import cloggedLinks from "../../scenarios/network/clogged-links.ts";
+import cloggedLinks from "../../scenarios/catalog/network/clogged-links.ts";
 import { run } from "../../sim/cli.ts";
 import { planOf } from "../../sim/runner.ts";
 import { builtProgram } from "../kit/build.ts";
@@ -33,7 +33,7 @@ test("the example of the manual runs, with its fixed and its random faults", asy
 });
 
 test("a scenario has the same plans as a file and as a built-in scenario", async () => {
-  const compiled = await compileScenario(join(root, "scenarios/network/clogged-links.ts"));
+  const compiled = await compileScenario(join(root, "scenarios/catalog/network/clogged-links.ts"));
   expect(JSON.stringify(planOfFile(compiled, 3, planOf))).toBe(JSON.stringify(planOf(cloggedLinks, 3)));
 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { scenarios } from "../../scenarios/index.ts";
+import { scenarios } from "../../scenarios/catalog/index.ts";
 import { chooseRuns, parseSeeds, parseShard, shardOfRunner } from "../../sim/campaign/selection.ts";
 
 const three = scenarios.slice(0, 3);

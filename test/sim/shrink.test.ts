@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { scenarioNamed } from "../../scenarios/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { defaultMode, shrinkFailure } from "../../sim/campaign/any-scope.ts";
 import { planOf, runPlan } from "../../sim/runner.ts";
 import { shrinkPlan, sizeOf } from "../../sim/shrink.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { PlannedFault } from "../../scenarios/faults.ts";
-import { scenarioNamed } from "../../scenarios/index.ts";
-import type { Plan } from "../../scenarios/plan.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { verifyPlan } from "../../sim/replay.ts";
 import { planOf, worldOf } from "../../sim/runner.ts";
 import type { World } from "../../sim/world.ts";

@@ -3,7 +3,7 @@
  * puts a TCP proxy in front of each member, and `namespace-links.ts` gives each member a network namespace. A link is
  * one direction between two members.
  */
-import type { LinkParameters } from "../../../scenarios/faults.ts";
+import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 
 export interface Link {
   readonly from: string;

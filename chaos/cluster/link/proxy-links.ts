@@ -4,7 +4,7 @@
  * cut.
  */
 import type { Random } from "../../../core/index.ts";
-import type { LinkParameters } from "../../../scenarios/faults.ts";
+import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { connectionOwner } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
 import { type Command, type Link, type Links, type MemberEndpoints, unsupportedParts } from "./links.ts";

@@ -3,7 +3,7 @@
  * itself; the other faults change its files, mostly while it is down.
  */
 import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/faults.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
 export type DiskFault = Extract<

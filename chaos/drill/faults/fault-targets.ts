@@ -1,7 +1,7 @@
 /*
  * Finds the members that a fault names at the moment of the fault, and describes its result.
  */
-import type { FaultTarget } from "../../../scenarios/faults.ts";
+import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
 import type { Cluster } from "../cluster.ts";
 import type { MemberProcesses } from "../member-processes.ts";
 

@@ -2,7 +2,7 @@
  * Link faults: which members cannot reach each other, and how links delay and lose data.
  */
 import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/faults.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { type Links, linksBetween } from "../../cluster/link/links.ts";
 import type { Cluster } from "../cluster.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";

@@ -1,7 +1,7 @@
 /*
  * Makes the faults of a plan on an operator's nodes. Disks, clocks, alarms and the member list are never changed.
  */
-import type { Fault } from "../../../scenarios/faults.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Link } from "../../cluster/link/links.ts";
 import type { Cluster } from "../cluster.ts";
 import { whyNot } from "../machine/capabilities.ts";

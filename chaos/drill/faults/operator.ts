@@ -5,7 +5,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type MemberRecord, utf8Encode } from "../../../core/index.ts";
-import type { FaultTarget } from "../../../scenarios/faults.ts";
+import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
 import {
   joiningOf,
   type MemberChange,

@@ -7,7 +7,7 @@
  * cut in both directions drops all packets.
  */
 import type { Random } from "../../../core/index.ts";
-import type { LinkParameters } from "../../../scenarios/faults.ts";
+import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import {
   type Command,
   type Link,

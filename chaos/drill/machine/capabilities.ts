@@ -6,7 +6,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/faults.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { whySendersAreUnknown } from "../../cluster/link/connection-owner.ts";
 import { abilityOnNodes, notOnNodes } from "../nodes/node-plan.ts";
 import type { NodesFile } from "../nodes/nodes-file.ts";

@@ -2,7 +2,7 @@
  * What a drill may do on an operator's nodes: the faults that the file has commands for, and calls that stay inside the
  * drill's own keys.
  */
-import type { Plan } from "../../../scenarios/plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Answer } from "../machine/abilities.ts";
 import { type Damage, type NodesFile, repairOf } from "./nodes-file.ts";
 

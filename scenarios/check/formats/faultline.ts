@@ -1,8 +1,8 @@
 /*
- * Reads Faultline's own histories: one HistoryEvent a line (scenarios/history.ts). Validates all fields that the checks
+ * Reads Faultline's own histories: one HistoryEvent a line (scenarios/history/history.ts). Validates all fields that the checks
  * use, so that a damaged file is reported with its line number instead of being checked.
  */
-import type { HistoryEvent, Operation, OperationAnswer } from "../../history.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../history/history.ts";
 import { type Fields, FormatError, isFields, jsonTextsOf, parseObject } from "./format.ts";
 
 type Kind = "number" | "string" | "boolean" | "array" | "object";

@@ -2,8 +2,8 @@
  * Converts operations of other formats to history events: one register or map, no members, mostly no revisions. Values
  * that a format does not record are `unreported` and never compared.
  */
-import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history.ts";
-import { unreported } from "../operations/operations.ts";
+import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history/history.ts";
+import { unreported } from "../../history/operations.ts";
 
 export const foreignMeta = (target: string, startRevision: number): HistoryEvent => ({
   type: "meta",

@@ -4,9 +4,9 @@
 /** For `reports`, which reads files but does not import `core` directly. */
 export { decodeText, textBytesMax } from "../../../core/wire/text-file.ts";
 
-import type { HistoryEvent } from "../../history.ts";
-import type { IndependentKeys } from "../search/independent-keys.ts";
-import type { SetHistory } from "../search/sets.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import type { IndependentKeys } from "../order/search/independent-keys.ts";
+import type { SetHistory } from "../order/sets.ts";
 
 export type FormatName = "faultline" | "kv-jsonl" | "jepsen" | "etcd-robustness";
 export const formatNames: readonly FormatName[] = ["faultline", "kv-jsonl", "jepsen", "etcd-robustness"];

@@ -1,8 +1,8 @@
 /*
  * Reads Jepsen's set workload: `:add` has one element, and a successful `:read` has all of them.
  */
-import { never } from "../operations/operations.ts";
-import type { SetHistory } from "../search/sets.ts";
+import { never } from "../../history/operations.ts";
+import type { SetHistory } from "../order/sets.ts";
 import { ednText } from "./edn.ts";
 import { shorten, UnsupportedHistory } from "./format.ts";
 import { isNil, type JepsenCall, type JepsenEvent } from "./jepsen-events.ts";

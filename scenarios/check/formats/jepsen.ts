@@ -6,10 +6,10 @@
  * `:fail` means that the operation did not happen, whatever the reason was. So a failed cas says nothing about the value.
  * After `:info`, or without a return, the outcome is unknown.
  */
-import { never } from "../operations/operations.ts";
-import type { IndependentKeys } from "../search/independent-keys.ts";
-import { anyValue, type Condition, type KeyOperation, type KeyValue, noChange } from "../search/key-operation.ts";
-import { valueText } from "../search/one-key.ts";
+import { never } from "../../history/operations.ts";
+import type { IndependentKeys } from "../order/search/independent-keys.ts";
+import { anyValue, type Condition, type KeyOperation, type KeyValue, noChange } from "../order/search/key-operation.ts";
+import { valueText } from "../order/search/one-key.ts";
 import { type EdnValue, ednText } from "./edn.ts";
 import { FormatError, type ParsedHistory, shorten, UnsupportedHistory } from "./format.ts";
 import { callsOf, clientEventsOf, isNil, type JepsenEvent } from "./jepsen-events.ts";

@@ -3,8 +3,8 @@
  * and optionally the change log of the store. Times are only compared, and equal times are concurrent. The change log
  * becomes a watch of all keys that delivered its events after the run. The `expect` field of the header is ignored.
  */
-import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history.ts";
-import { unreported } from "../operations/operations.ts";
+import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history/history.ts";
+import { unreported } from "../../history/operations.ts";
 import {
   compareAndSet,
   compareAndSetAnswer,

@@ -1,9 +1,9 @@
 /*
  * Lists what a history lacks and what therefore stays unchecked, so that a user does not read too much into "holds".
  */
-import type { HistoryEvent } from "../../history.ts";
-import { never, unreported } from "../operations/operations.ts";
-import type { SetHistory } from "../search/sets.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import { never, unreported } from "../../history/operations.ts";
+import type { SetHistory } from "../order/sets.ts";
 import type { FormatName, ParsedHistory } from "./format.ts";
 
 const noRevisions = "revisions: only values are compared";

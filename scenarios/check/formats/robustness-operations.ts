@@ -11,8 +11,8 @@ import type {
   Operation,
   OperationAnswer,
   RangeOperation,
-} from "../../history.ts";
-import { unreported } from "../operations/operations.ts";
+} from "../../history/history.ts";
+import { unreported } from "../../history/operations.ts";
 import type { GoStruct } from "./go-json.ts";
 
 /** Returns undefined for requests that cannot change or show a key. */

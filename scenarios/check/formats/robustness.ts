@@ -4,8 +4,8 @@
  *
  * Source: tests/robustness/report of etcd 3.6 and 3.7.
  */
-import type { HistoryEvent, HistoryWatchEvent, WatchOpenEvent } from "../../history.ts";
-import { unreported } from "../operations/operations.ts";
+import type { HistoryEvent, HistoryWatchEvent, WatchOpenEvent } from "../../history/history.ts";
+import { unreported } from "../../history/operations.ts";
 import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "./foreign.ts";
 import { FormatError } from "./format.ts";
 import { type GoStruct, goStructsOf } from "./go-json.ts";

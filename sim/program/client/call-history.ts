@@ -8,7 +8,7 @@ import {
   type WatchCreateRequest,
   type WatchReply,
 } from "../../../core/index.ts";
-import type { Operation } from "../../../scenarios/history.ts";
+import type { Operation } from "../../../scenarios/history/history.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
 import { droppedStatus, refusedStatus, type Status } from "../../../scenarios/program/transport.ts";
 import { type CallResult, outcomeOf, returnEventOf } from "../../../scenarios/session/call.ts";

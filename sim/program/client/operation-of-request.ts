@@ -12,7 +12,7 @@ import {
   textOfBytes,
   unreachable,
 } from "../../../core/index.ts";
-import type { CompareOperation, KvOperation, Operation } from "../../../scenarios/history.ts";
+import type { CompareOperation, KvOperation, Operation } from "../../../scenarios/history/history.ts";
 
 /**
  * @returns undefined for requests that change neither keys nor leases and that the history cannot describe

@@ -6,9 +6,9 @@ import {
   type PutOperation,
   type RangeOperation,
   statusTopics,
-} from "../../../scenarios/history.ts";
+} from "../../../scenarios/history/history.ts";
 import { contents } from "../../../scenarios/model/kv.ts";
-import type { PlannedCompare, PlannedKvOperation, PlannedTxn } from "../../../scenarios/plan.ts";
+import type { PlannedCompare, PlannedKvOperation, PlannedTxn } from "../../../scenarios/plan/plan.ts";
 import { oneOf } from "../../../scenarios/random-values.ts";
 import { nextVersion } from "../model/cluster.ts";
 import {

@@ -4,7 +4,7 @@
  */
 import type { RefusalName } from "../../../core/index.ts";
 import type { Identity } from "../../../core/store-only.ts";
-import type { KvOperation } from "../../../scenarios/history.ts";
+import type { KvOperation } from "../../../scenarios/history/history.ts";
 import { type KvState, keysOfLease } from "../../../scenarios/model/kv.ts";
 import {
   type Access,

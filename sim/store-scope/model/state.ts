@@ -4,7 +4,7 @@
  */
 import type { RefusalName } from "../../../core/index.ts";
 import type { Identity } from "../../../core/store-only.ts";
-import type { KvOperation, OperationAnswer } from "../../../scenarios/history.ts";
+import type { KvOperation, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { applyKv, emptyKvState, type KvState } from "../../../scenarios/model/kv.ts";
 import type { AlarmChange, Command } from "../operations.ts";
 import { refusalOfAccess } from "./access.ts";

@@ -3,7 +3,7 @@
  */
 import { type Answer, type RefusalName, textOfBytes } from "../../../core/index.ts";
 import type { Applied } from "../../../core/store-only.ts";
-import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scenarios/history.ts";
+import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
 import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";
 import type { Committed } from "../committed-log.ts";

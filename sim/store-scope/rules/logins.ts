@@ -10,7 +10,7 @@ import {
   type CommandRequest,
   type Outbox,
 } from "../../../core/store-only.ts";
-import type { LoginOperation } from "../../../scenarios/history.ts";
+import type { LoginOperation } from "../../../scenarios/history/history.ts";
 import { SimRandom } from "../../random.ts";
 import type { MemberView } from "../context.ts";
 import { expectSame, fail } from "./expect.ts";

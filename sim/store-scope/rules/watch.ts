@@ -4,7 +4,7 @@
  */
 
 import type { WatchEvent } from "../../../core/index.ts";
-import type { HistoryKeyValue } from "../../../scenarios/history.ts";
+import type { HistoryKeyValue } from "../../../scenarios/history/history.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { contents, isInside, type KvChange } from "../../../scenarios/model/kv.ts";
 import type { MemberView } from "../context.ts";

@@ -1,6 +1,6 @@
 import { Etcd3 } from "etcd3";
 import { expect, test } from "vitest";
-import { at } from "../../../scenarios/timeline.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
 import { simulate } from "../../../sim.ts";
 
 test("a watch whose member crashes continues at another member and delivers every change in order", async () => {

@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { checkPlan } from "../../../scenarios/plan-format.ts";
+import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { listOf } from "../../../scenarios/shape.ts";
 import { bundle } from "../../../sim/bugs/bundle.ts";
 import { type PlantedBug, readBugs } from "../../../sim/bugs/planted-bugs.ts";

@@ -2,7 +2,7 @@
  * The store scope on the unchanged core: runs repeat, plans are valid, and no plan raises a false alarm.
  */
 import { expect, test } from "vitest";
-import { checkPlan } from "../../../scenarios/plan-format.ts";
+import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { listOf } from "../../../scenarios/shape.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { runPlan } from "../../../sim/runner.ts";

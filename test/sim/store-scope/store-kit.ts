@@ -1,8 +1,8 @@
 /*
  * Builds plans of the store scope for one member.
  */
-import type { PutOperation } from "../../../scenarios/history.ts";
-import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../../scenarios/steps/step-plan.ts";
+import type { PutOperation } from "../../../scenarios/history/history.ts";
+import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../../scenarios/plan/step-plan.ts";
 import type { Settings, StepOperation, StoreSetup, StoreStep } from "../../../sim/store-scope/plan.ts";
 
 export { allKeys as all } from "../../../scenarios/model/kv.ts";

@@ -1,0 +1,30 @@
+/*
+ * Fills a member's disk: its backend cannot commit, and its log has only the space that was reserved for it. The member
+ * raises the NOSPACE alarm while it still can. From then on every member refuses requests that add bytes, while reads,
+ * deletes and compactions continue.
+ *
+ * An operator frees space and disarms the alarm, and writes continue. If the reserved space is used up first, the
+ * member ends. It restarts with everything it acknowledged.
+ */
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { fullDisks, isolation, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
+
+export default scenario({
+  name: "disk-full",
+  why: "A full disk stops writes and raises an alarm; no acknowledged write is lost, and writes continue once there is space.",
+  reaches: ["maintenance/no-space-alarm-raised", "maintenance/alarm-disarmed"],
+  worlds: ["sim", "real"],
+  cluster: { voters: [3, 3, 5] },
+  workload: standardWorkload(),
+  faults: (context) => [
+    ...repeatFault(fullDisks, context, { quietMs: 4_000, lengthMs: 3_000 }),
+    ...repeatFault(kills, context, { quietMs: 9_000, lengthMs: 1_000 }),
+    ...repeatFault(powerLosses, context, { quietMs: 12_000, lengthMs: 1_000 }),
+    ...repeatFault(isolation, context, { quietMs: 12_000, lengthMs: 2_000 }),
+  ],
+  durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(8_000),
+  checks: standardChecks,
+});

@@ -1,0 +1,41 @@
+/*
+ * Restores the initial member of a cluster from a copy of its disk that was taken while it was the only member, as a
+ * snapshot of a virtual machine from the first day does. According to that copy it is the sole voter. It could lead at
+ * once, answer reads and accept writes that no other member ever receives.
+ *
+ * It must wait until the others had time to contact it, and recover from them (core/raft/recovery/recovery.ts). The
+ * others keep running: if no other member can reach it, it continues alone.
+ */
+
+import { standardChecks } from "../../plan/checks.ts";
+import { catchingUp } from "../membership/catching-up.ts";
+import { between } from "../../random-values.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
+
+const founder = "n1";
+
+export default scenario({
+  name: "founder-restored",
+  why: "An initial member restored from the time when it was alone does not serve alone while the others are running.",
+  reaches: ["recovery/sole-voter-lost-state", "recovery/committed-entries-requested"],
+  worlds: ["sim", "real"],
+  cluster: { voters: 1, spares: 2, config: catchingUp },
+  workload: standardWorkload(),
+  faults: ({ random, spares, safetyMs }) => {
+    const part = (from: number, to: number): number =>
+      between(random, { min: Math.floor(safetyMs * from), max: Math.floor(safetyMs * to) });
+    const restoreMs = part(0.65, 0.75);
+    return [
+      at(part(0.03, 0.08)).copyDisk(founder, "alone"),
+      ...spares.map((name, position) => at(part(0.1 + position * 0.25, 0.15 + position * 0.25)).addVoter(name)),
+      at(restoreMs).restoreDisk("alone"),
+      at(restoreMs + random.below(2_000)).restart(founder),
+    ];
+  },
+  healAllAtOnce: true,
+  durationMs: { sim: 45_000, real: 40_000 },
+  shortRun: inMostSeeds(24_000),
+  checks: standardChecks,
+});

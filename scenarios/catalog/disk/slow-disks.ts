@@ -1,0 +1,24 @@
+/*
+ * Slows the syncs of one member after another. Acknowledgements must wait for them.
+ */
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { kills, powerLosses, repeatFault, slowDisks } from "../../generate/swarm.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
+
+export default scenario({
+  name: "slow-disks",
+  why: "A slow sync delays acknowledgements; none is sent early, and the leader is not deposed again and again.",
+  reaches: ["raft/commit-before-own-write", "read/waited-for-apply"],
+  worlds: ["sim", "real"],
+  cluster: { voters: 3 },
+  workload: standardWorkload(),
+  faults: (context) => [
+    ...repeatFault(slowDisks, context, { quietMs: 2_000, lengthMs: 5_000 }),
+    ...repeatFault(powerLosses, context, { quietMs: 8_000, lengthMs: 1_000 }),
+    ...repeatFault(kills, context, { quietMs: 10_000, lengthMs: 1_000 }),
+  ],
+  durationMs: { sim: 55_000, real: 20_000 },
+  shortRun: inMostSeeds(8_000),
+  checks: standardChecks,
+});

@@ -1,0 +1,39 @@
+/*
+ * Keeps a follower away until the entries it lacks are compacted from every log. It must receive a snapshot while
+ * writes and watches continue. The log sizes are small, so that a few seconds suffice.
+ */
+
+import { standardChecks } from "../../plan/checks.ts";
+import { oneOf } from "../../random-values.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { episodes } from "../../generate/swarm.ts";
+import { at } from "../../plan/timeline.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
+
+export default scenario({
+  name: "slow-follower-snapshot",
+  why: "A member that caught up by a snapshot stores, serves and streams exactly what the others do.",
+  reaches: ["snapshot/installed", "watch/behind-after-snapshot"],
+  worlds: ["sim", "real"],
+  cluster: {
+    voters: 3,
+    config: { snapshotEntries: 50, snapshotCatchUpEntries: 10, snapshotChunkBytes: 16_384 },
+  },
+  workload: standardWorkload(),
+  faults: (context) =>
+    episodes(context.random.fork("absences"), context, { quietMs: 4_000, lengthMs: 6_000 }).flatMap(
+      ({ fromMs, untilMs }, number) => {
+        const random = context.random.fork(`absence/${number}`);
+        const name = oneOf(random, ["follower", "follower", "leader"]);
+        return oneOf(random, [
+          [at(fromMs).isolate(name), at(untilMs).healNetwork()],
+          [at(fromMs).kill(name), at(untilMs).restart("all")],
+          [at(fromMs).powerLoss(name), at(untilMs).restart("all")],
+          [at(fromMs).pause(name), at(untilMs).resume("all")],
+        ]);
+      },
+    ),
+  durationMs: { sim: 55_000, real: 24_000 },
+  shortRun: inMostSeeds(9_000),
+  checks: standardChecks,
+});

@@ -1,0 +1,224 @@
+/*
+ * Decides whether a history is linearizable, in two stages.
+ *
+ * 1. If answers contain revisions, the order is known except for operations with an unknown outcome
+ *    (revision-order.ts).
+ * 2. Without revisions, and to distinguish wrong data from a wrong revision, it searches for an order of the values
+ *    (search/search-without-revisions.ts).
+ *
+ * The result is "holds" only if `verifyOrder` has accepted the order. Source: Herlihy and Wing 1990; etcd's KV API
+ * guarantees.
+ */
+
+import { unreachable } from "../../../core/index.ts";
+import { opText } from "../../history/operation-text.ts";
+import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
+import { searchWithoutRevisions } from "./search/search-without-revisions.ts";
+import type { VerdictWord, Violation } from "../verdict.ts";
+import { type ClaimFault, collectClaims, isClaimFault, type RevisionClaims } from "./revisions/revision-claims.ts";
+import { type Contradiction, orderByRevision } from "./revisions/revision-order.ts";
+import { sortByRevision } from "./revisions/sort-by-revision.ts";
+import { type Order, type OrderFault, verifyOrder } from "./verify-order.ts";
+
+export interface Decision {
+  readonly verdict: VerdictWord;
+  readonly method: "witness" | "search";
+  readonly detail: string;
+  readonly violations: readonly Violation[];
+  /** Number of ordered operations that were answered or may have taken effect. */
+  readonly judged: number;
+  /** The verified order; undefined unless the verdict is "holds". */
+  readonly order: Order | undefined;
+  readonly claims: RevisionClaims | undefined;
+  readonly steps: number;
+}
+
+/** Part of the step limit that may be used to distinguish a wrong revision from wrong data. */
+const classifyShare = 0.1;
+
+export function decideLinearizable(history: CompactHistory, stepsMax: number): Decision {
+  const judged = history.orderedCount;
+  const decided = (result: PartialDecision, method: Decision["method"], claims?: RevisionClaims): Decision => {
+    const { verdict, detail, violations, steps, order } = result;
+    return { verdict, method, detail, violations, judged, order, claims, steps };
+  };
+  if (history.malformed !== undefined) {
+    const detail = `the file is not a valid history: ${history.malformed}`;
+    return decided({ verdict: "unknown", detail, violations: [], steps: 0 }, "witness");
+  }
+  if (!history.revisioned) {
+    const result = decideByValues(history, stepsMax);
+    return decided(result, result.method);
+  }
+  const claims = collectClaims(history);
+  if (isClaimFault(claims)) return decided(classified(history, claimViolation(claims), stepsMax), "witness");
+  if (claims.unclaimed === 0 && claims.revokes.length === 0) {
+    const order = sortByRevision(history, claims);
+    if (verifyOrder(history, order, claims.seenAt) === undefined) {
+      const detail = holdsText(judged, "revisions");
+      return decided({ verdict: "holds", detail, violations: [], steps: 0, order }, "witness", claims);
+    }
+  }
+  return decided(decideByPlacement(history, claims, stepsMax), "witness", claims);
+}
+
+type PartialDecision = Pick<Decision, "verdict" | "detail" | "violations" | "steps"> & Partial<Pick<Decision, "order">>;
+
+/** First uses all observations. If they contradict each other, uses only those that must be linearizable themselves. */
+function decideByPlacement(history: CompactHistory, claims: RevisionClaims, stepsMax: number): PartialDecision {
+  let steps = 0;
+  let hints = claims.scopes.size > 0;
+  for (const facts of claims.facts.values()) if (facts.some((fact) => !fact.firm)) hints = true;
+  let contradiction: Contradiction | undefined;
+  for (const firmOnly of hints ? [false, true] : [true]) {
+    const placed = orderByRevision(history, claims, { firmOnly, stepsMax: stepsMax - steps });
+    steps += placed.steps;
+    if (placed.type === "exhausted") {
+      const where = `the search could not determine the write of revision ${placed.revision} within ${stepsMax} steps`;
+      return {
+        verdict: "unknown",
+        detail: `${where}; a watch on all keys or a read of the key would show it`,
+        violations: [],
+        steps,
+      };
+    }
+    if (placed.type === "contradiction") {
+      contradiction ??= placed.contradiction;
+      continue;
+    }
+    const fault = verifyOrder(history, placed.order, claims.seenAt);
+    if (fault === undefined) {
+      const judged = placed.order.entries.length;
+      return { verdict: "holds", detail: holdsText(judged, "revisions"), violations: [], steps, order: placed.order };
+    }
+    const detail = `the order that was found failed its verification (${faultText(fault)}); this is a bug of the check`;
+    return { verdict: "unknown", detail, violations: [], steps };
+  }
+  return classified(history, contradictionViolation(history, contradiction as Contradiction), stepsMax);
+}
+
+function decideByValues(history: CompactHistory, stepsMax: number): PartialDecision & Pick<Decision, "method"> {
+  const result = searchWithoutRevisions(history, stepsMax);
+  const { steps } = result;
+  const base = { steps, violations: [], method: "search" } as const;
+  switch (result.type) {
+    case "order": {
+      const fault = verifyOrder(history, result.order, []);
+      if (fault !== undefined) {
+        return {
+          ...base,
+          verdict: "unknown",
+          detail: `the order that was found failed its verification (${faultText(fault)}); this is a bug of the check`,
+        };
+      }
+      const detail = holdsText(result.order.entries.length, "a search over values");
+      return { ...base, verdict: "holds", detail, order: result.order };
+    }
+    case "impossible": {
+      const violation = result.violation();
+      return { ...base, verdict: "violated", detail: violation.text, violations: [violation] };
+    }
+    case "exhausted":
+      return { ...base, verdict: "unknown", detail: `found no order of ${result.detail}` };
+    default:
+      return unreachable(result);
+  }
+}
+
+/** Adds whether the values alone would be linearizable. The verdict does not depend on it. */
+function classified(history: CompactHistory, violation: Violation, stepsMax: number): PartialDecision {
+  const result = searchWithoutRevisions(history, Math.ceil(stepsMax * classifyShare));
+  const label =
+    result.type === "order"
+      ? "; the data alone would be linearizable, so the revision is wrong"
+      : result.type === "impossible"
+        ? "; the data is wrong too, not only the revision"
+        : "";
+  const text = violation.text + label;
+  return { verdict: "violated", detail: text, violations: [{ ...violation, text }], steps: result.steps };
+}
+
+const holdsText = (count: number, by: string): string => `${count} operations fit one legal order, found by ${by}`;
+
+function claimViolation(fault: ClaimFault): Violation {
+  const { op, other, revision, limit } = fault;
+  const calls = idsOf([other, op]);
+  switch (fault.rule) {
+    case "claimed-twice":
+      return {
+        rule: "revision-claimed-twice",
+        text: `${opText(other)} and ${opText(op)} both report that they wrote revision ${revision}, but a revision has only one write`,
+        calls,
+        watches: [],
+      };
+    case "revision-beyond-writes":
+      return {
+        rule: "revision-without-author",
+        text: `revision ${revision} was reported, but all writes of the history together reach at most revision ${limit}`,
+        calls,
+        watches: [],
+      };
+    case "revision-before-start":
+      return {
+        rule: "revision-before-start",
+        text: `${opText(op)} reports revision ${revision}; expected at least ${limit}`,
+        calls,
+        watches: [],
+      };
+    default:
+      return unreachable(fault.rule);
+  }
+}
+
+function contradictionViolation(history: CompactHistory, found: Contradiction): Violation {
+  const { op, other, revision, expected, actual } = found;
+  const calls = idsOf([other, op]);
+  const tried = found.choices > 0 ? ", whatever the writes without a reply did" : "";
+  const violation = (text: string): Violation => ({ rule: found.rule, text: text + tried, calls, watches: [] });
+  switch (found.rule) {
+    case "real-time":
+      return violation(
+        `${opText(op)} at revision ${op?.revision ?? revision} had returned before ${opText(other)} was called, but the later call reports the older revision ${other?.revision ?? "(none)"}`,
+      );
+    case "wrong-answer":
+      return violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`);
+    case "wrong-revision":
+      return violation(`${opText(op)}: expected ${expected}, got ${actual}`);
+    case "seen-too-early":
+      return violation(
+        `revision ${revision} was observed before ${opText(op)} was called, but it contains or follows that call`,
+      );
+    case "revision-without-author":
+      if (op === undefined || other === undefined) return violation(withoutWriter(history, revision));
+      return violation(
+        `only ${opText(op)} can have written revision ${revision}, but ${opText(other)} shows that its key did not change there`,
+      );
+    default:
+      return unreachable(found.rule);
+  }
+}
+
+function withoutWriter(history: CompactHistory, revision: number): string {
+  const claims = collectClaims(history);
+  const facts = isClaimFault(claims) ? [] : (claims.facts.get(revision) ?? []);
+  const fact = facts[0];
+  if (fact === undefined) return `revision ${revision} exists, but no operation can have written it`;
+  const key = fact.kv?.key ?? history.keys[fact.key] ?? "?";
+  const what = fact.kv === undefined ? `deleted ${JSON.stringify(key)}` : `put ${JSON.stringify(fact.kv.value)}`;
+  const refused = history.ops.find(
+    (op) => op.outcome === "failed" && mayWrite(op.step) && fact.kv !== undefined && puts(op.step, fact.kv.value),
+  );
+  const hint =
+    refused === undefined
+      ? "no operation without a reply can have done that"
+      : `only ${opText(refused)} would have done that, and it was refused`;
+  return `revision ${revision} ${what} at ${JSON.stringify(key)} (observed by ${fact.source}), but ${hint}`;
+}
+
+const puts = (step: Step, value: string): boolean =>
+  (step.kind === "put" && step.value === value) ||
+  [...(step.txn?.success ?? []), ...(step.txn?.failure ?? [])].some((inner) => puts(inner, value));
+
+const faultText = (fault: OrderFault): string => `${fault.rule}: ${opText(fault.op)} at revision ${fault.revision}`;
+
+const idsOf = (ops: readonly (Op | undefined)[]): number[] => ops.filter((op) => op !== undefined).map((op) => op.id);

@@ -1,0 +1,164 @@
+/*
+ * Generates a plan from a scenario and a seed. Every random decision of a run is made here, before the run starts. Each
+ * decision uses a random stream with a name of its own, so a new one does not change the others.
+ */
+import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../../core/index.ts";
+import type { LinkParameters } from "../plan/faults.ts";
+import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
+import { between, oneOf, someOf, withProbability } from "../random-values.ts";
+import type { GenerationContext, Scenario, World } from "../plan/scenario.ts";
+import { generateTuning } from "./tuning.ts";
+
+/**
+ * Generates a complete plan. The same scenario, seed and world always give the same plan.
+ *
+ * @param options.random the root stream of the seed; it is only forked, no value is taken from it directly
+ */
+export function generatePlan(
+  definition: Scenario,
+  options: { readonly seed: number; readonly random: Random; readonly world: World },
+): Plan {
+  const { seed, world } = options;
+  const root = options.random.fork(`plan/${definition.name}`);
+  const short = world === "sim" ? definition.shortRun?.(root.fork("short")) : undefined;
+  const scenario = withFields(definition, short ?? {});
+  const voters = countOf(scenario.cluster.voters, root.fork("voters"), world);
+  const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), world));
+  const members = names.slice(0, voters);
+  const spares = names.slice(voters);
+  const config = generateConfig(scenario, root.fork("config"), world);
+  const link = scenario.link ?? generateLink(root.fork("link"), world);
+  const safetyMs = short?.safetyMs ?? lengthOf(scenario, root.fork("duration"), world);
+  const callsUntilMs = safetyMs + progressBoundMs;
+  const isShort = short !== undefined;
+  const contextOf = (random: Random): GenerationContext => ({
+    world,
+    members,
+    spares,
+    config,
+    link,
+    safetyMs,
+    callsUntilMs,
+    isShort,
+    random,
+  });
+  const workload = scenario.workload(contextOf(root.fork("workload")));
+  const faults = faultsOf(scenario, contextOf(root.fork("faults")));
+  const core = generateCore(scenario, root.fork("core"), { members, faults });
+  const overrides = overridesOf(config);
+  return {
+    format: planFormat,
+    version: planVersion,
+    scenario: scenario.name,
+    seed,
+    members: names.map((name) => {
+      const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, world });
+      return spares.includes(name) ? withFields(member, { joins: true }) : member;
+    }),
+    link,
+    syncMs: generateSync(root.fork("sync"), world),
+    faults,
+    clients: workload.clients,
+    watches: workload.watches,
+    phases: { safetyMs, ...(core === undefined ? undefined : { core }), progressBoundMs, settleMs: settleMs[world] },
+    checks: scenario.checks,
+    ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
+  };
+}
+
+function countOf(counts: number | readonly [number, ...number[]], random: Random, world: World): number {
+  if (typeof counts === "number") return counts;
+  return world === "sim" ? oneOf(random, counts) : counts[0];
+}
+
+function lengthOf({ durationMs }: Scenario, random: Random, world: World): number {
+  const { sim } = durationMs;
+  if (world === "real") return durationMs.real;
+  return typeof sim === "number" ? sim : oneOf(random, sim);
+}
+
+/** n1, n2, … in plan order. */
+export function memberNames(count: number): string[] {
+  return Array.from({ length: count }, (_, position) => `n${position + 1}`);
+}
+
+/** Enough for several failed elections with the slowest timers, and for clients to reconnect. */
+const progressBoundMs = 20_000;
+
+/** Time for watchers and followers to catch up before the final reads. */
+const settleMs: { readonly [Name in World]: number } = { sim: 4_000, real: 3_000 };
+
+function generateConfig(scenario: Scenario, random: Random, world: World): MemberConfig {
+  const generated = scenario.cluster.swarm === false ? {} : generateTuning(random, world);
+  const { config: own } = scenario.cluster;
+  const chosen = typeof own === "function" ? own(random.fork("own"), world) : own;
+  const config = { ...defaultMemberConfig, ...generated, ...chosen };
+  // etcd's rule: 5 s plus two election timeouts.
+  config.requestTimeoutMs = chosen?.requestTimeoutMs ?? 5_000 + 2 * config.tickMs * config.electionTicks;
+  return config;
+}
+
+function generateMember(
+  scenario: Scenario,
+  random: Random,
+  member: {
+    readonly name: string;
+    readonly config: MemberConfig;
+    readonly overrides: PlannedMember["config"];
+    readonly world: World;
+  },
+): PlannedMember {
+  const { name, config, overrides, world } = member;
+  const own = scenario.cluster.memberConfig?.(random.fork("config"), world, name);
+  return {
+    name,
+    config: own === undefined ? { ...overrides } : overridesOf({ ...config, ...own }),
+    clockOffsetMs: between(random, { min: 0, max: scenario.cluster.clockOffsetMsMax ?? 0 }),
+    clockDriftPpm: 0,
+  };
+}
+
+/** Returns the fields that differ from their default. */
+function overridesOf(config: MemberConfig): PlannedMember["config"] {
+  return Object.fromEntries(Object.entries(config).filter(([field, value]) => defaults.get(field) !== value));
+}
+const defaults: ReadonlyMap<string, unknown> = new Map(Object.entries(defaultMemberConfig));
+
+/**
+ * Real links stay as they are. Simulated links delay messages, and in some seeds also lose, repeat and reorder them.
+ */
+function generateLink(random: Random, world: World): LinkParameters {
+  if (world === "real") return plainLink;
+  const minDelayMs = oneOf(random, [0, 1, 1, 2]);
+  return {
+    minDelayMs,
+    maxDelayMs: minDelayMs + oneOf(random, [1, 4, 10, 20]),
+    lossPpm: withProbability(random, 50) ? oneOf(random, [1_000, 10_000, 50_000]) : 0,
+    duplicatePpm: withProbability(random, 30) ? oneOf(random, [1_000, 20_000]) : 0,
+    reorderPpm: withProbability(random, 30) ? oneOf(random, [1_000, 20_000]) : 0,
+  };
+}
+const plainLink: LinkParameters = { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
+
+function generateSync(random: Random, world: World): Plan["syncMs"] {
+  if (world === "real") return { min: 0, max: 0 };
+  return { min: oneOf(random, [0, 1]), max: oneOf(random, [1, 3, 10, 20]) };
+}
+
+/** In half of the seeds only a quorum is healed first: the cluster must make progress without the other members. */
+function generateCore(
+  { healAllAtOnce: allAtOnce }: Scenario,
+  random: Random,
+  { members, faults }: { readonly members: readonly string[]; readonly faults: Plan["faults"] },
+): readonly string[] | undefined {
+  if (typeof allAtOnce === "function" ? allAtOnce(faults) : allAtOnce === true) return undefined;
+  if (members.length < 3 || withProbability(random, 50)) return undefined;
+  return someOf(random, members, Math.floor(members.length / 2) + 1);
+}
+
+/** Sorted by time; faults at the same time keep the order of the scenario. */
+function faultsOf(scenario: Scenario, context: GenerationContext): Plan["faults"] {
+  const { faults } = scenario;
+  const planned = typeof faults === "function" ? faults(context) : faults;
+  return planned.toSorted((a, b) => a.atMs - b.atMs).filter(({ atMs }) => atMs < context.safetyMs);
+}

@@ -1,0 +1,311 @@
+/*
+ * The history of a run: what clients observed, one JSON object a line. The order of the lines is the order of events
+ * and serves as the clock of the history. A call is recorded before it is sent, its return after the reply was
+ * received. Lines are written during the run, before any check.
+ *
+ * Keys and values are strings with one character for each byte. 64-bit ids are decimal strings.
+ */
+import type { Retention } from "../../core/index.ts";
+
+export interface HistoryMeta {
+  readonly type: "meta";
+  readonly format: 1;
+  readonly scenario: string;
+  readonly seed: number;
+  readonly world: "sim" | "real";
+  /** "faultline", "etcd" or a list of endpoints. */
+  readonly target: string;
+  readonly members: readonly string[];
+  /** Revision of the store before the first operation; normally 1. */
+  readonly startRevision: number;
+}
+
+export interface HistoryKeyValue {
+  readonly key: string;
+  readonly value: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  /** "0": no lease. */
+  readonly lease: string;
+}
+
+export interface RangeOperation {
+  readonly op: "range";
+  readonly key: string;
+  /** Absent: only `key`. "\0": every key ≥ `key`. */
+  readonly rangeEnd?: string;
+  readonly limit?: number;
+  /** Absent: the current revision. */
+  readonly revision?: number;
+  readonly serializable?: boolean;
+  readonly keysOnly?: boolean;
+  readonly countOnly?: boolean;
+  readonly sortOrder?: "ascend" | "descend";
+  readonly sortTarget?: "key" | "version" | "create" | "mod" | "value";
+}
+export interface PutOperation {
+  readonly op: "put";
+  readonly key: string;
+  readonly value: string;
+  readonly lease?: string;
+  readonly prevKv?: boolean;
+  /** The key must exist, and keeps its value or its lease. */
+  readonly ignoreValue?: true;
+  readonly ignoreLease?: true;
+}
+export interface DeleteRangeOperation {
+  readonly op: "deleteRange";
+  readonly key: string;
+  readonly rangeEnd?: string;
+  readonly prevKv?: boolean;
+}
+export interface CompareOperation {
+  readonly target: "version" | "create" | "mod" | "value" | "lease";
+  readonly result: "equal" | "greater" | "less" | "notEqual";
+  readonly key: string;
+  readonly rangeEnd?: string;
+  /** A number for version, create and mod; a string for value and lease (decimal). */
+  readonly operand: number | string;
+}
+export interface TxnOperation {
+  readonly op: "txn";
+  readonly compares: readonly CompareOperation[];
+  readonly success: readonly KvOperation[];
+  readonly failure: readonly KvOperation[];
+}
+export type KvOperation = RangeOperation | PutOperation | DeleteRangeOperation | TxnOperation;
+/** Enables authentication, or changes users or roles. */
+export type AuthOperation = { readonly op: "auth" } & (
+  | { readonly change: "enable" }
+  | { readonly change: "addUser" | "changePassword"; readonly user: string; readonly password: string }
+  | { readonly change: "addRole"; readonly role: string }
+  | { readonly change: "grantRole" | "revokeRole"; readonly user: string; readonly role: string }
+  /** Replaces an earlier grant of exactly this range. */
+  | {
+      readonly change: "grantRange";
+      readonly role: string;
+      readonly right: "read" | "write" | "readWrite";
+      readonly key: string;
+      readonly rangeEnd?: string;
+    }
+  | { readonly change: "revokeRange"; readonly role: string; readonly key: string; readonly rangeEnd?: string }
+);
+/** What an operator can query. The replies are not checked. */
+export const statusTopics = ["status", "members", "membersNow", "leases", "alarms", "auth", "users", "roles"] as const;
+export type StatusTopic = (typeof statusTopics)[number];
+/** Sends a password and receives a token. */
+export interface LoginOperation {
+  readonly op: "login";
+  readonly user: string;
+  readonly password: string;
+}
+export type Operation =
+  | KvOperation
+  /** The reply comes only after the old revisions are removed from the backend. */
+  | { readonly op: "compact"; readonly revision: number; readonly physical?: true }
+  | { readonly op: "leaseGrant"; readonly lease: string; readonly ttlSeconds: number }
+  | { readonly op: "leaseRevoke"; readonly lease: string }
+  | { readonly op: "leaseKeepAlive"; readonly lease: string }
+  | { readonly op: "leaseTimeToLive"; readonly lease: string; readonly keys?: boolean }
+  | { readonly op: "hashKv"; readonly revision: number }
+  | { readonly op: "look"; readonly at: StatusTopic }
+  | AuthOperation
+  | LoginOperation;
+
+/** Bodies of replies. Each inner reply of a transaction has the `revision` of its own header. */
+export type OperationAnswer =
+  | { readonly op: "range"; readonly kvs: readonly HistoryKeyValue[]; readonly count: number; readonly more: boolean }
+  | { readonly op: "put"; readonly prevKv?: HistoryKeyValue }
+  | { readonly op: "deleteRange"; readonly deleted: number; readonly prevKvs?: readonly HistoryKeyValue[] }
+  | {
+      readonly op: "txn";
+      readonly succeeded: boolean;
+      readonly responses: readonly (OperationAnswer & { readonly revision: number })[];
+    }
+  | { readonly op: "compact" }
+  | { readonly op: "leaseGrant"; readonly lease: string; readonly ttlSeconds: number }
+  | { readonly op: "leaseRevoke" }
+  /** 0: the lease is unknown or has expired. */
+  | { readonly op: "leaseKeepAlive"; readonly ttlSeconds: number }
+  /** −1: the lease is unknown. */
+  | {
+      readonly op: "leaseTimeToLive";
+      readonly ttlSeconds: number;
+      readonly grantedTtlSeconds: number;
+      readonly keys?: readonly string[];
+    }
+  | { readonly op: "hashKv"; readonly hash: number; readonly compactRevision: number; readonly hashRevision: number }
+  | { readonly op: "look" }
+  | { readonly op: "auth" }
+  | { readonly op: "login"; readonly token: string };
+
+/**
+ * `id` is unique in the history. A client number has at most one call in flight. After an unknown outcome it is not
+ * used again.
+ */
+export interface CallEvent {
+  readonly type: "call";
+  readonly id: number;
+  readonly client: number;
+  readonly atMs: number;
+  /** The member that the call was sent to. */
+  readonly member: string;
+  readonly operation: Operation;
+  /** The user who sends the call. Absent: none. */
+  readonly user?: string;
+  /** Id of the login that returned the token of this call. Absent: the client authenticated with a certificate. */
+  readonly login?: number;
+  /** The name of the client in a program under test. One such client uses several client numbers. */
+  readonly caller?: string;
+}
+export type ReturnEvent = {
+  readonly type: "return";
+  readonly id: number;
+  readonly client: number;
+  readonly atMs: number;
+} & (
+  | {
+      readonly outcome: "ok";
+      /** Revision in the reply's header. */
+      readonly revision: number;
+      readonly raftTerm: number;
+      readonly answer: OperationAnswer;
+    }
+  /** The request had no effect and never will. */
+  | { readonly outcome: "failed"; readonly error: string }
+  /** Any other error. The request may take effect once at any later time, or never. */
+  | { readonly outcome: "unknown"; readonly error: string }
+);
+
+export interface HistoryWatchEvent {
+  readonly type: "put" | "delete";
+  readonly kv: HistoryKeyValue;
+  readonly prevKv?: HistoryKeyValue;
+}
+/**
+ * A watch as its client requested it. `watch` is unique in the history. A client that resumes on another member opens a
+ * new watch whose `resumes` names the previous one.
+ */
+export interface WatchOpenEvent {
+  readonly type: "watchOpen";
+  readonly watch: number;
+  readonly client: number;
+  readonly atMs: number;
+  readonly member: string;
+  readonly key: string;
+  readonly rangeEnd?: string;
+  /** Absent: from the next change. */
+  readonly startRevision?: number;
+  readonly prevKv: boolean;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  readonly progressNotify: boolean;
+  readonly resumes?: number;
+  /** As for a call. */
+  readonly caller?: string;
+}
+export interface WatchReplyEvent {
+  readonly type: "watchReply";
+  readonly watch: number;
+  readonly atMs: number;
+  /** Revision in the reply's header. */
+  readonly revision: number;
+  readonly created: boolean;
+  readonly canceled: boolean;
+  readonly compactRevision: number;
+  /** A reply to a progress request, or a progress notification: no events, neither created nor canceled. */
+  readonly progress: boolean;
+  readonly events: readonly HistoryWatchEvent[];
+}
+/** The client requested progress on the stream of that watch. */
+export interface WatchAskEvent {
+  readonly type: "watchAsk";
+  readonly watch: number;
+  readonly atMs: number;
+}
+/** The `reason` of a watch that its client closed. */
+export const closedByClient = "closed by its client";
+
+/** The last event of a watch: the client closed it, or its stream ended. */
+export interface WatchEndEvent {
+  readonly type: "watchEnd";
+  readonly watch: number;
+  readonly atMs: number;
+  readonly reason: string;
+}
+
+/** A fault was applied, or could not be. `members` are the affected ones. */
+export interface FaultEvent {
+  readonly type: "fault";
+  readonly atMs: number;
+  readonly fault: string;
+  readonly members: readonly string[];
+  readonly result: "done" | "skipped";
+  readonly detail: string;
+}
+/** A member took a role, as far as the world can observe it. "unreachable": it runs, but does not answer. */
+export interface RoleEvent {
+  readonly type: "role";
+  readonly atMs: number;
+  readonly member: string;
+  readonly role: "follower" | "preCandidate" | "candidate" | "leader" | "down" | "paused" | "unreachable";
+  readonly term: number;
+}
+/** Start or end of a member's process. */
+export interface IncarnationEvent {
+  readonly type: "life";
+  readonly atMs: number;
+  readonly member: string;
+  readonly event: "started" | "ended";
+  readonly detail: string;
+}
+export interface PhaseEvent {
+  readonly type: "phase";
+  readonly atMs: number;
+  readonly phase: "safety" | "liveness" | "final";
+}
+/**
+ * State of one member at the end of a run or when requested. Members with an equal `revision` must have an equal
+ * `hash`.
+ */
+export interface ReplicaEvent {
+  readonly type: "replica";
+  readonly atMs: number;
+  readonly member: string;
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly hash: number;
+}
+/** A leader started a compaction automatically. `retention` is the history that it must keep readable. */
+export interface AutoCompactionEvent {
+  readonly type: "autoCompaction";
+  readonly atMs: number;
+  readonly member: string;
+  readonly revision: number;
+  readonly retention: Retention;
+}
+/** All active alarms at a member from now on. In the list, `member` is empty if the alarm does not name one. */
+export interface AlarmsEvent {
+  readonly type: "alarms";
+  readonly atMs: number;
+  /** The member that reports the alarms. */
+  readonly member: string;
+  readonly alarms: readonly { readonly member: string; readonly alarm: "noSpace" | "corrupt" }[];
+}
+
+export type HistoryEvent =
+  | HistoryMeta
+  | CallEvent
+  | ReturnEvent
+  | WatchOpenEvent
+  | WatchReplyEvent
+  | WatchAskEvent
+  | WatchEndEvent
+  | FaultEvent
+  | RoleEvent
+  | IncarnationEvent
+  | PhaseEvent
+  | ReplicaEvent
+  | AutoCompactionEvent
+  | AlarmsEvent;

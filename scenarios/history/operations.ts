@@ -1,0 +1,213 @@
+/*
+ * The compact form of a history that all checks read. It has one record for each operation, numbers keys in byte order,
+ * and uses positions in the history as times.
+ */
+import { unreachable } from "../../core/index.ts";
+import type {
+  CompareOperation,
+  HistoryEvent,
+  HistoryMeta,
+  Operation,
+  OperationAnswer,
+  WatchOpenEvent,
+  WatchReplyEvent,
+} from "./history.ts";
+
+/** Value of a revision or version that a foreign format does not record. It is never compared. Strings use "". */
+export const unreported = -1;
+/** Return position of a call without a reply or with an unknown outcome. Larger than every position. */
+export const never = 0x3fff_ffff;
+
+export interface CompiledCompare {
+  readonly low: number;
+  readonly high: number;
+  readonly source: CompareOperation;
+}
+export interface CompiledTxn {
+  readonly compares: readonly CompiledCompare[];
+  readonly success: readonly Step[];
+  readonly failure: readonly Step[];
+  readonly nested: boolean;
+}
+export type StepKind = "range" | "put" | "delete" | "txn" | "compact" | "grant" | "revoke" | "other";
+
+/** One operation with its keys as numbers. All kinds have the same fields, which keeps the replay fast. */
+export interface Step {
+  readonly kind: StepKind;
+  /** The keys with low ≤ number < high. */
+  readonly low: number;
+  readonly high: number;
+  /** Of a put. */
+  readonly value: string;
+  /** Of a put ("0": none), grant or revoke. */
+  readonly lease: string;
+  /** Of a range (0: current) or compaction. */
+  readonly revision: number;
+  /** True for a range of one key at the current revision without options. */
+  readonly plain: boolean;
+  readonly txn: CompiledTxn | undefined;
+  readonly source: Operation;
+}
+
+/**
+ * - "ordered": the header contains the exact revision of the operation's effect. The operation must be linearizable.
+ * - "read": a serializable read, which may return old state.
+ * - "observation": the header shows only that a revision existed.
+ */
+export type Role = "ordered" | "read" | "observation";
+
+export interface Op {
+  /** Position in {@link CompactHistory.ops}, which is sorted by call. */
+  readonly index: number;
+  readonly id: number;
+  readonly client: number;
+  readonly member: string;
+  /** The user who sent the call; undefined: none. */
+  readonly user: string | undefined;
+  /** Id of the login that returned the token of this call. */
+  readonly login: number | undefined;
+  readonly role: Role;
+  readonly step: Step;
+  /** Positions in the history. */
+  readonly call: number;
+  readonly callMs: number;
+  ret: number;
+  retMs: number;
+  outcome: "ok" | "failed" | "unknown";
+  /** Revision in the header of the answer; {@link unreported} if the format has none. */
+  revision: number;
+  answer: OperationAnswer | undefined;
+  /** Error text of a refusal; "" otherwise. */
+  error: string;
+}
+
+export interface WatchReplyAt {
+  readonly at: number;
+  readonly reply: WatchReplyEvent;
+}
+export interface Watch {
+  readonly open: WatchOpenEvent;
+  readonly at: number;
+  readonly replies: WatchReplyAt[];
+  /** Positions and times at which the client requested progress. */
+  readonly asked: { readonly at: number; readonly atMs: number }[];
+  endAt: number;
+  /** Time at which its client closed it; undefined: not closed by its client, but the stream may have ended. */
+  closedMs: number | undefined;
+}
+
+/** How an operation takes part in the order, see {@link Columns}. */
+export const effects = { unanswered: 0, refused: 1, unchanged: 2, wrote: 3, revoked: 4, unordered: 5 } as const;
+
+/** The numbers of all operations in typed arrays, for passes that need nothing else. Same positions as in `ops`. */
+export interface Columns {
+  /**
+   * - unanswered: no reply, or an unknown outcome.
+   * - refused: no effect.
+   * - unchanged, wrote, revoked: ordered and answered. It changed nothing; it changed something; only the state can
+   *   tell.
+   * - unordered: answered, but not part of the order.
+   */
+  readonly effect: Uint8Array;
+  readonly call: Int32Array;
+  readonly ret: Int32Array;
+  readonly revision: Float64Array;
+}
+
+/** An event that belongs to no call and no watch. */
+export interface ClusterEvent {
+  /** Position in the history. */
+  readonly at: number;
+  readonly event: Extract<
+    HistoryEvent,
+    { type: "fault" | "autoCompaction" | "role" | "life" | "phase" | "replica" | "alarms" }
+  >;
+}
+
+export interface CompactHistory {
+  readonly events: readonly HistoryEvent[];
+  /** In order. They are few, so checks search these instead of all events. */
+  readonly clusterEvents: readonly ClusterEvent[];
+  readonly meta: HistoryMeta | undefined;
+  readonly startRevision: number;
+  /** Sorted by call. */
+  readonly ops: readonly Op[];
+  /** In byte order. The number of a key is its position. */
+  readonly keys: readonly string[];
+  readonly keyNumbers: ReadonlyMap<string, number>;
+  readonly watches: readonly Watch[];
+  readonly columns: Columns;
+  /** Number of ordered operations that did not fail. */
+  readonly orderedCount: number;
+  /** Upper limit for the number of revisions: each write counts once, and each lease can end once. */
+  readonly writesMax: number;
+  /** True if an operation reads a past revision, so that a replay must keep old revisions. */
+  readonly readsPast: boolean;
+  /** True if every answered ordered operation has a revision. */
+  readonly revisioned: boolean;
+  /** The first inconsistency in the file itself, for example an answer without a call. */
+  readonly malformed: string | undefined;
+}
+
+export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+
+/** Returns true if the answer shows a change of the store. undefined: only the state can tell, as for a revoke. */
+export function answerWrote(answer: OperationAnswer): boolean | undefined {
+  switch (answer.op) {
+    case "put":
+      return true;
+    case "deleteRange":
+      return answer.deleted > 0;
+    case "txn":
+      return answer.responses.some((inner) => answerWrote(inner) === true);
+    case "leaseRevoke":
+      return undefined;
+    case "auth":
+    case "compact":
+    case "leaseGrant":
+    case "range":
+    case "leaseTimeToLive":
+    case "hashKv":
+    case "leaseKeepAlive":
+    case "look":
+    case "login":
+      return false;
+    default:
+      return unreachable(answer);
+  }
+}
+
+/** Returns true if the step can change the store in some state. */
+export function mayWrite(step: Step): boolean {
+  switch (step.kind) {
+    case "put":
+    case "delete":
+    case "revoke":
+      return true;
+    case "txn":
+      return step.txn !== undefined && (step.txn.success.some(mayWrite) || step.txn.failure.some(mayWrite));
+    case "compact":
+    case "range":
+    case "grant":
+    case "other":
+      return false;
+    default:
+      return unreachable(step.kind);
+  }
+}
+
+/** Whether the step is a put that keeps the value of its key. Its own `value` then has no meaning. */
+export const keepsValue = ({ source }: Step): boolean => source.op === "put" && source.ignoreValue === true;
+/** Whether the step is a put that keeps the lease of its key. */
+export const keepsLease = ({ source }: Step): boolean => source.op === "put" && source.ignoreLease === true;
+
+interface Content {
+  readonly value: string;
+  readonly lease: string;
+}
+
+/** Returns the value and lease of a key after a put; undefined if the put is refused because the key is missing. */
+export function contentAfter(put: Step, old: Content | undefined): Content | undefined {
+  if (!keepsValue(put) && !keepsLease(put)) return put;
+  return old && { value: keepsValue(put) ? old.value : put.value, lease: keepsLease(put) ? old.lease : put.lease };
+}

@@ -1,0 +1,38 @@
+/*
+ * Reads a plan file of any scope. For a small scope it validates only the outer fields: the scope itself defines its
+ * setup and its steps.
+ */
+import type { Plan } from "./plan.ts";
+import { checkPlan, type PlanReading, parseJson } from "./plan-format.ts";
+import { describeValue, isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../shape.ts";
+import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
+
+export type AnyPlan = Plan | StepPlan;
+
+export const isStepPlan = (plan: unknown): plan is StepPlan => isRecord(plan) && plan["format"] === stepPlanFormat;
+
+const anything: Shape = () => undefined;
+
+const stepPlanShape = objectOf({
+  format: anything,
+  version: (value, place) =>
+    value === stepPlanVersion
+      ? undefined
+      : {
+          place,
+          problem: `${describeValue(value)} is not the version ${stepPlanVersion} this program reads`,
+          remedy: "use the program that wrote it",
+        },
+  scope: oneOfTexts(smallScopeNames),
+  seed: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+  setup: anything,
+  steps: listOf(anything),
+});
+
+export function parseAnyPlan(text: string): PlanReading<AnyPlan> {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return { ok: false, error: issueText(parsed.issue) };
+  if (!isStepPlan(parsed.value)) return checkPlan(parsed.value);
+  const issue = stepPlanShape(parsed.value, "plan");
+  return issue === undefined ? { ok: true, plan: parsed.value } : { ok: false, error: issueText(issue) };
+}

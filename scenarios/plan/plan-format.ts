@@ -1,0 +1,331 @@
+/*
+ * Reads and writes plan files. A plan is written with one part a line, so that it can be edited and compared. The
+ * reader reports each mistake with its place and remedy. It corrects nothing: a plan runs as written or not at all.
+ */
+import { checkNames } from "../check/all.ts";
+import type { Fault, LinkParameters } from "./faults.ts";
+import { type Plan, planFormat, planVersion } from "./plan.ts";
+import { planShape } from "./plan-shape.ts";
+import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
+import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
+
+export type PlanReading<Kind = Plan> =
+  | { readonly ok: true; readonly plan: Kind }
+  /** One sentence: place, problem, remedy. */
+  | { readonly ok: false; readonly error: string };
+
+/** Reads the text of a plan file. */
+export function parsePlan(text: string): PlanReading {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return { ok: false, error: issueText(parsed.issue) };
+  return checkPlan(parsed.value);
+}
+
+/** Validates a value parsed from JSON: its shape, and the references between its parts. */
+export function checkPlan(value: unknown): PlanReading {
+  const firstIssue = originIssue(value) ?? planShape(value, "plan");
+  if (firstIssue !== undefined) return { ok: false, error: issueText(firstIssue) };
+  const plan = value as Plan; // the shape was checked above
+  const issue = membersIssue(plan) ?? numbersIssue(plan) ?? faultsIssue(plan) ?? otherIssue(plan);
+  return issue === undefined ? { ok: true, plan } : { ok: false, error: issueText(issue) };
+}
+
+type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly issue: ValidationIssue };
+
+export function parseJson(text: string): Parsed {
+  try {
+    return { ok: true, value: JSON.parse(text) };
+  } catch (error) {
+    const message = error instanceof Error ? error.message : "";
+    const position = /position (\d+)/.exec(message)?.[1];
+    const unnamed = message.includes("end of JSON input") ? text.length : validTokensEnd(text);
+    const endsAt = position === undefined ? unnamed : Math.min(Number(position), text.length);
+    const line = text.slice(0, endsAt).split("\n").length;
+    const cutOff = endsAt >= text.trimEnd().length;
+    const problem = cutOff ? `the JSON ends too early, in line ${line}` : `line ${line} is not valid JSON`;
+    const remedy = cutOff ? "copy the whole file again" : "correct that line";
+    return { ok: false, issue: { place: "plan", problem, remedy } };
+  }
+}
+
+/** Returns the position of the first text that is no JSON token, for example a comment. V8 does not always name it. */
+function validTokensEnd(text: string): number {
+  const token = /\s+|"(?:[^"\\\n]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/y;
+  let end = 0;
+  while (end < text.length && token.test(text)) end = token.lastIndex;
+  return end;
+}
+
+/** Reports a file of another kind or version first, because its fields would otherwise all be reported as unknown. */
+function originIssue(value: unknown): ValidationIssue | undefined {
+  if (!isRecord(value)) return undefined;
+  if (value["format"] !== planFormat) {
+    const problem = `${describeValue(value["format"])} is not ${describeValue(planFormat)}`;
+    const remedy =
+      value["format"] === stepPlanFormat
+        ? "run the plan of a small scope with faultline replay"
+        : "give the plan.json of a run";
+    return { place: "plan.format", problem, remedy };
+  }
+  const version = value["version"];
+  if (typeof version === "number" && version !== planVersion) {
+    const age = version > planVersion ? "newer" : "older";
+    return {
+      place: "plan.version",
+      problem: `${version} is ${age} than the version ${planVersion} this program reads`,
+      remedy: "use the program that wrote it, or generate the plan again from its scenario and seed",
+    };
+  }
+  return undefined;
+}
+
+// ---- parts against one another ---------------------------------------------------------------------------------
+
+const roles: readonly string[] = ["leader", "follower"];
+
+function membersIssue({ members }: Plan): ValidationIssue | undefined {
+  const place = "plan.members";
+  if (members.every((member) => member.joins === true))
+    return { place, problem: "is empty", remedy: "name at least one member" };
+  const seen = new Set<string>();
+  for (const [position, { name }] of members.entries()) {
+    const own = `${place}[${position}].name`;
+    if (roles.includes(name) || name === "all") {
+      return {
+        place: own,
+        problem: `${describeValue(name)} is reserved: faults use it as a target`,
+        remedy: "choose another name",
+      };
+    }
+    if (seen.has(name))
+      return { place: own, problem: `${describeValue(name)} is used twice`, remedy: "choose another name" };
+    seen.add(name);
+  }
+  return undefined;
+}
+
+/** Checks that homes exist, and that client numbers and call ids are unique. */
+function numbersIssue(plan: Plan): ValidationIssue | undefined {
+  const clients = new Set<number>();
+  const calls = new Set<number>();
+  const lists = [
+    { place: "plan.clients", owners: plan.clients },
+    { place: "plan.watches", owners: plan.watches },
+  ] as const;
+  for (const { place, owners } of lists) {
+    for (const [position, { client, home }] of owners.entries()) {
+      const own = `${place}[${position}]`;
+      if (home >= plan.members.length) {
+        const problem = `${home} is not the position of one of the ${plan.members.length} members`;
+        return { place: `${own}.home`, problem, remedy: `write a number in 0..${plan.members.length - 1}` };
+      }
+      if (clients.has(client)) return duplicateIssue(`${own}.client`, client, "clients and watches");
+      clients.add(client);
+    }
+  }
+  for (const [position, client] of plan.clients.entries()) {
+    for (const [turn, { id }] of client.calls.entries()) {
+      if (calls.has(id))
+        return duplicateIssue(`plan.clients[${position}].calls[${turn}].id`, id, "calls of all clients");
+      calls.add(id);
+    }
+  }
+  return undefined;
+}
+
+const duplicateIssue = (place: string, value: number, owners: string): ValidationIssue => ({
+  place,
+  problem: `${value} is used twice`,
+  remedy: `give each of the ${owners} a number of its own`,
+});
+
+/**
+ * Checks that faults occur in the safety phase, name existing members, and restore only disk copies that were made
+ * before.
+ */
+function faultsIssue(plan: Plan): ValidationIssue | undefined {
+  const { safetyMs } = plan.phases;
+  for (const [position, { fault, atMs }] of plan.faults.entries()) {
+    const place = `plan.faults[${position}].fault`;
+    if (atMs >= safetyMs) {
+      const problem = `${atMs} is not before the end of the safety phase at ${safetyMs}, so the fault would never happen`;
+      return { place: `plan.faults[${position}].atMs`, problem, remedy: "move it, remove it, or lengthen the phase" };
+    }
+    const issue = targetIssue(plan, fault, place) ?? labelIssue(plan, { fault, atMs, place });
+    if (issue !== undefined) return issue;
+    if (fault.fault === "linkLaw") {
+      const parametersIssue = delaysIssue(fault.law, `${place}.law`);
+      if (parametersIssue !== undefined) return parametersIssue;
+    }
+  }
+  return undefined;
+}
+
+function targetIssue(plan: Plan, fault: Fault, place: string): ValidationIssue | undefined {
+  switch (fault.fault) {
+    case "restart":
+    case "resume":
+      return fault.target === "all" ? undefined : memberIssue(plan, fault.target, `${place}.target`, roles);
+    case "interrupt":
+      return memberIssue(plan, fault.target, `${place}.target`, [...roles, "self"]);
+    case "addMember":
+      return joinerIssue(plan, fault.target, `${place}.target`);
+    case "changeMembers":
+      return (
+        firstOf(fault.add, (name, at) => joinerIssue(plan, name, `${place}.add[${at}]`)) ??
+        firstOf(fault.addLearners, (name, at) => joinerIssue(plan, name, `${place}.addLearners[${at}]`)) ??
+        firstOf(fault.remove, (name, at) => memberIssue(plan, name, `${place}.remove[${at}]`, roles)) ??
+        firstOf(fault.promote, (name, at) => memberIssue(plan, name, `${place}.promote[${at}]`, [])) ??
+        firstOf(fault.demote, (name, at) => memberIssue(plan, name, `${place}.demote[${at}]`, roles))
+      );
+    case "promoteMember":
+      return memberIssue(plan, fault.target, `${place}.target`, []);
+    case "cutOneWay":
+      return memberIssue(plan, fault.from, `${place}.from`, roles) ?? memberIssue(plan, fault.to, `${place}.to`, roles);
+    case "partition":
+      return groupsIssue(plan, fault.groups, `${place}.groups`);
+    case "healCore":
+      return namesIssue(plan, fault.members, `${place}.members`);
+    default:
+      // All other faults have one member as their target, or none.
+      return "target" in fault ? memberIssue(plan, fault.target, `${place}.target`, roles) : undefined;
+  }
+}
+
+function firstOf(
+  names: readonly string[],
+  look: (name: string, at: number) => ValidationIssue | undefined,
+): ValidationIssue | undefined {
+  for (const [position, name] of names.entries()) {
+    const issue = look(name, position);
+    if (issue !== undefined) return issue;
+  }
+  return undefined;
+}
+
+function groupsIssue(plan: Plan, groups: readonly (readonly string[])[], place: string): ValidationIssue | undefined {
+  const seen = new Set<string>();
+  for (const [position, group] of groups.entries()) {
+    const issue = namesIssue(plan, group, `${place}[${position}]`);
+    if (issue !== undefined) return issue;
+    for (const [turn, name] of group.entries()) {
+      if (seen.has(name)) {
+        const problem = `${describeValue(name)} is already in a group`;
+        return { place: `${place}[${position}][${turn}]`, problem, remedy: "name each member once" };
+      }
+      seen.add(name);
+    }
+  }
+  return undefined;
+}
+
+function namesIssue(plan: Plan, names: readonly string[], place: string): ValidationIssue | undefined {
+  for (const [position, name] of names.entries()) {
+    const issue = memberIssue(plan, name, `${place}[${position}]`, []);
+    if (issue !== undefined) return issue;
+  }
+  return undefined;
+}
+
+function memberIssue(plan: Plan, name: string, place: string, others: readonly string[]): ValidationIssue | undefined {
+  const known = [...plan.members.map((member) => member.name), ...others];
+  return known.includes(name)
+    ? undefined
+    : { place, problem: `${describeValue(name)} is not a member`, remedy: `write one of ${known.join(", ")}` };
+}
+
+function joinerIssue(plan: Plan, name: string, place: string): ValidationIssue | undefined {
+  const joiners = plan.members.filter((member) => member.joins === true).map((member) => member.name);
+  if (joiners.includes(name)) return undefined;
+  const remedy =
+    joiners.length === 0 ? "add joins: true to a member of the plan" : `write one of ${joiners.join(", ")}`;
+  return { place, problem: `${describeValue(name)} is not a member that joins later`, remedy };
+}
+
+function labelIssue(
+  plan: Plan,
+  { fault, atMs, place }: { readonly fault: Fault; readonly atMs: number; readonly place: string },
+): ValidationIssue | undefined {
+  if (fault.fault !== "restoreDisk") return undefined;
+  const { label } = fault;
+  const copied = plan.faults.some(
+    (other) => other.fault.fault === "copyDisk" && other.fault.label === label && other.atMs <= atMs,
+  );
+  if (copied) return undefined;
+  const problem = `no earlier copyDisk has the label ${describeValue(label)}`;
+  return { place: `${place}.label`, problem, remedy: "add one, or remove this fault" };
+}
+
+function otherIssue(plan: Plan): ValidationIssue | undefined {
+  if (plan.syncMs.min > plan.syncMs.max) {
+    const problem = `min ${plan.syncMs.min} is above max ${plan.syncMs.max}`;
+    return { place: "plan.syncMs", problem, remedy: "swap them" };
+  }
+  return delaysIssue(plan.link, "plan.link") ?? coreIssue(plan) ?? checksIssue(plan);
+}
+
+function delaysIssue(law: LinkParameters, place: string): ValidationIssue | undefined {
+  if (law.minDelayMs <= law.maxDelayMs) return undefined;
+  const problem = `minDelayMs ${law.minDelayMs} is above maxDelayMs ${law.maxDelayMs}`;
+  return { place, problem, remedy: "swap them" };
+}
+
+/**
+ * Checks that the core is a quorum, because a healed minority cannot make progress. Members that join later count once
+ * a fault adds them.
+ */
+function coreIssue(plan: Plan): ValidationIssue | undefined {
+  const { core } = plan.phases;
+  if (core === undefined) return undefined;
+  const place = "plan.phases.core";
+  const added = new Set(plan.faults.flatMap(({ fault }) => addedBy(fault)));
+  const belonging = plan.members.filter(({ name, joins }) => joins !== true || added.has(name));
+  const quorum = Math.floor(belonging.length / 2) + 1;
+  const issue = namesIssue(plan, core, place);
+  if (issue !== undefined) return issue;
+  if (new Set(core).size >= quorum) return undefined;
+  const problem = `names ${new Set(core).size} members, fewer than a quorum`;
+  return { place, problem, remedy: `name at least ${quorum}, or remove the field to heal all members at once` };
+}
+
+function addedBy(fault: Fault): readonly string[] {
+  if (fault.fault === "addMember") return [fault.target];
+  return fault.fault === "changeMembers" ? [...fault.add, ...fault.addLearners] : [];
+}
+
+function checksIssue({ checks, meant }: Plan): ValidationIssue | undefined {
+  if (meant !== undefined && !checks.includes(meant.violated)) {
+    const problem = `${describeValue(meant.violated)} is not among the checks of the plan`;
+    return { place: "plan.meant.violated", problem, remedy: "name one of plan.checks, or remove plan.meant" };
+  }
+  for (const [position, check] of checks.entries()) {
+    if (checkNames.includes(check)) continue;
+    const problem = `${describeValue(check)} is not a check`;
+    return { place: `plan.checks[${position}]`, problem, remedy: `write one of ${checkNames.join(", ")}` };
+  }
+  return undefined;
+}
+
+// ---- writing ---------------------------------------------------------------------------------------------------
+
+/** Objects and lists up to this length are written on one line. */
+const lineMax = 160;
+
+/**
+ * Returns the text of a plan file. Small parts take one line, larger ones a line for each of their parts, in the order
+ * of plan.ts.
+ */
+export function serialisePlan(plan: Plan | StepPlan): string {
+  return `${pretty(plan, "")}\n`;
+}
+
+function pretty(value: unknown, indent: string): string {
+  const line = JSON.stringify(value);
+  if (typeof value !== "object" || value === null || indent.length + line.length <= lineMax) return line;
+  const inner = `${indent}  `;
+  const parts = Array.isArray(value)
+    ? value.map((item) => `${inner}${pretty(item, inner)}`)
+    : Object.entries(value).map(([field, own]) => `${inner}${JSON.stringify(field)}: ${pretty(own, inner)}`);
+  const [open, close] = Array.isArray(value) ? ["[", "]"] : ["{", "}"];
+  return `${open}\n${parts.join(",\n")}\n${indent}${close}`;
+}

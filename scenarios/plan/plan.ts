@@ -1,0 +1,139 @@
+/*
+ * A run as data: everything that was generated from a scenario and a seed. Replaying a plan makes no random decision.
+ * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
+ */
+import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { CompareOperation, DeleteRangeOperation, Operation, PutOperation, RangeOperation } from "../history/history.ts";
+
+export const planFormat = "faultline-plan";
+export const planVersion = 1;
+
+/** `config` overrides fields of core's MemberConfig by name. */
+export interface PlannedMember {
+  readonly name: string;
+  readonly config: { readonly [field: string]: number | boolean };
+  /** Offset of the clock at the start, and deviation of its speed. */
+  readonly clockOffsetMs: number;
+  readonly clockDriftPpm: number;
+  /** Not an initial member: its process starts after a fault has added it. */
+  readonly joins?: true;
+}
+
+/**
+ * An operand that the client fills in when it calls: the modRevision, value or version that it last saw of the key. 0
+ * if it never saw the key.
+ */
+export interface LastSeen {
+  readonly lastSeen: "mod" | "value" | "version";
+}
+export type PlannedCompare = Omit<CompareOperation, "operand"> & { readonly operand: number | string | LastSeen };
+export interface PlannedTxn {
+  readonly op: "txn";
+  readonly compares: readonly PlannedCompare[];
+  readonly success: readonly PlannedKvOperation[];
+  readonly failure: readonly PlannedKvOperation[];
+}
+/** Reads at the newest revision that this client saw minus `revisionBack`. */
+export interface PlannedPastRange extends Omit<RangeOperation, "revision"> {
+  readonly revisionBack: number;
+}
+/** Compacts at the newest revision that this client saw minus `revisionBack`. */
+export interface PlannedCompact {
+  readonly op: "compact";
+  readonly revisionBack: number;
+  readonly physical?: true;
+}
+export type PlannedKvOperation = RangeOperation | PlannedPastRange | PutOperation | DeleteRangeOperation | PlannedTxn;
+export type PlannedOperation =
+  | PlannedKvOperation
+  | PlannedCompact
+  | Exclude<Operation, { op: "txn" | "compact" | "range" | "put" | "deleteRange" }>;
+
+export interface PlannedCall {
+  readonly id: number;
+  /** The earliest time of the call. If the client is still busy, it calls as soon as it is free. */
+  readonly atMs: number;
+  readonly operation: PlannedOperation;
+}
+/** A client with at most one call in flight. It starts at `home` and moves to the next member when a call fails. */
+export interface PlannedClient {
+  readonly client: number;
+  /** Position in the plan's members. */
+  readonly home: number;
+  readonly timeoutMs: number;
+  /** False: stays at `home` even if calls fail, like a client on the same side of a partition. */
+  readonly failover: boolean;
+  /** Members without a leader refuse its calls at once. Drills ignore this field. */
+  readonly requireLeader?: true;
+  /** The user as whom it authenticates: with a certificate, or with a token after a login. Absent: none. */
+  readonly user?: string;
+  readonly calls: readonly PlannedCall[];
+}
+/**
+ * A client that watches. When its stream ends, it resumes on the next member, from the revision after the last one it
+ * saw.
+ */
+export interface PlannedWatch {
+  readonly client: number;
+  readonly home: number;
+  readonly atMs: number;
+  readonly key: string;
+  readonly rangeEnd?: string;
+  /** Absent: from now. */
+  readonly startRevision?: number;
+  readonly prevKv: boolean;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  readonly progressNotify: boolean;
+  /** Interval between its progress requests; 0: never. */
+  readonly progressRequestMs: number;
+  /** Delay before the client reads each reply; 0: none. */
+  readonly slowByMs: number;
+  /** Also requests progress directly after the watch request, while the watch is still catching up. */
+  readonly asksAtOnce?: true;
+  /**
+   * Time after which the client cancels the watch. It waits for the confirmation on the same stream and then watches
+   * again. Absent: never.
+   */
+  readonly cancelAfterMs?: number;
+  /** As for a client. */
+  readonly user?: string;
+}
+
+export interface Plan {
+  readonly format: typeof planFormat;
+  readonly version: typeof planVersion;
+  readonly scenario: string;
+  readonly seed: number;
+  readonly members: readonly PlannedMember[];
+  readonly link: LinkParameters;
+  /** Duration of a log sync, generated between the two. */
+  readonly syncMs: { readonly min: number; readonly max: number };
+  readonly faults: readonly PlannedFault[];
+  readonly clients: readonly PlannedClient[];
+  readonly watches: readonly PlannedWatch[];
+  readonly phases: {
+    /** Length of the phase with faults. */
+    readonly safetyMs: number;
+    /**
+     * The members that are healed first. The others stay as they are until progress was seen. Absent: all are healed.
+     */
+    readonly core?: readonly string[];
+    /** Time limit for the first successful write after healing. */
+    readonly progressBoundMs: number;
+    /** Time without calls between that write and the final reads. */
+    readonly settleMs: number;
+  };
+  /** Names of checks. */
+  readonly checks: readonly string[];
+  /** Absent: every check must hold. */
+  readonly meant?: ExpectedViolation;
+}
+
+/** A violation that a run must produce, because its faults break an assumption. */
+export interface ExpectedViolation {
+  /** Name of the check that must fail. */
+  readonly violated: string;
+  /** The check must fail at least once in this many seeds. */
+  readonly withinSeeds: number;
+}

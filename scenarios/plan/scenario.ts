@@ -1,0 +1,106 @@
+/*
+ * The format of a scenario file: plain data and pure functions, independent of both worlds. A scenario and a seed give
+ * a plan (generate-plan.ts), and a world runs the plan.
+ */
+import type { CoveragePoint, MemberConfig, Random } from "../../core/index.ts";
+import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { ExpectedViolation, PlannedClient, PlannedWatch } from "./plan.ts";
+import { withProbability } from "../random-values.ts";
+
+/** Where a scenario can run: "sim" is the simulator, "real" a drill with real processes. */
+export type World = "sim" | "real";
+
+/** The input of a scenario's functions. All random decisions use `random`, which is a stream of its own. */
+export interface GenerationContext {
+  readonly random: Random;
+  readonly world: World;
+  /** Names in plan order. */
+  readonly members: readonly string[];
+  /** Names of members that faults may add. */
+  readonly spares: readonly string[];
+  /** The generated settings that all members share. */
+  readonly config: MemberConfig;
+  /** Parameters of all links while no fault changes them. */
+  readonly link: LinkParameters;
+  /** Faults occur in [0, safetyMs). */
+  readonly safetyMs: number;
+  /** Clients may call in [0, callsUntilMs). Calls after safetyMs measure progress. */
+  readonly callsUntilMs: number;
+  /** True in a {@link ShortRun}. */
+  readonly isShort?: boolean;
+}
+
+/**
+ * The parts of a plan that a workload generates. Call ids are unique over all clients, client numbers over both lists.
+ */
+export interface WorkloadParts {
+  readonly clients: readonly PlannedClient[];
+  readonly watches: readonly PlannedWatch[];
+}
+export type Workload = (context: GenerationContext) => WorkloadParts;
+
+export interface Scenario {
+  /** Kebab case; also the file's name. */
+  readonly name: string;
+  /** The guarantee that the scenario verifies, in one sentence. */
+  readonly why: string;
+  /** The coverage points that the scenario exists for. Its simulations must reach each one in some of their seeds. */
+  readonly reaches?: readonly CoveragePoint[];
+  readonly worlds: readonly World[];
+  /** The reason if `worlds` lacks one of the two. */
+  readonly worldsWhy?: string;
+  /** The reason if a drill works only with Faultline's members. Absent: it also works with etcd's. */
+  readonly ownMembersWhy?: string;
+  readonly cluster: {
+    /** A list: the simulator selects one at random; drills use the first, because processes cost more. */
+    readonly voters: number | readonly [number, ...number[]];
+    /** Members that faults may add, named after the voters. A list works as for `voters`. Absent: none. */
+    readonly spares?: number | readonly [number, ...number[]];
+    /** Settings that the scenario requires. They override generated settings. */
+    readonly config?: Partial<MemberConfig> | ((random: Random, world: World) => Partial<MemberConfig>);
+    /** Settings that differ between members, generated for each one. They override all others. */
+    readonly memberConfig?: (random: Random, world: World, name: string) => Partial<MemberConfig>;
+    /** False: all other settings keep their defaults instead of being generated for each seed. */
+    readonly swarm?: boolean;
+    /** Each member's clock starts ahead of the true time by a random value up to this. Absent: 0. */
+    readonly clockOffsetMsMax?: number;
+  };
+  /** Absent: generated for each seed. */
+  readonly link?: LinkParameters;
+  readonly workload: Workload;
+  /** A fixed list, or a function that generates one. */
+  readonly faults: readonly PlannedFault[] | ((context: GenerationContext) => readonly PlannedFault[]);
+  /**
+   * True: heal all members at once instead of a quorum first, because a broken minority could prevent progress. May
+   * depend on the generated faults.
+   */
+  readonly healAllAtOnce?: boolean | ((faults: readonly PlannedFault[]) => boolean);
+  /** Length of the safety phase. The simulator selects one of a list. */
+  readonly durationMs: { readonly sim: number | readonly [number, ...number[]]; readonly real: number };
+  /** Makes the simulated run of a seed short. Absent, or undefined for a seed: the run takes `durationMs`. */
+  readonly shortRun?: ((random: Random) => ShortRun | undefined) | undefined;
+  /** Names of checks. */
+  readonly checks: readonly string[];
+  /**
+   * The violation that the scenario must produce, because its faults break an assumption. Absent: every check must
+   * hold.
+   */
+  readonly meant?: ExpectedViolation;
+}
+
+/**
+ * The length of a short run, and the parts of the scenario that it replaces. Quiet times between faults are shorter
+ * (swarm.ts), and clients make fewer calls, in bursts (workload/mix.ts).
+ */
+export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "workload" | "faults">> {
+  readonly safetyMs: number;
+}
+
+/** Short runs of this length in 19 of 20 seeds. */
+export const inMostSeeds =
+  (safetyMs: number, parts?: Omit<ShortRun, "safetyMs">) =>
+  (random: Random): ShortRun | undefined =>
+    withProbability(random, 95) ? { safetyMs, ...parts } : undefined;
+
+/** Gives a scenario literal its type. */
+export const scenario = (definition: Scenario): Scenario => definition;
