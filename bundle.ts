@@ -8,7 +8,7 @@ import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { build, type Plugin } from "esbuild";
 import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/start/bundles.ts";
-import { recordingPlugin } from "./sim/search/recording-plugin.ts";
+import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
 
 const dist = import.meta.dirname;
 

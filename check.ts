@@ -6,6 +6,6 @@ export { type History, type ReadOptions, readHistory } from "./reports/history/r
 export { toHold } from "./reports/history/to-hold.ts";
 export type { CheckResult, Violation } from "./scenarios/check/verdict.ts";
 export type { HistoryEvent, KvOperation } from "./scenarios/history/history.ts";
-export { type FaultPlanOptions, faultPlan } from "./sim/properties/fault-plan.ts";
-export { type KvHistoryOptions, kvHistory } from "./sim/properties/kv-history.ts";
-export { type KvRequestOptions, kvRequest } from "./sim/properties/kv-request.ts";
+export { type FaultPlanOptions, faultPlan } from "./sim/program/properties/fault-plan.ts";
+export { type KvHistoryOptions, kvHistory } from "./sim/program/properties/kv-history.ts";
+export { type KvRequestOptions, kvRequest } from "./sim/program/properties/kv-request.ts";

@@ -5,13 +5,13 @@ import { setImmediate } from "node:timers/promises";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { verifyPlan } from "../replay.ts";
-import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "../runner.ts";
-import { shrinkPlan, shrinkSteps } from "../shrink.ts";
+import { verifyPlan } from "../cluster/replay.ts";
+import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "../cluster/runner.ts";
+import { shrinkPlan, shrinkSteps } from "../cluster/shrink.ts";
 import { runSteps } from "../steps/run-steps.ts";
-import { smallScopes } from "../steps/scopes.ts";
-import { stepResultOf } from "../steps/step-result.ts";
-import type { World } from "../world.ts";
+import { smallScopes } from "./scopes.ts";
+import { stepResultOf } from "./step-result.ts";
+import type { World } from "../cluster/world.ts";
 
 export interface RunMode {
   /** Run the plan twice and compare the runs. A cluster also encodes and decodes every message. */

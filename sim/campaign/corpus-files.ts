@@ -9,7 +9,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile, replaceTextFile } from "../../reports/text-file.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import type { Recipe } from "../search/corpus.ts";
+import type { Recipe } from "./search/corpus.ts";
 
 /** Older files are deleted. */
 const filesMax = 100;

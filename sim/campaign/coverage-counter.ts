@@ -5,7 +5,7 @@ import { coveragePoints } from "../../core/index.ts";
 import type { Coverage } from "../../reports/shards/coverage.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { arePointsRecorded, pointNames } from "../search/points.ts";
+import { arePointsRecorded, pointNames } from "./search/points.ts";
 import type { FinishedTask } from "./pool.ts";
 
 export class CoverageCounter {

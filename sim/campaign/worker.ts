@@ -13,14 +13,14 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { SmallScopeName } from "../../scenarios/plan/step-plan.ts";
 import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import { SimRandom } from "../random.ts";
-import { checkHistory, type EndedRun, planOf } from "../runner.ts";
-import type { ScenarioRecipe } from "../search/guided-search.ts";
-import { type Recording, record } from "../search/point-recorder.ts";
-import { pointsOf, type ReachedPoints } from "../search/points.ts";
+import { checkHistory, type EndedRun, planOf } from "../cluster/runner.ts";
+import type { ScenarioRecipe } from "./search/guided-search.ts";
+import { type Recording, record } from "./search/point-recorder.ts";
+import { pointsOf, type ReachedPoints } from "./search/points.ts";
 import { runSeed } from "../steps/run-steps.ts";
-import { smallScopes } from "../steps/scopes.ts";
-import { stepResultOf } from "../steps/step-result.ts";
-import type { World } from "../world.ts";
+import { smallScopes } from "./scopes.ts";
+import { stepResultOf } from "./step-result.ts";
+import type { World } from "../cluster/world.ts";
 import { type RunMode, simulateCluster } from "./any-scope.ts";
 
 export interface RunTask extends ScenarioRecipe {

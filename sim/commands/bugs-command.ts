@@ -13,10 +13,10 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/text-file.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { noSeeds, searchExhaustively, searchSeeds } from "../bugs/bug-search.ts";
-import { type BugReport, markdownOf } from "../bugs/bugs-report.ts";
-import { bugsFolder, type PlantedBug, readBugs } from "../bugs/planted-bugs.ts";
-import type { SearchOrder } from "../bugs/search-process.ts";
+import { noSeeds, searchExhaustively, searchSeeds } from "../campaign/bugs/bug-search.ts";
+import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
+import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
+import type { SearchOrder } from "../campaign/bugs/search-process.ts";
 import { commitOf } from "./commit.ts";
 
 interface Flags {

@@ -28,8 +28,8 @@ import {
   shardOfRunner,
 } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
-import { planOf } from "../runner.ts";
-import type { SearchOptions } from "../search/guided-search.ts";
+import { planOf } from "../cluster/runner.ts";
+import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import { defaultOut } from "./write-run-command.ts";
 
 export interface CampaignFlags {

@@ -13,8 +13,8 @@ import { fileNameOf, toolVersion } from "../../reports/run-directory.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
-import { type Ending, Explorer } from "../exhaustive/explorer.ts";
-import { describePath } from "../exhaustive/path.ts";
+import { type Ending, Explorer } from "../raft/exhaustive/explorer.ts";
+import { describePath } from "../raft/exhaustive/path.ts";
 
 export interface ExhaustiveFlags {
   readonly depth?: number;

@@ -13,10 +13,10 @@ import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
 import { runAnyPlan } from "../campaign/any-scope.ts";
 import { readPlan } from "../campaign/read-plan.ts";
-import { worldOf } from "../runner.ts";
-import type { ScheduledEvent } from "../schedule.ts";
-import { traceOf } from "../steps/explain.ts";
-import { stateLines, traceLine } from "../trace.ts";
+import { worldOf } from "../cluster/runner.ts";
+import type { ScheduledEvent } from "../cluster/schedule.ts";
+import { traceOf } from "../campaign/explain.ts";
+import { stateLines, traceLine } from "../cluster/trace.ts";
 import { defaultOut, replayLine, writeRun } from "./write-run-command.ts";
 
 interface Flags {

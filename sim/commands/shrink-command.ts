@@ -12,7 +12,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { failureOf, runAnyPlan, shrinkFailure } from "../campaign/any-scope.ts";
 import { readPlan } from "../campaign/read-plan.ts";
-import { sizeOf } from "../shrink.ts";
+import { sizeOf } from "../cluster/shrink.ts";
 
 interface Flags {
   readonly budgetS: number;

@@ -13,7 +13,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
-import { clusterAttempts, traceOf, tryInCluster } from "../steps/explain.ts";
+import { clusterAttempts, traceOf, tryInCluster } from "../campaign/explain.ts";
 
 export const defaultOut = join("reports", "out");
 

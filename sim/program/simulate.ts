@@ -7,7 +7,7 @@ import type { ProgramFailure } from "../../scenarios/program/program-failure.ts"
 import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { Release } from "../clients/simulated-transport.ts";
+import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { MisuseError, SimulationFailure } from "./errors.ts";
 import { type Failure, failureOf } from "./failure.ts";

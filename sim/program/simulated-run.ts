@@ -3,9 +3,9 @@
  * moves only while the program waits for a timer or a reply.
  */
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
-import { type Release, SimulatedTransport } from "../clients/simulated-transport.ts";
-import { resultOf, worldOf } from "../runner.ts";
-import type { World } from "../world.ts";
+import { type Release, SimulatedTransport } from "../cluster/clients/simulated-transport.ts";
+import { resultOf, worldOf } from "../cluster/runner.ts";
+import type { World } from "../cluster/world.ts";
 import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
 import { detectEscapes } from "./sandbox/escapes.ts";
 import { Turns } from "./sandbox/turns.ts";

@@ -5,7 +5,7 @@ import { historyOfText } from "../../reports/history/read-history.ts";
 import { FormatError, type FormatName } from "../../scenarios/check/formats/format.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
-import { planOf, runPlan } from "../../sim/runner.ts";
+import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { generate } from "./generate.ts";
 
 const folder = new URL("./histories/", import.meta.url);

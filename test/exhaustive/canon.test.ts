@@ -3,8 +3,8 @@ import type { RaftMessage } from "../../core/index.ts";
 import { memberIdOf } from "../../core/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
-import { CanonicalForm, hiding, type Renaming, renamings } from "../../sim/exhaustive/canonical-form.ts";
-import { type Choice, SmallMember } from "../../sim/exhaustive/small-member.ts";
+import { CanonicalForm, hiding, type Renaming, renamings } from "../../sim/raft/exhaustive/canonical-form.ts";
+import { type Choice, SmallMember } from "../../sim/raft/exhaustive/small-member.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { sourceFiles } from "../tidy/sources.ts";
 

@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { smallScenarioNamed } from "../../scenarios/catalog/small/index.ts";
 import { run } from "../../sim/cli.ts";
-import { Rules } from "../../sim/exhaustive/rules.ts";
+import { Rules } from "../../sim/raft/exhaustive/rules.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 
 let folder = "";

@@ -6,12 +6,12 @@ import { describe, expect, test } from "vitest";
 import { checkMemberConfig } from "../../core/index.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { noBudgets, type SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
-import { budgetMax, type Code, codeAt, codeOfDelivery } from "../../sim/exhaustive/choices.ts";
-import { SmallCluster } from "../../sim/exhaustive/cluster.ts";
-import { Explorer } from "../../sim/exhaustive/explorer.ts";
-import type { Row } from "../../sim/exhaustive/in-flight-messages.ts";
-import { describePath } from "../../sim/exhaustive/path.ts";
-import { configOf } from "../../sim/exhaustive/small-member.ts";
+import { budgetMax, type Code, codeAt, codeOfDelivery } from "../../sim/raft/exhaustive/choices.ts";
+import { SmallCluster } from "../../sim/raft/exhaustive/cluster.ts";
+import { Explorer } from "../../sim/raft/exhaustive/explorer.ts";
+import type { Row } from "../../sim/raft/exhaustive/in-flight-messages.ts";
+import { describePath } from "../../sim/raft/exhaustive/path.ts";
+import { configOf } from "../../sim/raft/exhaustive/small-member.ts";
 
 const unbounded = { statesMax: 1_000_000, depthMax: undefined };
 

@@ -5,10 +5,10 @@ import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
 import { jsonOfRun } from "../../reports/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
-import { planOf, runPlan } from "../../sim/runner.ts";
+import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { runSeed } from "../../sim/steps/run-steps.ts";
-import { smallScopes } from "../../sim/steps/scopes.ts";
-import { stepResultOf } from "../../sim/steps/step-result.ts";
+import { smallScopes } from "../../sim/campaign/scopes.ts";
+import { stepResultOf } from "../../sim/campaign/step-result.ts";
 
 /** The first scenario runs at its full length, because some changes act only after seconds. */
 export function* runsOf([own = "", common = ""]: readonly string[]): Generator<RunResult<unknown>> {

@@ -3,8 +3,8 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bugsFolder, readBugs } from "../../sim/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../sim/bugs/planted-copy.ts";
+import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { root } from "../tidy/sources.ts";
 
 test.each(readBugs(join(bugsFolder, "legal")))("a search does not report $name", async (change) => {

@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { bugsFolder, readBugs } from "../../sim/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../sim/bugs/planted-copy.ts";
+import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { runsOf } from "./legal-runs.ts";
 
 const changes = readBugs(join(bugsFolder, "legal"));

@@ -8,8 +8,8 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import { transformSync } from "esbuild";
-import { applyCodeChange } from "../../sim/bugs/code-change.ts";
-import type { PlantedBug } from "../../sim/bugs/planted-bugs.ts";
+import { applyCodeChange } from "../../sim/campaign/bugs/code-change.ts";
+import type { PlantedBug } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { root } from "../tidy/sources.ts";
 
 type Compiled = ReturnType<typeof compileFunction>;

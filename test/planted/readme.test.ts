@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bugsFolder, type PlantedBug, readBugs } from "../../sim/bugs/planted-bugs.ts";
+import { bugsFolder, type PlantedBug, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 
 const readmePath = join(bugsFolder, "README.md");
 const readme = readFileSync(readmePath, "utf8");

@@ -10,7 +10,7 @@ import steady from "../../scenarios/catalog/steady.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import { SimRandom } from "../../sim/random.ts";
-import { planOf, worldOf } from "../../sim/runner.ts";
+import { planOf, worldOf } from "../../sim/cluster/runner.ts";
 
 const varied = (plan: Plan, atMs: number, seed: number): Plan =>
   varyPlan(mixed, plan, { atMs, random: new SimRandom(seed) });

@@ -5,8 +5,8 @@
 import { expect, test } from "vitest";
 import { type Credential, type Reply, type Request, requestIdOf } from "../../core/index.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
-import { planOf, worldOf } from "../../sim/runner.ts";
-import type { World } from "../../sim/world.ts";
+import { planOf, worldOf } from "../../sim/cluster/runner.ts";
+import type { World } from "../../sim/cluster/world.ts";
 import { putOf } from "../kit/requests.ts";
 
 /** A world whose operator may be asked things; replies to its requests by number. */

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesOfText, textOfBytes } from "../../core/bytes/bytes.ts";
-import { SimBackend } from "../../sim/backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { backendSuite } from "../contract/backend.suite.ts";
 

@@ -7,7 +7,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { run } from "../../sim/cli.ts";
-import { planOf } from "../../sim/runner.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 
 let folder = "";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SimClock } from "../../sim/clock.ts";
+import { SimClock } from "../../sim/cluster/machine/clock.ts";
 import { clockSuite } from "../contract/clock.suite.ts";
 
 const driftPpm = -20_000;

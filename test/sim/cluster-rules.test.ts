@@ -15,8 +15,8 @@ import {
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
-import type { StartMember } from "../../sim/machine/host-world.ts";
-import { World } from "../../sim/world.ts";
+import type { StartMember } from "../../sim/cluster/machine/host-world.ts";
+import { World } from "../../sim/cluster/world.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 interface Case {

@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import { leaseIdOf, memberIdOf, type PeerMessage, startMember } from "../../core/index.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
-import { changedField, MessageSample, roundTrip } from "../../sim/codec-round-trip.ts";
-import { World } from "../../sim/world.ts";
+import { changedField, MessageSample, roundTrip } from "../../sim/cluster/codec-round-trip.ts";
+import { World } from "../../sim/cluster/world.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 test("a field that is lost in a rare message is reported by name within six seeds", () => {

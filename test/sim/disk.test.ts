@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { InvariantViolation } from "../../core/assert.ts";
-import { SimDisk } from "../../sim/disk.ts";
+import { SimDisk } from "../../sim/cluster/machine/disk.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { logDiskSuite } from "../contract/log-disk.suite.ts";
 

@@ -5,9 +5,9 @@ import { expect, test } from "vitest";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import { parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
-import { worldOf } from "../../sim/runner.ts";
-import { traceLine } from "../../sim/trace.ts";
-import type { World } from "../../sim/world.ts";
+import { worldOf } from "../../sim/cluster/runner.ts";
+import { traceLine } from "../../sim/cluster/trace.ts";
+import type { World } from "../../sim/cluster/world.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 function ran(...faults: PlannedFault[]): World {

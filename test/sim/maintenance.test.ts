@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan, PlannedCall } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { planOf, runPlan } from "../../sim/runner.ts";
+import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 
 function run(name: string, seed: number, safetyMs: number): RunResult {
   const scenario = scenarioNamed(name);

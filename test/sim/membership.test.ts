@@ -6,8 +6,8 @@ import { memberIdOf, requestIdOf } from "../../core/index.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type MemberChange, type MembershipFault, memberChangeOf } from "../../scenarios/session/operator.ts";
-import { planOf, worldOf } from "../../sim/runner.ts";
-import type { World } from "../../sim/world.ts";
+import { planOf, worldOf } from "../../sim/cluster/runner.ts";
+import type { World } from "../../sim/cluster/world.ts";
 
 function plannedBy(name: string, seed: number): Plan {
   const scenario = scenarioNamed(name);

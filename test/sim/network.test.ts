@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { memberIdOf, type PeerMessage, termOf } from "../../core/index.ts";
-import { roundTrip } from "../../sim/codec-round-trip.ts";
-import { SimNetwork } from "../../sim/network.ts";
-import { Schedule } from "../../sim/schedule.ts";
+import { roundTrip } from "../../sim/cluster/codec-round-trip.ts";
+import { SimNetwork } from "../../sim/cluster/network.ts";
+import { Schedule } from "../../sim/cluster/schedule.ts";
 import { networkSuite } from "../contract/network.suite.ts";
 
 const calm = { minDelayMs: 2, maxDelayMs: 2, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };

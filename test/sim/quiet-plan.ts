@@ -5,7 +5,7 @@ import type { MemberConfig } from "../../core/index.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import steady from "../../scenarios/catalog/steady.ts";
-import { planOf } from "../../sim/runner.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
 
 export function quietPlan(faults: readonly PlannedFault[], config: Partial<MemberConfig> = {}): Plan {
   const cluster = { voters: 3, spares: 1, swarm: false, config: { electionTicks: 4, versionCheckMs: 200, ...config } };

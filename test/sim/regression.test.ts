@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
-import { runPlan } from "../../sim/runner.ts";
+import { runPlan } from "../../sim/cluster/runner.ts";
 import { root } from "../tidy/sources.ts";
 
 const folder = join(root, "scenarios", "regression");

@@ -8,7 +8,7 @@ import { compileScenario } from "../../reports/scenario-file/compile.ts";
 import { planOfFile } from "../../reports/scenario-file/load.ts";
 import cloggedLinks from "../../scenarios/catalog/network/clogged-links.ts";
 import { run } from "../../sim/cli.ts";
-import { planOf } from "../../sim/runner.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
 import { builtProgram } from "../kit/build.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Schedule } from "../../sim/schedule.ts";
+import { Schedule } from "../../sim/cluster/schedule.ts";
 
 const step = fc.oneof(
   fc.record({ timeUs: fc.integer({ min: 0, max: 20 }), order: fc.integer({ min: 0, max: 3 }) }),

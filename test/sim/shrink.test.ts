@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { defaultMode, shrinkFailure } from "../../sim/campaign/any-scope.ts";
-import { planOf, runPlan } from "../../sim/runner.ts";
-import { shrinkPlan, sizeOf } from "../../sim/shrink.ts";
+import { planOf, runPlan } from "../../sim/cluster/runner.ts";
+import { shrinkPlan, sizeOf } from "../../sim/cluster/shrink.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 function planFor(name: string, seed: number): Plan {

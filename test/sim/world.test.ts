@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { verifyPlan } from "../../sim/replay.ts";
-import { planOf, worldOf } from "../../sim/runner.ts";
-import type { World } from "../../sim/world.ts";
+import { verifyPlan } from "../../sim/cluster/replay.ts";
+import { planOf, worldOf } from "../../sim/cluster/runner.ts";
+import type { World } from "../../sim/cluster/world.ts";
 
 function planFor(name: string, seed: number): Plan {
   const scenario = scenarioNamed(name);

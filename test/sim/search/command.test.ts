@@ -4,8 +4,8 @@ import { describe, expect, test } from "vitest";
 import { run as runReports } from "../../../reports/cli.ts";
 import { loadBundled } from "../../../reports/start/bundles.ts";
 import { smallScopeNames } from "../../../scenarios/plan/step-plan.ts";
-import { readBugs } from "../../../sim/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../../sim/bugs/planted-copy.ts";
+import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 

@@ -1,0 +1,74 @@
+/*
+ * Searches for one planted bug, in a process of its own: with random seeds, or exhaustively in a small scenario.
+ */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { failureOf, runAnyPlan } from "../any-scope.ts";
+import { sizeOf } from "../../cluster/shrink.ts";
+import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
+import { checkout, type PlantedBug } from "./planted-bugs.ts";
+import { PlantedCopy } from "./planted-copy.ts";
+import type { SearchOrder, SearchStatus } from "./search-process.ts";
+
+export type SeedResult = Omit<BugReport, "bug" | "found" | "isHeldOut" | "exhaustive">;
+
+export const noSeeds: SeedResult = {
+  seeds: 0,
+  wallMs: 0,
+  cpuMs: null,
+  scope: null,
+  check: null,
+  rule: null,
+  detail: null,
+  planSize: null,
+};
+
+/** Time for the copy to start, and to finish its last run, on a busy machine. */
+const graceMs = 20_000;
+
+/** @throws Error when the search crashes, or when its failure also occurs without the bug */
+export async function searchSeeds(
+  bug: PlantedBug,
+  order: SearchOrder,
+  onRuns: (runs: number) => void,
+): Promise<SeedResult> {
+  let status: SearchStatus = { runs: 0, wallMs: 0, cpuMs: 0 };
+  const { code, errors, wasStopped } = await PlantedCopy.using(bug, "sim/campaign/bugs/search-process.ts", (copy) =>
+    copy.run([JSON.stringify(order)], order.wallMs + order.shrinkMs + graceMs, (line) => {
+      status = JSON.parse(line);
+      onRuns(status.runs);
+    }),
+  );
+  if (code !== 0 && !wasStopped) throw new Error(`the search ends with exit code ${code}:\n${errors}`);
+  const { runs, wallMs, cpuMs, failure } = status;
+  const cost = { ...noSeeds, seeds: runs, wallMs, cpuMs };
+  const check = failure?.checks.find(({ verdict }) => verdict === "violated");
+  if (failure === undefined || check === undefined) return cost;
+  const { scope, plan } = failure;
+  if (failureOf(runAnyPlan(plan, order.mode)) === failureOf(failure)) {
+    const folder = join(checkout, "reports", "out", `without-${bug.name}`);
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, "plan.json"), serialisePlan(plan));
+    throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
+  }
+  const rule = check.violations[0]?.rule ?? null;
+  return { ...cost, scope, check: check.name, rule, detail: check.detail, planSize: sizeOf(plan) };
+}
+
+/** @throws Error when the search crashes */
+export async function searchExhaustively(
+  bug: PlantedBug,
+  scenario: string,
+  budgetS: number,
+): Promise<ExhaustiveResult> {
+  const lines: (Omit<ExhaustiveResult, "found"> & { readonly verdict: string })[] = [];
+  const args = ["sim", "--exhaustive", scenario, "--budget-s", `${budgetS}`, "--json"];
+  const { code, errors, wallMs } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) =>
+    copy.run(args, budgetS * 1_000 + graceMs, (line) => lines.push(JSON.parse(line))),
+  );
+  if (lines[0] === undefined)
+    throw new Error(`the exhaustive search of ${scenario} ends with exit code ${code}:\n${errors}`);
+  const { verdict, states, depth, rule, text } = lines[0];
+  return { scenario, found: verdict === "violated", states, depth, wallMs, rule, text };
+}

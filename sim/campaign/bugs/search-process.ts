@@ -1,0 +1,75 @@
+/*
+ * The program that `faultline bugs` bundles with a planted bug. It runs the search of `faultline sim --search-s` on one
+ * thread, and shrinks the failure. It knows nothing about the bug.
+ */
+
+import type { RunResult } from "../../../scenarios/run.ts";
+import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
+import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
+import { type RunMode, shrinkFailure } from "../any-scope.ts";
+import { Pool } from "../pool.ts";
+import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";
+
+export interface SearchOrder {
+  readonly search: SearchOptions;
+  readonly mode: RunMode;
+  /** The search ends at the limit that it reaches first. */
+  readonly wallMs: number;
+  readonly cpuMs: number | undefined;
+  readonly shrinkMs: number;
+}
+
+/** Printed as a JSON line about once a second, at the end of the search, and after shrinking. */
+export interface SearchStatus {
+  readonly runs: number;
+  /** Both since the program was loaded. CPU time includes the threads of V8's compiler and garbage collector. */
+  readonly wallMs: number;
+  readonly cpuMs: number;
+  readonly failure?: Pick<RunResult<AnyPlan>, "plan" | "checks"> & { readonly scope: ScopeName };
+}
+
+/** @param argv one argument: a SearchOrder as JSON */
+export async function run([text = ""]: readonly string[]): Promise<number> {
+  const order: SearchOrder = JSON.parse(text);
+  const { mode } = order;
+  const elapsed = stopwatch();
+  const search = new GuidedSearch(order.search);
+  const pool = new Pool({ jobs: 1, mode, plannedRuns: 0, signal: new AbortController().signal });
+  let status: SearchStatus = { runs: 0, ...elapsed() };
+  let printedMs = 0;
+  for await (const { task, result, reached } of pool.run(search.batches())) {
+    search.learn(task, reached);
+    status = { runs: status.runs + 1, ...elapsed() };
+    const { verdict, checks, plan } = result;
+    if (verdict === "violated" && plan !== undefined) {
+      const failure = { scope: task.scope, checks, plan };
+      await print({ ...status, failure });
+      const shrinking = stopwatch();
+      const shrunk = await shrinkFailure(
+        { ...result, plan },
+        { mode, mayGoOn: () => shrinking().wallMs < order.shrinkMs },
+      );
+      status = { ...status, failure: { ...failure, plan: shrunk.plan } };
+      break;
+    }
+    if (status.wallMs >= order.wallMs || status.cpuMs >= (order.cpuMs ?? Number.POSITIVE_INFINITY)) break;
+    if (status.wallMs - printedMs < 1_000) continue;
+    printedMs = status.wallMs;
+    await print(status);
+  }
+  await print(status);
+  return 0;
+}
+
+/** Waits until the line is written, because the bug may cause an endless loop in the next run. */
+const print = (status: SearchStatus): Promise<unknown> =>
+  new Promise((resolve) => process.stdout.write(`${JSON.stringify(status)}\n`, resolve));
+
+function stopwatch(): () => Pick<SearchStatus, "wallMs" | "cpuMs"> {
+  const startedMs = performance.now();
+  const before = process.cpuUsage();
+  return () => {
+    const { user, system } = process.cpuUsage(before);
+    return { wallMs: Math.round(performance.now() - startedMs), cpuMs: Math.round((user + system) / 1_000) };
+  };
+}

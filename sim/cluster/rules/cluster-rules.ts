@@ -1,0 +1,71 @@
+/*
+ * Checks the parts of a member above Raft: replicated state other than keys, messages and replies, and the tasks of a
+ * leader. Clients see a bug in these parts only after further faults, or only as a delay. ../invariants.ts checks Raft.
+ */
+import type { Input, Output } from "../../../core/index.ts";
+import type { BrokenInvariant } from "../../invariants.ts";
+import type { MemberHost } from "../machine/member-host.ts";
+import { HeldWrites } from "./held-writes.ts";
+import { LeaderDuties } from "./leader-duties.ts";
+import { LostLinks } from "./lost-links.ts";
+import { OutputRules } from "./output-rules.ts";
+import { ReplicatedState, type StatesByIndex } from "./replicated-state.ts";
+import type { WatchedProcess } from "./watched-process.ts";
+
+interface ProcessRules {
+  readonly outputs: OutputRules;
+  readonly links: LostLinks;
+  readonly writes: HeldWrites;
+  readonly duties: LeaderDuties;
+  readonly state: ReplicatedState;
+}
+
+export class ClusterRules {
+  /** The first broken rule. */
+  broken: BrokenInvariant | undefined;
+  /** By slot: the rules of the newest process. */
+  readonly #rules: ProcessRules[] = [];
+  readonly #states: StatesByIndex = new Map();
+  /** By member and incarnation: the number of processes. */
+  readonly #starts = new Map<string, number>();
+
+  processStarted({ name, member, config, disk, slot }: MemberHost): void {
+    if (member === undefined) return;
+    const fail = (rule: string, text: string): void => {
+      this.broken ??= { rule, text: `${name}: ${text}` };
+    };
+    const watched: WatchedProcess = { name, member, config, backend: disk.backend, fail };
+    const links = new LostLinks(watched);
+    this.#rules[slot] = {
+      outputs: new OutputRules(watched),
+      links,
+      writes: new HeldWrites(watched, links.lost),
+      duties: new LeaderDuties(watched),
+      state: new ReplicatedState(watched, this.#states),
+    };
+    // Two starts from the same disk and clock may get the same random number. Three do with a probability of 2^-36.
+    const key = `${name} ${disk.incarnation}`;
+    const starts = (this.#starts.get(key) ?? 0) + 1;
+    this.#starts.set(key, starts);
+    if (starts === 3) fail("incarnation-repeated", `three of its processes had the incarnation ${disk.incarnation}`);
+  }
+
+  afterStep(slot: number, inputs: readonly Input[], outputs: readonly Output[]): void {
+    const rules = this.#rules[slot];
+    if (rules === undefined) return;
+    for (let position = 0; position < inputs.length; position++) {
+      const input = inputs[position] as Input;
+      const { type } = input;
+      if (type === "peerMessage") rules.outputs.noteReceived(input.message);
+      else if (type === "tick") {
+        rules.duties.afterTick(input.nowMs);
+        rules.state.afterTick();
+      } else if (type === "clientRequest") rules.outputs.checkRequest(input, outputs);
+      else if (type === "peerLink") rules.links.note(input);
+      else if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
+    }
+    rules.outputs.afterStep(outputs);
+    rules.links.afterStep(inputs, outputs);
+    rules.writes.afterStep(inputs, outputs);
+  }
+}

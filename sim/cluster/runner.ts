@@ -1,0 +1,134 @@
+/*
+ * Runs a plan and returns its result: the simulated world produces a history, and the checks verify it. The check
+ * `invariants`, which covers the internal state of members, comes first.
+ */
+import { startMember, withFields } from "../../core/index.ts";
+import { checkRun } from "../../scenarios/check/check-run.ts";
+import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import { roundTrip } from "./codec-round-trip.ts";
+import { SimRandom } from "../random.ts";
+import type { Verification } from "./replay.ts";
+import { World, type WorldOptions } from "./world.ts";
+
+export interface RunOptions {
+  /** See {@link WorldOptions.recodeEvery}. */
+  readonly recodeEvery?: number;
+  /** False: check only what clients observe and whether members crash. Default: true. */
+  readonly invariants?: boolean;
+}
+
+/** The plan that a seed generates for the simulator. */
+export const planOf = (scenario: Scenario, seed: number): Plan =>
+  generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
+
+/** A world with core's members, ready to run the plan. */
+export function worldOf(plan: Plan, options: Pick<RunOptions, "recodeEvery" | "invariants"> = {}): World {
+  const { recodeEvery, invariants = true } = options;
+  const world: WorldOptions = { startMember, recode: roundTrip, invariants };
+  return new World(plan, recodeEvery === undefined ? world : { ...world, recodeEvery });
+}
+
+export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
+  const startedMs = performance.now();
+  const world = worldOf(plan, options);
+  world.run();
+  return resultOf(world, { startedMs });
+}
+
+/** A run that has ended, without its world. {@link checkHistory} completes its result. */
+export interface EndedRun {
+  readonly result: RunResult;
+  /** False if the result is already complete. */
+  readonly needsChecks: boolean;
+}
+
+/** Checks a run that has ended. */
+export const resultOf = (world: World, how: { readonly startedMs: number }): RunResult =>
+  checkHistory(endedRunOf(world, how));
+
+export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
+  const { plan } = world;
+  // A broken invariant ends the run early. The history is then incomplete, so the checks would report replies that
+  // could not arrive any more.
+  const needsChecks = world.broken === undefined;
+  const checks = needsChecks ? [invariantsOf(world), finalOf(world)] : [invariantsOf(world)];
+  const result: RunResult = {
+    scenario: plan.scenario,
+    seed: plan.seed,
+    world: "sim",
+    target: "faultline",
+    plan,
+    history: world.recorder.history,
+    checks,
+    verdict: worstVerdict(checks.map((check) => check.verdict)),
+    digest: `${world.digest}`,
+    events: world.events,
+    simulatedMs: Math.floor(world.timeUs / 1_000),
+    wallMs: Math.round(performance.now() - how.startedMs),
+    operations: world.operations,
+  };
+  return { result, needsChecks };
+}
+
+export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
+  if (!needsChecks) return result;
+  const startedMs = performance.now();
+  const checks = [...result.checks, ...checkRun(result.history, result.plan)];
+  const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
+  return withFields(result, { checks, verdict: worstVerdict(checks.map((check) => check.verdict)), wallMs });
+}
+
+/** Checks two runs of a plan side by side. They must not differ in any event. */
+export function resultOfBoth(verification: Verification, how: { readonly startedMs: number }): RunResult {
+  const result = resultOf(verification.world, how);
+  const { events } = verification.world;
+  const name = "repeatable";
+  if (verification.same) {
+    const detail = `two runs of the plan agree in all ${events} events`;
+    return {
+      ...result,
+      checks: [...result.checks, { name, verdict: "holds", detail, violations: [], judged: events }],
+    };
+  }
+  // The other checks need a complete history, and the runs ended at the difference.
+  const detail = `two runs of the plan differ at event ${verification.event}`;
+  const text = [`${detail}:`, ...verification.lines].join("\n      ");
+  const violations = [{ rule: "runs-differ", text, calls: [], watches: [] }];
+  return {
+    ...result,
+    verdict: "violated",
+    checks: [{ name, verdict: "violated", detail, violations, judged: events }],
+  };
+}
+
+function invariantsOf(world: World): CheckResult {
+  const { broken, invariants } = world;
+  const name = world.checksInvariants ? "invariants" : "crashes";
+  const judged = world.checksInvariants ? invariants.checked : world.hosts.length;
+  if (broken === undefined) {
+    const detail = world.checksInvariants
+      ? `${judged} states and entries of the members satisfy Raft's invariants`
+      : "no member crashed; internal state was not checked";
+    return { name, verdict: "holds", detail, violations: [], judged };
+  }
+  const at = `${(world.timeUs / 1_000).toFixed(3)} ms, event ${world.events}`;
+  const violation = { rule: broken.rule, text: `${broken.text} (at ${at})`, calls: [], watches: [] };
+  return { name, verdict: "violated", detail: violation.text, violations: [violation], judged };
+}
+
+/** After healing and a quiet time, every member must answer a read. */
+function finalOf(world: World): CheckResult {
+  const name = "final-reads";
+  const missing = world.missing ?? ["the run ended before the final reads"];
+  const judged = world.hosts.length * 2;
+  if (missing.length === 0) {
+    const detail = "every member answered a final read and returned its hash";
+    return { name, verdict: "holds", detail, violations: [], judged };
+  }
+  const violations = missing.map((text) => ({ rule: "final-read-missing", text, calls: [], watches: [] }));
+  return { name, verdict: "violated", detail: missing[0] ?? "", violations, judged };
+}

@@ -1,0 +1,150 @@
+/*
+ * Makes a failing plan smaller while it keeps failing in the same way. It removes faults, clients, calls, watches and
+ * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
+ */
+
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import { shrinkItems } from "../shrink-items.ts";
+
+export interface ShrinkOptions<Kind = Plan> {
+  /** True when the plan still fails in the same way. */
+  readonly fails: (plan: Kind) => boolean | Promise<boolean>;
+  /** False ends the search. */
+  readonly mayGoOn: () => boolean;
+  readonly onSmaller?: (plan: Kind) => void;
+}
+
+/** Number of parts that shrinking can remove. */
+export const sizeOf = (plan: AnyPlan): number =>
+  isStepPlan(plan)
+    ? plan.steps.length
+    : plan.faults.length +
+      plan.watches.length +
+      plan.clients.length +
+      plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
+
+/** Returns the smallest plan found that still fails; the given plan when nothing can be removed. */
+export async function shrinkPlan(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+  let smallest = plan;
+  for (let round = 0; round < 10; round++) {
+    const before = JSON.stringify(smallest).length;
+    for (const pass of passes) smallest = await pass(smallest, options);
+    if (!options.mayGoOn() || JSON.stringify(smallest).length === before) break;
+  }
+  return smallest;
+}
+
+/** As {@link shrinkPlan}, for the plan of a small scope. */
+export async function shrinkSteps(plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
+  const smaller = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
+  return smaller === plan ? plan : shrinkSteps(smaller, options);
+}
+
+type Pass = (plan: Plan, options: ShrinkOptions) => Promise<Plan>;
+
+const passes: readonly Pass[] = [
+  shortenPhases,
+  shrinkFaults,
+  (plan, options) => shrinkList(plan, options, plan.clients, (clients) => ({ ...plan, clients })),
+  (plan, options) => shrinkList(plan, options, plan.watches, (watches) => ({ ...plan, watches })),
+  shrinkCalls,
+  simplifyLinks,
+  resetOptions,
+];
+
+/** Skips plans that could not be read again, such as one that restores a disk without its copy. */
+function shrinkFaults(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+  const fails = (fewer: Plan) => checkPlan({ ...fewer, clients: [] }).ok && options.fails(fewer);
+  return shrinkList(plan, { ...options, fails }, plan.faults, (faults) => ({ ...plan, faults }));
+}
+
+/** Removes items of one list as long as the plan still fails. */
+async function shrinkList<Kind, Item>(
+  plan: Kind,
+  options: ShrinkOptions<Kind>,
+  items: readonly Item[],
+  rebuild: (items: readonly Item[]) => Kind,
+): Promise<Kind> {
+  let smallest = plan;
+  const fails = async (fewer: readonly Item[]): Promise<boolean> => {
+    const candidate = rebuild(fewer);
+    if (!(await options.fails(candidate))) return false;
+    smallest = candidate;
+    options.onSmaller?.(smallest);
+    return true;
+  };
+  await shrinkItems(items, { fails, mayGoOn: options.mayGoOn });
+  return smallest;
+}
+
+/** Treats the calls of all clients as one list in the order of time, so that whole periods can be removed at once. */
+async function shrinkCalls(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+  const calls = plan.clients.flatMap((client) => client.calls.map((call) => ({ client: client.client, call })));
+  calls.sort((a, b) => a.call.atMs - b.call.atMs || a.call.id - b.call.id);
+  return shrinkList(plan, options, calls, (kept) => {
+    const ids = new Set(kept.map(({ call }) => call.id));
+    const clients = plan.clients.map((client) => ({ ...client, calls: client.calls.filter(({ id }) => ids.has(id)) }));
+    return { ...plan, clients };
+  });
+}
+
+/** Halves the fault phase repeatedly, and removes the faults after its end. */
+async function shortenPhases(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+  let smallest = plan;
+  for (;;) {
+    const { safetyMs } = smallest.phases;
+    const shorter = Math.floor(safetyMs / 2);
+    if (shorter < 100 || !options.mayGoOn()) break;
+    const faults = smallest.faults.filter((fault) => fault.atMs < shorter);
+    const candidate = { ...smallest, faults, phases: { ...smallest.phases, safetyMs: shorter } };
+    if (!(await options.fails(candidate))) break;
+    smallest = candidate;
+    options.onSmaller?.(smallest);
+  }
+  return smallest;
+}
+
+/** Tries a network without loss, copies and reordering and with a constant delay, then each of these alone. */
+async function simplifyLinks(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+  const { link } = plan;
+  const simpler = [
+    { ...link, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0, maxDelayMs: link.minDelayMs },
+    { ...link, lossPpm: 0 },
+    { ...link, duplicatePpm: 0 },
+    { ...link, reorderPpm: 0 },
+    { ...link, maxDelayMs: link.minDelayMs },
+  ];
+  let smallest = plan;
+  for (const law of simpler) {
+    const candidate = { ...smallest, link: law };
+    if (JSON.stringify(law) === JSON.stringify(smallest.link) || !options.mayGoOn()) continue;
+    if (!(await options.fails(candidate))) continue;
+    smallest = candidate;
+    options.onSmaller?.(smallest);
+    if (law === simpler[0]) break;
+  }
+  return smallest;
+}
+
+/** Resets configuration fields to their defaults, one by one, on all members together. */
+async function resetOptions(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+  const fields = [...new Set(plan.members.flatMap((member) => Object.keys(member.config)))].sort((a, b) =>
+    a < b ? -1 : 1,
+  );
+  let smallest = plan;
+  for (const field of fields) {
+    if (!options.mayGoOn()) break;
+    const members = smallest.members.map((member) => ({
+      ...member,
+      config: Object.fromEntries(Object.entries(member.config).filter(([name]) => name !== field)),
+    }));
+    const candidate = { ...smallest, members };
+    if (!(await options.fails(candidate))) continue;
+    smallest = candidate;
+    options.onSmaller?.(smallest);
+  }
+  return smallest;
+}

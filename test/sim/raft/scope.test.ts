@@ -1,0 +1,118 @@
+/*
+ * Searches are limited by runs and not by time, so the results do not depend on the machine.
+ */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
+import { listOf } from "../../../scenarios/shape.ts";
+import { bundle } from "../../../sim/campaign/bugs/bundle.ts";
+import { type PlantedBug, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import type * as Entry from "./entry.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "faultline-raft-scope-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+async function load(bug?: PlantedBug): Promise<typeof Entry> {
+  const file = join(folder, `${bug?.name ?? "unchanged"}.mjs`);
+  await bundle("test/sim/raft/entry.ts", file, bug);
+  return import(file);
+}
+
+const { raftScope, runSeed, runSteps } = await load();
+const runs = Array.from({ length: 100 }, (_none, seed) => runSeed(raftScope, seed + 1));
+const someRuns = runs.slice(0, 20);
+
+test("random runs differ from each other and break no rule", () => {
+  expect(runs.flatMap(({ broken, plan }) => (broken === undefined ? [] : { seed: plan.seed, broken }))).toEqual([]);
+  expect(new Set(runs.map(({ digest }) => digest)).size).toBe(runs.length);
+});
+
+test("a generated plan is valid, and its replay from JSON with a trace repeats the run", () => {
+  const lines: string[] = [];
+  for (const { plan, digest, events } of someRuns) {
+    expect(
+      raftScope.setupShape(plan.setup, "setup") ?? listOf(raftScope.stepShape)(plan.steps, "steps"),
+    ).toBeUndefined();
+    const replay = runSteps(raftScope, JSON.parse(JSON.stringify(plan)), { trace: (line) => lines.push(line) });
+    expect([replay.digest, replay.events]).toEqual([digest, events]);
+  }
+  expect(lines.join("\n")).toMatch(/^ {2}n\d is leader in term 1: last 1\/1, committed 0/m);
+});
+
+test("a plan breaks no rule if steps are removed, or if it has the steps of another setup", () => {
+  const random = new SimRandom(1);
+  for (const { plan } of someRuns) {
+    expect(
+      runSteps(raftScope, { ...plan, steps: plan.steps.filter(() => random.below(4) > 0) }).broken,
+    ).toBeUndefined();
+    expect(runSteps(raftScope, { ...plan, setup: raftScope.generateSetup(random) }).broken).toBeUndefined();
+  }
+});
+
+test("a variation keeps the first steps and continues with others", () => {
+  const { steps } = runSeed(raftScope, 1).plan;
+  const { plan, broken } = runSeed(raftScope, 1, { variations: [{ at: 10, seed: 2 }] });
+  expect([plan.steps.slice(0, 10), broken]).toEqual([steps.slice(0, 10), undefined]);
+  expect(plan.steps).not.toEqual(steps);
+});
+
+test("a setup that breaks an assumption is refused", () => {
+  const setup = raftScope.generateSetup(new SimRandom(1));
+  expect(raftScope.setupShape({ ...setup, voters: 5, learners: 2, spares: 0 }, "setup")?.problem).toBe("has 7 members");
+  const withoutClocks = { ...setup, clocks: false, config: { ...setup.config, leaseReads: true } };
+  expect(raftScope.setupShape(withoutClocks, "setup")?.place).toBe("setup.config.leaseReads");
+});
+
+test("the plan for a whole cluster is valid, and keeps the faults in their order", () => {
+  for (const { plan } of runs.slice(0, 5)) expect(checkPlan(raftScope.toCluster(plan, 0))).toMatchObject({ ok: true });
+  const { plan } = runSeed(raftScope, 1);
+  const setup = { ...plan.setup, learners: 0, finalCheck: "none" } as const;
+  const steps = [
+    { step: "crash", member: "n1", seed: 0 },
+    { step: "settle" },
+    { step: "start", member: "n1" },
+  ] as const;
+  expect(raftScope.toCluster({ ...plan, setup, steps }, 0).faults.map(({ fault }) => fault)).toEqual([
+    { fault: "kill", target: "n1", powerLoss: true },
+    { fault: "restart", target: "n1" },
+  ]);
+});
+
+const plans = new URL("plans/", import.meta.url);
+test.each(readdirSync(plans))("the repaired fault of %s stays repaired", (name) => {
+  expect(runSteps(raftScope, JSON.parse(readFileSync(new URL(name, plans), "utf8"))).broken).toBeUndefined();
+});
+
+test("a run that reaches a limit of recovery ends, and its trace names the limit", () => {
+  const plan = JSON.parse(readFileSync(new URL("unheard-change.json", import.meta.url), "utf8"));
+  const lines: string[] = [];
+  expect(runSteps(raftScope, plan, { trace: (line) => lines.push(line) }).broken).toBeUndefined();
+  expect(lines.at(-1)).toContain("no answer has told n1 of the last membership change");
+});
+
+test("a loss that no member can reveal is undone, and the run continues", () => {
+  const plan = JSON.parse(readFileSync(new URL("unheard-change.json", import.meta.url), "utf8"));
+  const steps = [
+    { step: "run", ticks: 15 },
+    { step: "crash", member: "n2", seed: 0 },
+    { step: "wipeDisk", member: "n1" },
+  ];
+  const lines: string[] = [];
+  const run = runSteps(raftScope, { ...plan, steps }, { trace: (line) => lines.push(line) });
+  expect(run).toMatchObject({ broken: undefined, limit: undefined, lossUndone: true });
+  expect(lines.join("\n")).toMatch(/the loss is undone: .* n1 lost state.* is leader in term/s);
+});
+
+test.each([
+  ["vote-granted-before-durable", "vote-not-durable"],
+  ["start-cuts-to-the-commit-index", "log-read-differs"],
+  ["strangers-are-not-answered", "hello-unanswered"],
+])("the planted bug %s breaks the rule %s, also in a replay", async (name, rule) => {
+  const planted = await load(readBugs().find((bug) => bug.name === name));
+  let run = planted.runSeed(planted.raftScope, 1);
+  for (let seed = 2; seed < 1_000 && run.broken?.rule !== rule; seed++) run = planted.runSeed(planted.raftScope, seed);
+  expect(planted.runSteps(planted.raftScope, run.plan).broken?.rule).toBe(rule);
+});
