@@ -1,13 +1,13 @@
 /*
  * The second step of `npm run build`: joins the compiled modules of each command into one file in `dist/bundles`.
- * `reports/start/bundles.ts` loads these files. The entry points of the library are bundled there too.
+ * `reports/cli/bundles.ts` loads these files. The entry points of the library are bundled there too.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { build, type Plugin } from "esbuild";
-import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/start/bundles.ts";
+import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/cli/bundles.ts";
 import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
 
 const dist = import.meta.dirname;

@@ -1,9 +1,9 @@
 /*
  * The entry point "faultline/check": checks of recorded histories, and property tests with fast-check and vitest.
  */
-export { type CheckOptions, checkHistory, type HistoryVerdict } from "./reports/history/check-history.ts";
-export { type History, type ReadOptions, readHistory } from "./reports/history/read-history.ts";
-export { toHold } from "./reports/history/to-hold.ts";
+export { type CheckOptions, checkHistory, type HistoryVerdict } from "./reports/files/history/check-history.ts";
+export { type History, type ReadOptions, readHistory } from "./reports/files/history/read-history.ts";
+export { toHold } from "./reports/files/history/to-hold.ts";
 export type { CheckResult, Violation } from "./scenarios/check/verdict.ts";
 export type { HistoryEvent, KvOperation } from "./scenarios/history/history.ts";
 export { type FaultPlanOptions, faultPlan } from "./sim/program/properties/fault-plan.ts";

@@ -4,7 +4,7 @@ import { exitCodes, runProgram } from "./reports/exit-code.ts";
  * The program `faultline`: finds the command and runs it. Each command is loaded only when it is used, so that
  * `faultline etcd` does not load the simulator.
  */
-import { loadBundled } from "./reports/start/bundles.ts";
+import { loadBundled } from "./reports/cli/bundles.ts";
 
 interface CommandGroup {
   readonly title: string;
@@ -95,7 +95,7 @@ async function main(argv: readonly string[]): Promise<number> {
     case "report":
     case "merge":
     case "list":
-      return (await loadBundled("reports", () => import("./reports/cli.ts"))).run(argv);
+      return (await loadBundled("reports", () => import("./reports/cli/cli.ts"))).run(argv);
     default:
       process.stderr.write(`faultline: unknown command "${command}"; faultline --help lists the commands\n`);
       return exitCodes.usage;

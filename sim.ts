@@ -23,7 +23,7 @@ async function load(): Promise<typeof simulate> {
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
     realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
-    explain: async (failure, out) => (await import("./reports/program/explain.ts")).explain(failure, out),
+    explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
   };
   return (options, program) => simulateIn(environment, options, program);
 }

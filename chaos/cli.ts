@@ -2,7 +2,7 @@
  * Runs the commands that use real processes and sockets: `drill` runs scenarios, `etcd` runs one member, `etcdctl` and
  * `etcdutl` are etcd's tools. Each module is loaded only when its command runs.
  */
-import { loadBundled } from "../reports/start/bundles.ts";
+import { loadBundled } from "../reports/cli/bundles.ts";
 import { runWithDescriptors } from "./member/ports/file-descriptors.ts";
 
 /**

@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import { Option } from "commander";
-import { runVerb, wholeNumber } from "../../reports/command.ts";
+import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import type { Cluster, ClusterMember } from "./cluster.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";

@@ -3,7 +3,7 @@ import { runProgram } from "../../reports/exit-code.ts";
 /*
  * The program `faultline-etcdctl`: the same as `faultline etcdctl`.
  */
-import { loadBundled } from "../../reports/start/bundles.ts";
+import { loadBundled } from "../../reports/cli/bundles.ts";
 import { runWithDescriptors } from "../member/ports/file-descriptors.ts";
 
 await runProgram((argv) =>

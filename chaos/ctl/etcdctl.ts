@@ -3,7 +3,7 @@
  * and exit codes. This file parses the global flags and selects the command; the commands are in `etcdctl/`. Source:
  * etcd v3 contract, etcdctl.
  */
-import { newCommand } from "../../reports/command.ts";
+import { newCommand } from "../../reports/cli/command.ts";
 import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
 import { addAuthVerbs, addRoleVerbs, addUserVerbs } from "./etcdctl/access.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
-import { newCommand, wholeNumber } from "../../reports/command.ts";
+import { newCommand, wholeNumber } from "../../reports/cli/command.ts";
 import { sizeText } from "../client/size-text.ts";
 import { BboltError } from "../member/backend/bbolt/reader.ts";
 import { defragment } from "../member/backend/defragment.ts";

@@ -3,12 +3,12 @@
  * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
  */
 import { existsSync } from "node:fs";
-import { repeated, runVerb, wholeNumber } from "../../reports/command.ts";
+import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
-import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
-import { readTextFile } from "../../reports/text-file.ts";
-import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
+import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
+import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
+import { readTextFile } from "../../reports/files/text-file.ts";
+import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";

@@ -2,12 +2,12 @@
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 import { join } from "node:path";
-import { writeCampaign } from "../../reports/campaign.ts";
-import { Progress } from "../../reports/command.ts";
+import { writeCampaign } from "../../reports/files/campaign.ts";
+import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { fileNameOf, RunDirectory, summaryOf } from "../../reports/run-directory.ts";
-import { longestWriteGap } from "../../reports/summary.ts";
-import { shellWord } from "../../reports/verdict.ts";
+import { fileNameOf, RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { longestWriteGap } from "../../reports/explain/summary.ts";
+import { shellWord } from "../../reports/explain/verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";

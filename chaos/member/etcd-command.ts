@@ -3,7 +3,7 @@ import { runProgram } from "../../reports/exit-code.ts";
 /*
  * The program `faultline-etcd`, which equals the command `faultline etcd`.
  */
-import { loadBundled } from "../../reports/start/bundles.ts";
+import { loadBundled } from "../../reports/cli/bundles.ts";
 import { runWithDescriptors } from "./ports/file-descriptors.ts";
 
 await runProgram((argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./main.ts")), argv));

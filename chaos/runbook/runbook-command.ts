@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
-import { runVerb, wholeNumber } from "../../reports/command.ts";
+import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { runbookNamed, runbooks } from "../../scenarios/runbooks/index.ts";
 import type { Runbook } from "../../scenarios/runbooks/runbook.ts";

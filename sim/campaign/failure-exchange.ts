@@ -6,8 +6,8 @@
  * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
  */
 import { setImmediate } from "node:timers/promises";
-import { fileNameOf } from "../../reports/run-directory.ts";
-import type { KnownFailures } from "../../reports/shards/known-failures.ts";
+import { fileNameOf } from "../../reports/files/run-directory.ts";
+import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./any-scope.ts";

@@ -4,7 +4,7 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
-import { readTextFile } from "../../reports/text-file.ts";
+import { readTextFile } from "../../reports/files/text-file.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";

@@ -1,7 +1,7 @@
 /*
  * The entry point of a worker thread.
  */
-import { loadBundled } from "../../reports/start/bundles.ts";
+import { loadBundled } from "../../reports/cli/bundles.ts";
 
 const { runBatch } = await loadBundled("simWorker", () => import("./worker.ts"));
 

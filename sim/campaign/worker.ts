@@ -3,9 +3,9 @@
  * checks hold returns without its plan and history, so that little data crosses between threads.
  */
 import { UsageError } from "../../reports/exit-code.ts";
-import type { CompiledScenario } from "../../reports/scenario-file/compile.ts";
-import { planOfFile, verifiedPlanOfFile } from "../../reports/scenario-file/load.ts";
-import { shellWord } from "../../reports/verdict.ts";
+import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
+import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
+import { shellWord } from "../../reports/explain/verdict.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";

@@ -3,11 +3,11 @@
  */
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { runVerb, wholeNumber } from "../../reports/command.ts";
+import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { runNameOf } from "../../reports/run-directory.ts";
-import { readTextFile } from "../../reports/text-file.ts";
-import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
+import { runNameOf } from "../../reports/files/run-directory.ts";
+import { readTextFile } from "../../reports/files/text-file.ts";
+import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";

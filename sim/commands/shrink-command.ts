@@ -4,9 +4,9 @@
  */
 import { statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Progress, runVerb, wholeNumber } from "../../reports/command.ts";
+import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { linesOfRun } from "../../reports/verdict.ts";
+import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";

@@ -3,11 +3,11 @@
  */
 
 import { join } from "node:path";
-import type { CampaignRun } from "../../reports/campaign.ts";
-import { Progress } from "../../reports/command.ts";
-import { runNameOf, summaryOf } from "../../reports/run-directory.ts";
-import { RunCounter, type RunTotals } from "../../reports/shards/totals.ts";
-import { jsonOfRun, linesOfRun } from "../../reports/verdict.ts";
+import type { CampaignRun } from "../../reports/files/campaign.ts";
+import { Progress } from "../../reports/cli/command.ts";
+import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { RunCounter, type RunTotals } from "../../reports/explain/totals.ts";
+import { jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";

@@ -4,10 +4,10 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RunDirectory, summaryOf } from "../../reports/run-directory.ts";
-import { type ClusterTrial, clusterTrialText } from "../../reports/steps/cluster-trial.ts";
-import { createStepDirectory, writeStepVerdict } from "../../reports/steps/step-directory.ts";
-import { shellWord, worstFirst } from "../../reports/verdict.ts";
+import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { type ClusterTrial, clusterTrialText } from "../../reports/explain/cluster-trial.ts";
+import { createStepDirectory, writeStepVerdict } from "../../reports/files/step-directory.ts";
+import { shellWord, worstFirst } from "../../reports/explain/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";

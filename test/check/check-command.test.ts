@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { runCheck } from "../../reports/check-command.ts";
-import { checkHistory } from "../../reports/history/check-history.ts";
-import { historyOfText } from "../../reports/history/read-history.ts";
+import { runCheck } from "../../reports/cli/check-command.ts";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { printedBy } from "../kit/printed.ts";
 
 const history = (name: string): string => fileURLToPath(new URL(`./histories/${name}`, import.meta.url));

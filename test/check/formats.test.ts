@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { checkHistory } from "../../reports/history/check-history.ts";
-import { historyOfText } from "../../reports/history/read-history.ts";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { FormatError, type FormatName } from "../../scenarios/check/formats/format.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { describe, expect, test, vi } from "vitest";
-import { runCheck } from "../../reports/check-command.ts";
-import { checkHistory } from "../../reports/history/check-history.ts";
-import { historyOfText, readHistory } from "../../reports/history/read-history.ts";
+import { runCheck } from "../../reports/cli/check-command.ts";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { historyOfText, readHistory } from "../../reports/files/history/read-history.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 

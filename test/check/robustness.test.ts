@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { checkHistory } from "../../reports/history/check-history.ts";
-import { readHistory } from "../../reports/history/read-history.ts";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { readHistory } from "../../reports/files/history/read-history.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 
 const long = "The quick brown fox jumps over the lazy dog";

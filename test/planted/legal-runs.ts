@@ -1,8 +1,8 @@
 /*
  * The runs that test a legal change. legal.test.ts bundles this file with the change.
  */
-import { builtInScenario } from "../../reports/scenario-file/built-in.ts";
-import { jsonOfRun } from "../../reports/verdict.ts";
+import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
+import { jsonOfRun } from "../../reports/explain/verdict.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";

@@ -7,9 +7,9 @@ import { root } from "../tidy/sources.ts";
 test("a command starts from its bundle, unless that is missing or older than the compiled modules", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-bundles-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const loader = "dist/reports/start/bundles.js";
+  const loader = "dist/reports/cli/bundles.js";
   for (const file of [loader, "package.json"]) cpSync(join(root, file), join(folder, file));
-  const copy: typeof import("../../reports/start/bundles.ts") = await import(join(folder, loader));
+  const copy: typeof import("../../reports/cli/bundles.ts") = await import(join(folder, loader));
   const load = () => copy.loadBundled("sim", async () => "modules");
   expect(await load()).toBe("modules");
 

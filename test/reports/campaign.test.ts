@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { writeCampaign } from "../../reports/campaign.ts";
-import { summaryOf } from "../../reports/run-directory.ts";
+import { writeCampaign } from "../../reports/files/campaign.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 test("the page of a campaign links to the runs that were kept, and the JUnit file has all runs", () => {

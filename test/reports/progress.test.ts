@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Progress } from "../../reports/command.ts";
+import { Progress } from "../../reports/cli/command.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 
 let printed: Printed;

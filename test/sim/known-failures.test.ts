@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { run as runReports } from "../../reports/cli.ts";
+import { run as runReports } from "../../reports/cli/cli.ts";
 import { run } from "../../sim/cli.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { compileScenario } from "../../reports/scenario-file/compile.ts";
+import { compileScenario } from "../../reports/files/scenario-file/compile.ts";
 import { defaultMode } from "../../sim/campaign/any-scope.ts";
 import { clusterBatches } from "../../sim/campaign/seed-batches.ts";
 import { type RunTask, runBatch } from "../../sim/campaign/worker.ts";

@@ -3,7 +3,7 @@
  */
 import { type Command, Option } from "commander";
 import { hexOf } from "../../../core/index.ts";
-import { runVerb, wholeNumber } from "../../../reports/command.ts";
+import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { findMember } from "../../client/member-names.ts";
 import { listOf } from "../../member/flags/urls.ts";

@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import type { Command } from "commander";
 import { KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { Progress } from "../../../reports/command.ts";
+import { Progress } from "../../../reports/cli/command.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
 import { CtlError, ctlExit } from "./failure.ts";

@@ -3,7 +3,7 @@
  */
 import { existsSync, writeFileSync } from "node:fs";
 import type { Command } from "commander";
-import { wholeNumber } from "../../../reports/command.ts";
+import { wholeNumber } from "../../../reports/cli/command.ts";
 import { type DecodeFlags, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { bytesOf } from "../raw-text.ts";
 import { SnapshotError } from "../snapshot-file.ts";

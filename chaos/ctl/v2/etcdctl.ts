@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { type Command, Option } from "commander";
-import { newCommand } from "../../../reports/command.ts";
+import { newCommand } from "../../../reports/cli/command.ts";
 import { listOf } from "../../member/flags/urls.ts";
 import { etcdVersion } from "../../member/version.ts";
 import { runTool } from "../etcdctl/arguments.ts";

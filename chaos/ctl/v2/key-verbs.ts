@@ -3,7 +3,7 @@
  * and the hints translate it. Source: etcd v3 contract, v2 etcdctl.
  */
 import { type Command, Option } from "commander";
-import { wholeNumber } from "../../../reports/command.ts";
+import { wholeNumber } from "../../../reports/cli/command.ts";
 
 export interface KeyFlags {
   readonly ttl?: number;

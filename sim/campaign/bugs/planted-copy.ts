@@ -26,7 +26,7 @@ const compiledPageScript: Plugin = {
   name: "page-script",
   setup: ({ onResolve }) =>
     onResolve({ filter: /\/assets\/script\.ts$/ }, () => ({
-      path: join(checkout, "dist/reports/assets/script.js"),
+      path: join(checkout, "dist/reports/page/script.js"),
       external: true,
     })),
 };

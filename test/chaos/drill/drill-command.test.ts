@@ -17,7 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { run as runHere } from "../../../chaos/drill/drill-command.ts";
-import type { FaultRow } from "../../../reports/verdict.ts";
+import type { FaultRow } from "../../../reports/explain/verdict.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

@@ -7,7 +7,7 @@ import { overTls, parseTarget, type Target } from "../../../chaos/drill/target.t
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { startCluster } from "../../../index.ts";
-import { longestWriteGap } from "../../../reports/summary.ts";
+import { longestWriteGap } from "../../../reports/explain/summary.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { StallMeter, withoutMissedLimits } from "../../../chaos/drill/stall-meter.ts";
-import { exitCodeOfRuns } from "../../../reports/verdict.ts";
+import { exitCodeOfRuns } from "../../../reports/explain/verdict.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 
 const violated = (name: string, rule: string): CheckResult => {

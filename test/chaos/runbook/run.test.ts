@@ -5,7 +5,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { $ } from "zx/core";
-import { run as runReports } from "../../../reports/cli.ts";
+import { run as runReports } from "../../../reports/cli/cli.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { runbookCommand } from "./command.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { mergeCoverage, missedPoints } from "../../../reports/shards/coverage.ts";
+import { mergeCoverage, missedPoints } from "../../../reports/explain/coverage.ts";
 import { defaultMode } from "../../../sim/campaign/any-scope.ts";
 import { Pool } from "../../../sim/campaign/pool.ts";
 import { seedsOfShard, smallBatches } from "../../../sim/campaign/seed-batches.ts";

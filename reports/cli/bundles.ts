@@ -1,0 +1,50 @@
+/*
+ * Loads a command from its bundle: one file instead of hundreds of modules, which makes it start several times faster.
+ * `bundle.ts` in the top folder writes the bundles. Without a current bundle, the same code is loaded from its modules.
+ */
+
+// An `import` of these would also load their optional parts, which takes some milliseconds.
+const { existsSync, readdirSync, readFileSync, statSync } = process.getBuiltinModule("node:fs");
+const { createRequire } = process.getBuiltinModule("node:module");
+const { dirname, join } = process.getBuiltinModule("node:path");
+const { Script } = process.getBuiltinModule("node:vm");
+
+/** The module that each bundle stands for, from `dist`. */
+export const bundledModules = {
+  etcd: "chaos/member/main.js",
+  etcdctl: "chaos/ctl/etcdctl.js",
+  etcdutl: "chaos/ctl/etcdutl.js",
+  drill: "chaos/drill/drill-command.js",
+  sim: "sim/cli.js",
+  simWorker: "sim/campaign/worker.js",
+  reports: "reports/cli/cli.js",
+} as const;
+export type BundleName = keyof typeof bundledModules;
+
+const dist = join(import.meta.dirname, "../..");
+export const bundlesFolder = join(dist, "bundles");
+export const bundlePath = (name: string): string => join(bundlesFolder, `${name}.cjs`);
+/** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
+export const bytecodePath = (name: string): string => join(bundlesFolder, `${name}.${process.version}.bytecode`);
+
+/** @param importModule imports the module that the bundle stands for */
+export async function loadBundled<Module>(name: BundleName, importModule: () => Promise<Module>): Promise<Module> {
+  return isCurrent(name) ? runBundle<Module>(name) : importModule();
+}
+
+/** False if the bundle is missing, or if the compiler has run in this checkout after the bundle was written. */
+export function isCurrent(name: string): boolean {
+  const writtenMs = statSync(bundlePath(name), { throwIfNoEntry: false })?.mtimeMs;
+  if (writtenMs === undefined) return false;
+  const builds = join(dist, "../.tsbuild");
+  const files = existsSync(builds) ? readdirSync(builds).filter((file) => file.endsWith(".tsbuildinfo")) : [];
+  return files.every((file) => statSync(join(builds, file)).mtimeMs <= writtenMs);
+}
+
+/** Replaces `require`, which cannot use stored bytecode in Node 20. A bundle is one function that returns its exports. */
+function runBundle<Module>(name: string): Module {
+  const filename = bundlePath(name);
+  const cachedData = existsSync(bytecodePath(name)) ? readFileSync(bytecodePath(name)) : undefined;
+  const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });
+  return script.runInThisContext()({}, createRequire(filename), dirname(filename));
+}

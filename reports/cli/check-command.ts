@@ -1,0 +1,74 @@
+/*
+ * faultline check: checks one history, and prints its format, the verdicts, and what the history lacks.
+ */
+import { runBudget } from "../../scenarios/check/check-run.ts";
+import { formatNames } from "../../scenarios/check/formats/format.ts";
+import { runVerb, wholeNumber } from "./command.ts";
+import { UsageError } from "../exit-code.ts";
+import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
+import { readHistory, requireFormat } from "../files/history/read-history.ts";
+import { exitCodeOfVerdict } from "../explain/verdict.ts";
+
+/**
+ * Budgets count steps, not time, so that a history has the same verdict on every machine. Users give seconds: one
+ * second is this many steps, about what one core of a small machine does.
+ */
+const stepsPerSecond = 1_000_000;
+
+const examples = `
+A history that Faultline wrote is checked as its run was: with the checks and bounds of the plan.json beside it, or with
+all checks if there is none. What a run found inside its members is in verdict.json.
+
+Exit codes: 0 all checks hold, 1 violated or unknown, 2 wrong usage.
+
+Examples:
+  faultline check reports/out/leader-killed-17
+  faultline check store/latest/history.edn --json
+  faultline check results/TestRobustnessExploratory/1715157774
+  ssh control cat history.json.gz | faultline check -
+`;
+
+/** @param argv after the command @returns the exit code of the process */
+export async function runCheck(argv: readonly string[]): Promise<number> {
+  return runVerb("faultline check", argv, (program, setExit) => {
+    program
+      .description("Checks a history file: does one order of the operations explain every answer?")
+      .argument(
+        "[HISTORY]",
+        "history file, or directory of a run or of an etcd robustness report; - is standard input",
+        "-",
+      )
+      .option("--format <FORMAT>", `${formatNames.join(", ")} (default: recognized by the beginning of the file)`)
+      .option(
+        "--budget-s <SECONDS>",
+        `stop an undecided check after this much work, ${stepsPerSecond} steps a second (default: ${runBudget.steps / stepsPerSecond}, the budget of every run; ${otherFormatsSteps / stepsPerSecond} for other formats)`,
+        wholeNumber({ min: 1, max: 1_000_000 }),
+      )
+      .option("--json", "print one JSON object")
+      .addHelpText("after", examples)
+      .action(async (path: string, options: { format?: string; budgetS?: number; json?: boolean }) => {
+        if (path === "-" && process.stdin.isTTY)
+          throw new UsageError("give a history file, or pipe one into this command");
+        const format = options.format === undefined ? undefined : requireFormat(options.format);
+        const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
+        const verdict = checkHistory(await readHistory(path, { format }), { steps });
+        process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict));
+        setExit(exitCodeOfVerdict(verdict.verdict));
+      });
+  });
+}
+
+function textOf(verdict: HistoryVerdict): string {
+  const lines = [
+    `${verdict.history}: ${verdict.verdict} (${verdict.operations} operations, ${verdict.wallMs} ms)`,
+    `  format   ${verdict.format}`,
+    ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
+    ...verdict.missing.map((text) => `  missing  ${text}`),
+  ];
+  if (verdict.verdict === "unknown") {
+    lines.push(
+      "  unknown is not a pass: the budget was exhausted (--budget-s raises it), or the history lacks data that a check needs",
+    );
+  }
+  return `${lines.join("\n")}\n`;
+}

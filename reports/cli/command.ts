@@ -1,0 +1,99 @@
+/*
+ * Shared by all commands that read their options with commander: start, option parsers, progress. Results go to
+ * standard output, everything else to standard error.
+ */
+import { Command, InvalidArgumentError } from "commander";
+import { exitCodeOf, exitCodes } from "../exit-code.ts";
+
+/** A command that throws after its help or an error, instead of ending the process. */
+export function newCommand(name: string): Command {
+  return new Command(name).exitOverride().showHelpAfterError("(--help shows the options)").allowExcessArguments(false);
+}
+
+/**
+ * Runs one command.
+ *
+ * @param name as in the usage line, for example `faultline check`
+ * @param build adds options and an action; the action calls `setExit` unless the exit code is 0
+ * @returns the exit code of the process
+ */
+export async function runVerb(
+  name: string,
+  argv: readonly string[],
+  build: (program: Command, setExit: (code: number) => void) => void,
+): Promise<number> {
+  let exitCode: number = exitCodes.passed;
+  const program = newCommand(name);
+  build(program, (code) => {
+    exitCode = code;
+  });
+  try {
+    await program.parseAsync([...argv], { from: "user" });
+    return exitCode;
+  } catch (error) {
+    return exitCodeOf(error);
+  }
+}
+
+/** Parses an option whose value is an integer in this range. */
+export const wholeNumber =
+  (range: { readonly min: number; readonly max: number }) =>
+  (text: string): number => {
+    const value = Number(text);
+    if (!/^-?\d+$/.test(text.trim()) || !Number.isSafeInteger(value) || value < range.min || value > range.max) {
+      throw new InvalidArgumentError(`give a whole number from ${range.min} to ${range.max}`);
+    }
+    return value;
+  };
+
+/** Parses an option that may be given several times. */
+export const repeated = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
+
+/** Some CI systems end a job that prints nothing for ten minutes. */
+const lineEveryMs = 30_000;
+
+/**
+ * Progress on standard error: on a terminal one line that is drawn again and again, elsewhere a new line every 30 s.
+ */
+export class Progress {
+  readonly #isTerminal = process.stderr.isTTY === true;
+  #printedMs = performance.now();
+  #shown = false;
+  #text = "";
+  #timer: NodeJS.Timeout | undefined;
+
+  /** Draws at most ten times a second, unless forced. */
+  show(text: string, force = false): void {
+    this.#text = text;
+    if (!this.#isTerminal) {
+      this.#printLater();
+      return;
+    }
+    const nowMs = performance.now();
+    if (!force && nowMs - this.#printedMs < 100) return;
+    this.#printedMs = nowMs;
+    this.#shown = true;
+    process.stderr.write(`\r\x1b[2K${text.slice(0, Math.max(20, (process.stderr.columns ?? 80) - 1))}`);
+  }
+
+  /** Removes the line. Call it before printing anything else, and at the end. */
+  clear(): void {
+    if (this.#shown) process.stderr.write("\r\x1b[2K");
+    this.#shown = false;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /** Repeats an unchanged text too: one long step must not look like the end. */
+  #printLater(): void {
+    this.#timer ??= setTimeout(
+      () => {
+        this.#timer = undefined;
+        this.#printedMs = performance.now();
+        process.stderr.write(`${this.#text}\n`);
+        this.#printLater();
+      },
+      Math.max(0, this.#printedMs + lineEveryMs - performance.now()),
+    ).unref();
+  }
+}

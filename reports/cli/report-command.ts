@@ -1,0 +1,30 @@
+/*
+ * faultline report writes the report of one run again.
+ */
+
+import type { RunResult } from "../../scenarios/run.ts";
+import { runVerb } from "./command.ts";
+import { RunDirectory, readRunDirectory } from "../files/run-directory.ts";
+import { isStepDirectory, rewriteStepReport } from "../files/step-directory.ts";
+import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
+
+/** @param argv after the command @returns the exit code of the process */
+export function runReport(argv: readonly string[]): Promise<number> {
+  return runVerb("faultline report", argv, (program, setExit) => {
+    program
+      .description("Writes report.html and junit.xml of a run again, from its plan, history and verdict.")
+      .argument("<RUN>", "directory of the run")
+      .addHelpText("after", "\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n")
+      .action((path: string) => {
+        const run = isStepDirectory(path) ? { ...rewriteStepReport(path), history: [] } : rewriteReport(path);
+        process.stdout.write(`${linesOfRun(run, path).join("\n")}\n`);
+        setExit(exitCodeOfVerdict(run.verdict));
+      });
+  });
+}
+
+function rewriteReport(path: string): RunResult {
+  const run = readRunDirectory(path);
+  new RunDirectory(path).writeVerdict(run);
+  return run;
+}

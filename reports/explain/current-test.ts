@@ -1,0 +1,36 @@
+/*
+ * Finds the test or script that is running, and the command that runs only it.
+ */
+import { basename, relative } from "node:path";
+import { isRecord } from "../../scenarios/shape.ts";
+import { shellWord } from "./verdict.ts";
+
+export interface CurrentTest {
+  readonly name: string;
+  readonly command: string;
+}
+
+/** Each runner keeps its `expect` in this global property, and `expect.getState()` names the test. */
+const runners = [
+  { property: Symbol.for("expect-global"), command: ["npx", "vitest", "run"] },
+  { property: "expect", command: ["npx", "jest"] },
+];
+
+export function currentTest(): CurrentTest {
+  for (const { property, command } of runners) {
+    const state: unknown = Reflect.get(globalThis, property)?.getState?.();
+    if (!isRecord(state)) continue;
+    const { testPath, currentTestName } = state;
+    if (typeof testPath !== "string") continue;
+    const words = [...command, relative("", testPath)];
+    if (typeof currentTestName !== "string") return { name: basename(testPath), command: lineOf(words) };
+    // Vitest writes " > " between a suite and its test, but matches the pattern against names joined by a space.
+    const pattern = currentTestName.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&").replaceAll(" > ", ".+");
+    return { name: currentTestName, command: lineOf([...words, "-t", pattern]) };
+  }
+  const [, script, ...parameters] = process.argv;
+  const words = ["node", ...process.execArgv, ...(script === undefined ? [] : [relative("", script)]), ...parameters];
+  return { name: basename(script ?? "program"), command: lineOf(words) };
+}
+
+const lineOf = (words: readonly string[]): string => words.map(shellWord).join(" ");

@@ -1,0 +1,80 @@
+/*
+ * The role and state of each member over time. The `role` and `life` events of a history become spans without gaps. A
+ * member is "unseen" until its first event. In a drill it is also "unseen" from the start of its process until it has
+ * answered.
+ */
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+
+export type MemberState =
+  | "unseen"
+  | "unreachable"
+  | "follower"
+  | "preCandidate"
+  | "candidate"
+  | "leader"
+  | "down"
+  | "paused";
+
+export interface MemberSpan {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly state: MemberState;
+  /** 0 if unknown. */
+  readonly term: number;
+}
+export interface MemberLane {
+  readonly name: string;
+  readonly spans: readonly MemberSpan[];
+}
+
+/** In the order of the member list of the history; members added later follow in order of their first event. */
+export function memberLanes(history: readonly HistoryEvent[], endMs: number): MemberLane[] {
+  const lanes = new Map<string, { spans: MemberSpan[]; sinceMs: number; state: MemberState; term: number }>();
+  const laneOf = (name: string) => {
+    let lane = lanes.get(name);
+    if (lane === undefined) {
+      lane = { spans: [], sinceMs: 0, state: "unseen", term: 0 };
+      lanes.set(name, lane);
+    }
+    return lane;
+  };
+  const become = (name: string, atMs: number, state: MemberState, term: number | undefined) => {
+    const lane = laneOf(name);
+    const nextTerm = term ?? lane.term;
+    if (lane.state === state && lane.term === nextTerm) return;
+    if (atMs > lane.sinceMs) {
+      lane.spans.push({ fromMs: lane.sinceMs, toMs: atMs, state: lane.state, term: lane.term });
+    }
+    lane.sinceMs = Math.max(lane.sinceMs, atMs);
+    lane.state = state;
+    lane.term = nextTerm;
+  };
+  let isDrill = false;
+  for (const event of history) {
+    switch (event.type) {
+      case "meta":
+        isDrill = event.world === "real";
+        for (const name of event.members) laneOf(name);
+        break;
+      case "role":
+        become(event.member, event.atMs, event.role, event.term);
+        break;
+      case "life":
+        if (event.event === "ended") become(event.member, event.atMs, "down", undefined);
+        else if (!isDrill) become(event.member, event.atMs, "follower", undefined);
+        // The process may have answered before its start was recorded.
+        else if (laneOf(event.member).state === "down") become(event.member, event.atMs, "unseen", undefined);
+        break;
+      default:
+        // All other events do not concern a member's state.
+        break;
+    }
+  }
+  return [...lanes].map(([name, lane]) => ({
+    name,
+    spans:
+      endMs > lane.sinceMs
+        ? [...lane.spans, { fromMs: lane.sinceMs, toMs: endMs, state: lane.state, term: lane.term }]
+        : lane.spans,
+  }));
+}

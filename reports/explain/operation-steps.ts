@@ -1,0 +1,117 @@
+/*
+ * Selects the operations that most likely explain the failure of a program. Shrinking cannot remove operations, because
+ * the program makes them. The selection prefers the events that clients of etcd most often handle wrongly: compacted
+ * watches, expired leases, unknown outcomes and broken streams.
+ */
+import { runBudget } from "../../scenarios/check/check-run.ts";
+import { CheckContext, defaultCheckOptions } from "../../scenarios/check/context.ts";
+import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
+import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
+import type { RunResult, StoryStep } from "../../scenarios/run.ts";
+import { operationText, returnText, watchText } from "./describe.ts";
+import { durationText, quoteBytes } from "../html.ts";
+import { type OperationPair, pairOperations } from "./timeline.ts";
+
+/** A call that takes longer has waited for a fault. */
+const slowMs = 500;
+
+/** Returns steps without repetition, the most telling first. */
+export function operationSteps(run: RunResult, endedMs: number): StoryStep[] {
+  const all = pairOperations(run.history);
+  const evidence = run.checks.flatMap(({ violations }) => violations[0]?.calls ?? []);
+  const own = all.filter(({ call }) => call.caller !== undefined && call.caller !== operatorCaller);
+  const { compacted, broken } = watchSteps(run);
+  const steps = [
+    ...all.filter(({ call }) => evidence.includes(call.id)).map(callStep),
+    ...compacted.slice(-2),
+    ...expirySteps(run, own, endedMs),
+    ...broken,
+    ...troubledCalls(own).map(callStep),
+    ...firstOfEach(own.toReversed(), ({ call }) => call.caller).map(callStep),
+  ];
+  return firstOfEach(steps, ({ atMs, text }) => `${atMs} ${text}`);
+}
+
+/**
+ * The slowest call of each client and kind that failed or waited. After an unknown outcome, also the next such call that
+ * succeeded. A refused connection only repeats what the faults say.
+ */
+function troubledCalls(pairs: readonly OperationPair[]): OperationPair[] {
+  const kindOf = ({ call }: OperationPair): string => `${call.caller} ${call.operation.op}`;
+  const hasFailed = (pair: OperationPair): boolean =>
+    pair.returned?.outcome !== "ok" && pair.returned?.error !== "connection refused" && !wasOpenAtEnd(pair);
+  const troubled = pairs.filter((pair) => hasFailed(pair) || tookMs(pair) >= slowMs);
+  troubled.sort((a, b) => tookMs(b) - tookMs(a));
+  return firstOfEach(troubled, (pair) => `${kindOf(pair)} ${pair.returned?.outcome}`).flatMap((pair) => {
+    if (pair.returned?.outcome !== "unknown") return [pair];
+    const later = pairs.slice(pairs.indexOf(pair));
+    const retry = later.find((other) => kindOf(other) === kindOf(pair) && other.returned?.outcome === "ok");
+    return retry === undefined ? [pair] : [pair, retry];
+  });
+}
+
+const tookMs = ({ call, returned }: OperationPair): number => (returned?.atMs ?? call.atMs) - call.atMs;
+const wasOpenAtEnd = ({ returned }: OperationPair): boolean =>
+  returned === undefined || (returned.outcome === "unknown" && returned.error.endsWith(endOfProgram));
+
+function callStep(pair: OperationPair): StoryStep {
+  const { call, returned } = pair;
+  // The evidence in the report has the whole of a long answer.
+  const result = wasOpenAtEnd(pair)
+    ? "no answer"
+    : returnText(returned).replace(/(?<=^.{80}).{10,}(?= · revision)/, " …");
+  const after = tookMs(pair) >= slowMs ? ` after ${durationText(tookMs(pair))}` : "";
+  const text = `${call.caller ?? "final read"}: ${operationText(call.operation)} → ${result}${after}`;
+  return { atMs: call.atMs, kind: "call", text, call: call.id };
+}
+
+/** All compacted watches, and for each client the last established watch that broke. */
+function watchSteps({ history }: RunResult): { readonly compacted: StoryStep[]; readonly broken: StoryStep[] } {
+  const opens = new Map<number, WatchOpenEvent>();
+  const established = new Set<number>();
+  const compacted: StoryStep[] = [];
+  const broken = new Map<string | undefined, StoryStep>();
+  for (const event of history) {
+    if (event.type === "watchOpen") opens.set(event.watch, event);
+    if (event.type !== "watchReply" && event.type !== "watchEnd") continue;
+    const { atMs, watch } = event;
+    const open = opens.get(watch);
+    if (open === undefined) continue;
+    const step = (result: string): StoryStep => {
+      return { atMs, kind: "watch", text: `${open.caller}: ${watchText(open)} → ${result}`, watch };
+    };
+    if (event.type === "watchEnd") {
+      if (established.has(watch) && event.reason !== endOfProgram) broken.set(open.caller, step(event.reason));
+    } else if (event.canceled) {
+      established.delete(watch);
+      if (event.compactRevision > 0) compacted.push(step(`canceled: compacted at revision ${event.compactRevision}`));
+    } else established.add(watch);
+  }
+  return { compacted, broken: [...broken.values()] };
+}
+
+/** The last expiry of a lease that a client could observe, with the previous and the next write of its first key. */
+function expirySteps({ history }: RunResult, pairs: readonly OperationPair[], endedMs: number): StoryStep[] {
+  const { entries } = new CheckContext(history, defaultCheckOptions, runBudget).log;
+  const replies = history.filter((event) => event.type === "watchReply" || event.type === "return");
+  const seen = replies.flatMap((event) => ("revision" in event && event.atMs <= endedMs ? [event] : []));
+  const newest = seen.reduce((revision, event) => Math.max(revision, event.revision), 0);
+  const expiry = entries.slice(0, newest + 1).findLast((entry) => entry !== undefined && entry.op === undefined);
+  const [change, ...others] = expiry?.changes ?? [];
+  const first = seen.find(({ revision }) => revision >= (expiry?.revision ?? 0));
+  if (expiry === undefined || change === undefined || first === undefined) return [];
+  const next = entries.slice(expiry.revision + 1).find((entry) => entry?.changes.some(({ key }) => key === change.key));
+  const ids = [entries[change.before?.modRevision ?? 0]?.op?.id, next?.op?.id];
+  const writes = pairs.filter(({ call }) => ids.includes(call.id));
+  // The history has no time for an expiry. It is shown before the first call or event that observed it.
+  const atMs = pairs.find(({ returned }) => returned === first)?.call.atMs ?? first.atMs;
+  const keys = `${quoteBytes(change.key)}${others.length === 0 ? "" : ` and ${others.length} more`}`;
+  const text = `lease ${expiry.endedLease} has expired, which deleted ${keys} · revision ${expiry.revision}`;
+  return [{ atMs, kind: "lease", text }, ...writes.map(callStep)];
+}
+
+function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {
+  const first = new Map<unknown, Item>();
+  for (const item of items) if (!first.has(keyOf(item))) first.set(keyOf(item), item);
+  return [...first.values()];
+}

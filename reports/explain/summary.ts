@@ -1,0 +1,72 @@
+/*
+ * Figures of a history: outcomes and latencies by kind of operation, and the longest time without an acknowledged
+ * write.
+ */
+import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
+import { type OperationPair, pairOperations } from "./timeline.ts";
+
+export interface OperationFigures {
+  readonly op: Operation["op"];
+  readonly ok: number;
+  readonly failed: number;
+  readonly unknown: number;
+  /** Latencies of accepted operations. Undefined if there were none. */
+  readonly p50Ms: number | undefined;
+  readonly p99Ms: number | undefined;
+  readonly maxMs: number | undefined;
+}
+
+/** One row for each kind of operation, in order of names. An operation without an answer counts as unknown. */
+export function figuresOf(pairs: readonly OperationPair[]): OperationFigures[] {
+  const kinds = [...new Set(pairs.map(({ call }) => call.operation.op))].sort((a, b) => (a < b ? -1 : 1));
+  return kinds.map((op) => {
+    const mine = pairs.filter(({ call }) => call.operation.op === op);
+    const durations: number[] = [];
+    const counts = { ok: 0, failed: 0, unknown: 0 };
+    for (const { call, returned } of mine) {
+      counts[returned?.outcome ?? "unknown"] += 1;
+      if (returned?.outcome === "ok") durations.push(returned.atMs - call.atMs);
+    }
+    durations.sort((a, b) => a - b);
+    const at = (share: number) => durations[Math.min(durations.length - 1, Math.floor(durations.length * share))];
+    return { op, ...counts, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: durations.at(-1) };
+  });
+}
+
+/** True if an accepted answer may acknowledge a write. */
+const writes = (operation: Operation): boolean =>
+  operation.op === "put" || operation.op === "deleteRange" || (operation.op === "txn" && hasWrite(operation));
+const hasWrite = (operation: Extract<Operation, { op: "txn" }>): boolean =>
+  [...operation.success, ...operation.failure].some(writes);
+
+export interface Gap {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/**
+ * The longest time without an acknowledged write, from the first attempt to the last. An outage at the start or at the
+ * end of the run counts. Undefined if no client tried to write. Pauses of the workload count too, because a history does
+ * not show whether a client wanted to write.
+ */
+export function longestWriteGap(history: readonly HistoryEvent[]): Gap | undefined {
+  const acknowledgedMs: number[] = [];
+  let firstMs = Number.POSITIVE_INFINITY;
+  let lastMs = 0;
+  const endMs = history.reduce((latest, event) => (event.type === "meta" ? latest : Math.max(latest, event.atMs)), 0);
+  for (const { call, returned } of pairOperations(history)) {
+    if (!writes(call.operation)) continue;
+    firstMs = Math.min(firstMs, call.atMs);
+    lastMs = Math.max(lastMs, returned?.atMs ?? endMs);
+    if (returned?.outcome === "ok") acknowledgedMs.push(returned.atMs);
+  }
+  if (firstMs === Number.POSITIVE_INFINITY) return undefined;
+  acknowledgedMs.sort((a, b) => a - b);
+  let longest: Gap = { fromMs: firstMs, toMs: firstMs };
+  let fromMs = firstMs;
+  for (const toMs of [...acknowledgedMs, lastMs]) {
+    if (toMs - fromMs > longest.toMs - longest.fromMs) longest = { fromMs, toMs };
+    fromMs = toMs;
+  }
+  return longest;
+}

@@ -1,0 +1,227 @@
+/*
+ * Converts a history to the timeline that the page of a run draws. Its rows are arrays, not objects, because a large
+ * run has a hundred thousand of them. `page/data.ts` gives their columns names again.
+ */
+import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import type { CallEvent, HistoryEvent, ReturnEvent, WatchOpenEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import { operationText, returnText, watchText } from "./describe.ts";
+import { quoteBytes } from "../html.ts";
+import { type MemberLane, memberLanes } from "./members.ts";
+
+/** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */
+export type OutcomeNumber = 0 | 1 | 2 | 3;
+
+export type OperationRow = readonly [
+  id: number,
+  fromMs: number,
+  toMs: number,
+  outcome: OutcomeNumber,
+  client: number,
+  member: string,
+  request: string,
+  answer: string,
+  isEvidence: 0 | 1,
+];
+export type WatchRow = readonly [
+  id: number,
+  fromMs: number,
+  toMs: number,
+  client: number,
+  member: string,
+  request: string,
+  end: string,
+  isEvidence: 0 | 1,
+  replies: readonly ReplyMark[],
+];
+/** Kinds: 0 events, 1 progress notification, 2 created, 3 canceled. */
+export type ReplyMark = readonly [atMs: number, kind: 0 | 1 | 2 | 3, text: string];
+
+export interface ClientLane {
+  readonly label: string;
+  /** In order of time; they do not overlap. */
+  readonly operations: readonly OperationRow[];
+}
+export interface WatchLane {
+  readonly label: string;
+  readonly watches: readonly WatchRow[];
+}
+export interface Timeline {
+  readonly endMs: number;
+  readonly members: readonly MemberLane[];
+  readonly faults: readonly {
+    readonly atMs: number;
+    readonly fault: string;
+    readonly members: readonly string[];
+    readonly result: string;
+    readonly detail: string;
+  }[];
+  readonly phases: readonly { readonly atMs: number; readonly phase: string }[];
+  readonly clients: readonly ClientLane[];
+  readonly watches: readonly WatchLane[];
+  /** Accepted operations that were left out because the page cannot hold more. */
+  readonly omitted: number;
+}
+
+/** Of more operations, accepted ones that are not evidence are left out, evenly over the run. */
+export const operationsShownMax = 150_000;
+
+export interface OperationPair {
+  readonly call: CallEvent;
+  readonly returned: ReturnEvent | undefined;
+}
+
+/** All calls in the order of the history, each with its return. */
+export function pairOperations(history: readonly HistoryEvent[]): OperationPair[] {
+  const returns = new Map<number, ReturnEvent>();
+  for (const event of history) if (event.type === "return") returns.set(event.id, event);
+  return history
+    .filter((event): event is CallEvent => event.type === "call")
+    .map((call) => ({ call, returned: returns.get(call.id) }));
+}
+
+export function timelineOf(history: readonly HistoryEvent[], checks: readonly CheckResult[]): Timeline {
+  const endMs = Math.max(1, lastMs(history));
+  const pairs = pairOperations(history);
+  const evidence = {
+    calls: new Set(checks.flatMap((check) => check.violations.flatMap(({ calls }) => calls))),
+    watches: new Set(checks.flatMap((check) => check.violations.flatMap(({ watches }) => watches))),
+  };
+  const every = Math.ceil(pairs.length / operationsShownMax);
+  const shown =
+    every === 1
+      ? pairs
+      : pairs.filter(
+          ({ call, returned }, position) =>
+            position % every === 0 || evidence.calls.has(call.id) || returned?.outcome !== "ok",
+        );
+  return {
+    endMs,
+    members: memberLanes(history, endMs),
+    faults: history.filter((event) => event.type === "fault"),
+    phases: history.filter((event) => event.type === "phase").map(({ atMs, phase }) => ({ atMs, phase })),
+    clients: clientLanes(shown, endMs, evidence.calls),
+    watches: watchLanes(history, endMs, evidence.watches),
+    omitted: pairs.length - shown.length,
+  };
+}
+
+function lastMs(history: readonly HistoryEvent[]): number {
+  let last = 0;
+  for (const event of history) if (event.type !== "meta" && event.atMs > last) last = event.atMs;
+  return last;
+}
+
+const outcomeNumbers = { ok: 0, failed: 1, unknown: 2 } as const;
+
+/**
+ * One lane for each client. After an unknown outcome a client continues under a new number, because its old operation
+ * may still take effect. The new number continues the old lane, so that a long run does not get ever more lanes.
+ */
+function clientLanes(pairs: readonly OperationPair[], endMs: number, evidence: ReadonlySet<number>): ClientLane[] {
+  const lanes: {
+    caller: string | undefined;
+    clients: number[];
+    operations: OperationRow[];
+    retiredAtMs: number | undefined;
+  }[] = [];
+  const laneOfClient = new Map<number, (typeof lanes)[number]>();
+  for (const { call, returned } of pairs) {
+    let lane = laneOfClient.get(call.client);
+    if (lane === undefined) {
+      lane = lanes.find(
+        ({ caller, retiredAtMs }) => caller === call.caller && retiredAtMs !== undefined && retiredAtMs <= call.atMs,
+      );
+      if (lane === undefined) {
+        lane = { caller: call.caller, clients: [], operations: [], retiredAtMs: undefined };
+        lanes.push(lane);
+      }
+      lane.clients.push(call.client);
+      lane.retiredAtMs = undefined;
+      laneOfClient.set(call.client, lane);
+    }
+    const toMs = returned?.atMs ?? endMs;
+    const outcome = returned === undefined ? 3 : outcomeNumbers[returned.outcome];
+    lane.operations.push([
+      call.id,
+      call.atMs,
+      toMs,
+      outcome,
+      call.client,
+      call.member,
+      operationText(call.operation),
+      returnText(returned),
+      evidence.has(call.id) ? 1 : 0,
+    ]);
+    if (outcome === 2) lane.retiredAtMs = toMs;
+  }
+  // The lanes of one client of a program stand together.
+  const callers = [...new Set(lanes.map(({ caller }) => caller))];
+  lanes.sort((a, b) => callers.indexOf(a.caller) - callers.indexOf(b.caller));
+  return lanes.map(({ caller, clients, operations }) => ({
+    label: caller ?? rangeLabel("client", clients),
+    operations,
+  }));
+}
+
+function watchLanes(history: readonly HistoryEvent[], endMs: number, evidence: ReadonlySet<number>): WatchLane[] {
+  const opens: WatchOpenEvent[] = [];
+  const replies = new Map<number, WatchReplyEvent[]>();
+  const ends = new Map<number, { readonly atMs: number; readonly reason: string }>();
+  for (const event of history) {
+    if (event.type === "watchOpen") {
+      opens.push(event);
+      replies.set(event.watch, []);
+    } else if (event.type === "watchReply") replies.get(event.watch)?.push(event);
+    else if (event.type === "watchEnd") ends.set(event.watch, event);
+  }
+  const lanes: { caller: string | undefined; clients: number[]; watches: WatchRow[] }[] = [];
+  const laneOfWatch = new Map<number, (typeof lanes)[number]>();
+  for (const open of opens) {
+    let lane = open.resumes === undefined ? undefined : laneOfWatch.get(open.resumes);
+    if (open.caller !== undefined) {
+      lane = lanes.find(({ caller, watches }) => caller === open.caller && (watches.at(-1)?.[2] ?? 0) <= open.atMs);
+    }
+    if (lane === undefined) {
+      lane = { caller: open.caller, clients: [], watches: [] };
+      lanes.push(lane);
+    }
+    if (!lane.clients.includes(open.client)) lane.clients.push(open.client);
+    laneOfWatch.set(open.watch, lane);
+    const end = ends.get(open.watch);
+    lane.watches.push([
+      open.watch,
+      open.atMs,
+      end?.atMs ?? endMs,
+      open.client,
+      open.member,
+      watchText(open),
+      end === undefined ? "open until the run ended" : `ended: ${end.reason}`,
+      evidence.has(open.watch) ? 1 : 0,
+      (replies.get(open.watch) ?? []).map(markOf),
+    ]);
+  }
+  return lanes.map(({ caller, clients, watches }) => ({ label: caller ?? rangeLabel("watch", clients), watches }));
+}
+
+function markOf(reply: WatchReplyEvent): ReplyMark {
+  if (reply.canceled) {
+    const why = reply.compactRevision > 0 ? `, compacted at ${reply.compactRevision}` : "";
+    return [reply.atMs, 3, `canceled at revision ${reply.revision}${why}`];
+  }
+  if (reply.created) return [reply.atMs, 2, `created at revision ${reply.revision}`];
+  if (reply.events.length === 0) return [reply.atMs, 1, `progress: up to revision ${reply.revision}`];
+  const shown = reply.events
+    .slice(0, 4)
+    .map(({ type, kv }) =>
+      type === "put"
+        ? `put ${quoteBytes(kv.key, 32)} = ${quoteBytes(kv.value, 32)} @${kv.modRevision}`
+        : `delete ${quoteBytes(kv.key, 32)} @${kv.modRevision}`,
+    );
+  const more = reply.events.length - shown.length;
+  return [reply.atMs, 0, `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`];
+}
+
+function rangeLabel(word: string, numbers: readonly number[]): string {
+  if (numbers.length <= 2) return `${word} ${numbers.join(", ")}`;
+  return `${word} ${numbers[0]}, ${numbers[1]}, … ${numbers.at(-1)}`;
+}

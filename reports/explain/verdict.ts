@@ -1,0 +1,141 @@
+/*
+ * The result of a run as lines for a terminal, as a JSON object and as an exit code, and the command that repeats it.
+ */
+import { type CheckResult, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { exitCodes } from "../exit-code.ts";
+import { countText, durationText } from "../html.ts";
+
+/** Only "holds" passes; "unknown" fails. */
+export const exitCodeOfVerdict = (verdict: VerdictWord): number =>
+  verdict === "holds" ? exitCodes.passed : exitCodes.failed;
+
+/** The exit code for several runs. A drill that the machine was too slow for is no result about the members. */
+export function exitCodeOfRuns(runs: readonly Pick<RunResult, "verdict" | "tooBusy">[]): number {
+  const verdict = worstVerdict(runs.map((run) => run.verdict));
+  const isDecided = runs.every((run) => run.verdict !== "unknown" || run.tooBusy === undefined);
+  return verdict === "unknown" && !isDecided ? exitCodes.broken : exitCodeOfVerdict(verdict);
+}
+
+/** The command that repeats this run. */
+export function repeatLine(
+  run: Pick<RunResult, "scenario" | "seed" | "world" | "target" | "network" | "repeat">,
+): string {
+  if (run.repeat !== undefined) return run.repeat;
+  if (run.world === "sim") return `faultline sim ${run.scenario} --seed ${run.seed}`;
+  const network = run.network === undefined ? "" : ` --network ${run.network}`;
+  return `faultline drill ${run.scenario} --target ${shellWord(run.target)} --seed ${run.seed}${network}`;
+}
+
+/** Quotes a path for a shell if necessary. */
+export const shellWord = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+
+/** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
+export function findingOf({
+  verdict,
+  world,
+  target,
+}: Pick<RunResult, "verdict" | "world" | "target">): string | undefined {
+  if (verdict !== "violated" || world !== "real" || /^faultline(?:-tls)?$/.test(target)) return undefined;
+  if (target.startsWith("nodes:")) return "this is how your cluster behaves under these faults";
+  return `this is how ${target} itself behaves under these faults; no Faultline member took part`;
+}
+
+export interface FaultRow {
+  readonly atMs: number;
+  readonly fault: string;
+  readonly member: string;
+  readonly result: "done" | "skipped";
+  readonly detail: string;
+}
+
+/** The faults of a history, for the JSON object and the fault table. */
+export function faultRows(history: readonly HistoryEvent[]): FaultRow[] {
+  return history
+    .filter((event): event is FaultEvent => event.type === "fault")
+    .map(({ atMs, fault, members, result, detail }) => ({ atMs, fault, member: members.join(","), result, detail }));
+}
+
+/** Violated checks first, then unknown ones, then those that hold; each group in the order the checks ran. */
+export function worstFirst(checks: readonly CheckResult[]): CheckResult[] {
+  return (["violated", "unknown", "holds"] as const).flatMap((word) =>
+    checks.filter(({ verdict }) => verdict === word),
+  );
+}
+
+/**
+ * The JSON object that `--json` prints for a run. Only a drill has `target`, `network`, `faults` and `unavailableMs`;
+ * only a simulated run has `digest`, `events` and `simulatedMs`.
+ *
+ * @param runDirectory undefined if the run was not kept
+ */
+export function jsonOfRun(
+  run: Omit<RunResult, "plan">,
+  runDirectory: string | undefined,
+): { readonly [field: string]: unknown } {
+  return {
+    scenario: run.scenario,
+    seed: run.seed,
+    ...(run.scope === undefined ? {} : { scope: run.scope }),
+    ...(run.varied === undefined ? {} : { varied: run.varied }),
+    ...(run.limit === undefined ? {} : { limit: run.limit }),
+    ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
+    ...(run.known === undefined ? {} : { known: run.known }),
+    ...(run.digest === undefined ? {} : { digest: run.digest }),
+    ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
+    verdict: run.verdict,
+    checks: run.checks.map(({ name, verdict, detail, meant }) => {
+      return { name, verdict, detail, ...(meant === undefined ? {} : { meant }) };
+    }),
+    ...(run.world === "real" ? { faults: faultRows(run.history), unavailableMs: run.unavailableMs ?? null } : {}),
+    ...(run.events === undefined ? {} : { events: run.events }),
+    ...(run.simulatedMs === undefined ? {} : { simulatedMs: run.simulatedMs }),
+    wallMs: run.wallMs,
+    operations: run.operations,
+    run: runDirectory ?? null,
+  };
+}
+
+/** A run in a few lines: verdict, failed checks with their first violations, and the command that repeats it. */
+export function linesOfRun(run: Omit<RunResult, "plan">, runDirectory: string | undefined): string[] {
+  const skipped = faultRows(run.history).filter(({ result }) => result === "skipped");
+  const size = run.scope === undefined ? `operations, ${run.checks.length} checks` : "steps";
+  const lines = [
+    `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${
+      run.unavailableMs === undefined
+        ? ""
+        : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`
+    }`,
+  ];
+  for (const check of worstFirst(run.checks).filter(({ verdict }) => verdict !== "holds")) {
+    if (run.scope === undefined) lines.push(`  ${check.verdict} ${check.name}: ${check.detail}`);
+    for (const violation of check.violations.slice(0, 3)) lines.push(`    ${violation.rule}: ${violation.text}`);
+    if (check.violations.length > 3) lines.push(`    … and ${check.violations.length - 3} more`);
+  }
+  for (const { name, meant, detail } of run.checks)
+    if (meant !== undefined) lines.push(`  expected ${name}: ${detail}`);
+  if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);
+  if (run.lossUndone) lines.push("  undone   a member got its lost state back, because no answer revealed the loss");
+  if (run.known !== undefined) lines.push(`  known    ${run.known}`);
+  const finding = findingOf(run);
+  if (finding !== undefined) lines.push(`  finding  ${finding}`);
+  for (const [reason, rows] of groupBy(skipped, ({ fault, detail }) => `${fault}: ${detail}`)) {
+    lines.push(`  skipped ${reason}${rows.length > 1 ? ` (${rows.length} times)` : ""}`);
+  }
+  if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);
+  if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
+  return lines;
+}
+
+function groupBy<Row>(rows: readonly Row[], nameOf: (row: Row) => string): [string, Row[]][] {
+  const groups: [string, Row[]][] = [];
+  for (const row of rows) {
+    const name = nameOf(row);
+    const group = groups.find(([known]) => known === name);
+    if (group === undefined) groups.push([name, [row]]);
+    else group[1].push(row);
+  }
+  return groups;
+}

@@ -1,0 +1,110 @@
+/*
+ * Files with the results of one shard of a campaign, and their merge. Each shard runs its own part of the seeds. A
+ * merge refuses shards of different code or settings: the total would describe a campaign that did not run.
+ */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { RunSummary } from "../../scenarios/run.ts";
+import type { CampaignRun } from "./campaign.ts";
+import { UsageError } from "../exit-code.ts";
+import { runNameOf } from "./run-directory.ts";
+import { readTextFile, replaceTextFile } from "./text-file.ts";
+import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
+import type { RunTotals } from "../explain/totals.ts";
+
+export interface ShardBlob {
+  readonly format: "faultline-shard";
+  /** 2 if the file has `unlisted`. */
+  readonly version: 1 | 2;
+  /** Name and version of the program. */
+  readonly tool: string;
+  /** Commit of the program; "unknown" outside a git checkout. */
+  readonly commit: string;
+  /** Scenarios, seeds and flags of the campaign as one text. It is only compared, never parsed. */
+  readonly config: string;
+  /** `index` is in 1..`count`, as in `--shard index/count`. */
+  readonly shard: { readonly index: number; readonly count: number };
+  readonly runs: readonly RunSummary[];
+  /** Passed runs that are not in `runs`. */
+  readonly unlisted?: readonly RunTotals[];
+  readonly coverage?: Coverage;
+}
+
+export interface MergedShards {
+  /** In order of scenario and seed. */
+  readonly runs: readonly CampaignRun[];
+  readonly unlisted: readonly RunTotals[];
+  readonly coverage: Coverage;
+  /** Numbers of the shards without a result, out of `count`. */
+  readonly missing: readonly number[];
+  readonly count: number;
+}
+
+export function writeBlob(path: string, blob: ShardBlob): void {
+  replaceTextFile(path, `${JSON.stringify(blob)}\n`);
+}
+
+/** @throws UsageError when the file is missing or is not the result of a shard */
+export function readBlob(path: string): ShardBlob {
+  let blob: Partial<ShardBlob> | null;
+  try {
+    blob = JSON.parse(readTextFile(path));
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    throw new UsageError(`${path}: ${(error as Error).message}; give files that faultline sim --shard wrote`);
+  }
+  if (blob?.format !== "faultline-shard" || !Array.isArray(blob.runs) || blob.shard === undefined) {
+    throw new UsageError(`${path} is not the result of a shard; give files that faultline sim --shard wrote`);
+  }
+  if (blob.version !== 1 && blob.version !== 2)
+    throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 and 2`);
+  return blob as ShardBlob;
+}
+
+/** @throws UsageError when shards occur twice or belong to different campaigns */
+export function mergeBlobs(blobs: readonly { readonly path: string; readonly blob: ShardBlob }[]): MergedShards {
+  const [first, ...others] = blobs;
+  if (first === undefined) throw new UsageError("nothing to merge; give the files of all shards");
+  for (const { path, blob } of others) {
+    for (const field of ["tool", "commit", "config"] as const) {
+      if (blob[field] !== first.blob[field]) {
+        throw new UsageError(
+          `${path} and ${first.path} differ in ${field} ("${blob[field]}" and "${first.blob[field]}"); only shards of one campaign can be merged`,
+        );
+      }
+    }
+    if (blob.shard.count !== first.blob.shard.count) {
+      throw new UsageError(
+        `${path} is one of ${blob.shard.count} shards, ${first.path} one of ${first.blob.shard.count}`,
+      );
+    }
+  }
+  const pathOfIndex = new Map<number, string>();
+  for (const { path, blob } of blobs) {
+    const known = pathOfIndex.get(blob.shard.index);
+    if (known !== undefined) throw new UsageError(`${path} and ${known} are both shard ${blob.shard.index}`);
+    pathOfIndex.set(blob.shard.index, path);
+  }
+  const { count } = first.blob.shard;
+  const missing = Array.from({ length: count }, (_, position) => position + 1).filter(
+    (index) => !pathOfIndex.has(index),
+  );
+  const all = blobs.flatMap(({ path, blob }) => blob.runs.map((summary) => runBeside(path, summary)));
+  // Every shard runs the known failures, but each counts once. A failed run takes precedence.
+  const unique = new Map<unknown, CampaignRun>();
+  for (const run of all) {
+    const key = run.summary.known ?? run;
+    if ((unique.get(key)?.summary.verdict ?? "holds") === "holds") unique.set(key, run);
+  }
+  const runs = [...unique.values()].sort(({ summary: a }, { summary: b }) =>
+    a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed,
+  );
+  const coverage = mergeCoverage(blobs.flatMap(({ blob }) => blob.coverage ?? []));
+  return { runs, coverage, unlisted: blobs.flatMap(({ blob }) => blob.unlisted ?? []), missing, count };
+}
+
+/** Finds the directory of a failed run beside the result file of its shard. */
+function runBeside(path: string, summary: RunSummary): CampaignRun {
+  const directory = join(dirname(path), runNameOf(summary));
+  return { summary, directory: summary.verdict !== "holds" && existsSync(directory) ? directory : undefined };
+}

@@ -1,0 +1,43 @@
+/*
+ * The vitest matcher `toHold`. It does not import vitest, so "faultline/check" also loads without it.
+ */
+import { type CheckResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { isRecord } from "../../../scenarios/shape.ts";
+import { checkHistory, isHistory, linesOfCheck } from "./check-history.ts";
+
+declare global {
+  // vitest's assertions extend this global interface.
+  namespace Chai {
+    interface Assertion {
+      /** Asserts that all checks hold. Needs `expect.extend({ toHold })`. */
+      toHold(): void;
+    }
+  }
+}
+
+/**
+ * After `expect.extend({ toHold })`, `expect(value).toHold()` asserts that all checks hold, and `.not.toHold()` that one
+ * is violated. The verdict "unknown" fails both.
+ *
+ * @param received a history, a list of events, the result of `checkHistory`, or one or more runs of `simulate`
+ */
+export function toHold(this: { readonly isNot: boolean }, received: unknown): { pass: boolean; message: () => string } {
+  const checks = checksOf(received);
+  const verdict = worstVerdict(checks.map((check) => check.verdict));
+  const expected = this.isNot ? "a violation" : "all checks to hold";
+  const evidence = checks.filter((check) => check.verdict !== "holds").flatMap(linesOfCheck);
+  return {
+    pass: verdict === "unknown" ? Boolean(this.isNot) : verdict === "holds",
+    message: () => [`expected ${expected}, but the verdict is "${verdict}"`, ...evidence].join("\n"),
+  };
+}
+
+const isChecked = (value: unknown): value is { readonly checks: readonly CheckResult[] } =>
+  isRecord(value) && Array.isArray(value["checks"]) && value["checks"].every(isRecord);
+
+function checksOf(received: unknown): readonly CheckResult[] {
+  const all = [received].flat();
+  if (all.every(isChecked)) return all.flatMap(({ checks }) => checks);
+  if (isHistory(received) || Array.isArray(received)) return checkHistory(received).checks;
+  throw new TypeError("toHold needs a history, a list of events, a verdict or simulated runs; await a promise first");
+}

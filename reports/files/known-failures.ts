@@ -1,0 +1,95 @@
+/*
+ * The directory of known failures (`--known`): one subdirectory for each failure, whose plan.json is its smallest plan.
+ *
+ * Shards only add files, found-HASH.json, which are named after their contents. So they can share the directory without
+ * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
+ */
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { UsageError } from "../exit-code.ts";
+import { isStepDirectory } from "./step-directory.ts";
+import { readTextFile, replaceTextFile, requireWritableDirectory } from "./text-file.ts";
+
+export interface SettledFailure {
+  /** `faultline replay` accepts it. */
+  readonly directory: string;
+  /** True if the failure was found after the last call of `settle`. */
+  readonly isNew: boolean;
+}
+
+export class KnownFailures {
+  readonly #path: string;
+
+  /** Creates the directory if necessary. @throws UsageError when it cannot be written, or contains runs */
+  constructor(path: string) {
+    this.#path = path;
+    requireWritableDirectory("--known", path);
+    // `settle` would replace the plan of a run by its shrunk.json.
+    const run = this.names().find(
+      (name) => existsSync(join(path, name, "history.jsonl")) || isStepDirectory(join(path, name)),
+    );
+    if (run !== undefined) {
+      throw new UsageError(
+        `--known ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
+      );
+    }
+  }
+
+  /** Names of the failures that have a plan, sorted. */
+  names(): string[] {
+    return readdirSync(this.#path, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory() && this.#filesOf(entry.name).length > 0)
+      .map(({ name }) => name)
+      .sort();
+  }
+
+  directoryOf(name: string): string {
+    return join(this.#path, name);
+  }
+
+  /** The file of the smallest plan that any shard has stored. @throws UsageError when it is damaged */
+  smallest(name: string): string {
+    const file = this.#filesOf(name)[0]?.file ?? join(this.directoryOf(name), "plan.json");
+    const reading = parseAnyPlan(readTextFile(file));
+    if (reading.ok) return file;
+    throw new UsageError(`${file}: ${reading.error}; or delete this file`);
+  }
+
+  /** Stores the plan, unless the failure already has one that is at least as small. */
+  offer(name: string, plan: AnyPlan): void {
+    mkdirSync(this.directoryOf(name), { recursive: true });
+    const text = serialisePlan(plan);
+    if (this.#filesOf(name).some(({ bytes }) => bytes <= Buffer.byteLength(text))) return;
+    const hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
+    replaceTextFile(join(this.directoryOf(name), `found-${hash}.json`), text);
+  }
+
+  /** Makes the smallest plan of each failure its plan.json, and deletes the others. */
+  settle(): SettledFailure[] {
+    return this.names().map((name) => {
+      const directory = this.directoryOf(name);
+      const kept = join(directory, "plan.json");
+      const files = this.#filesOf(name).map(({ file }) => file);
+      // `smallest` validates the plan, so a truncated file never replaces a complete one.
+      renameSync(this.smallest(name), kept);
+      for (const file of files) if (file !== kept) rmSync(file, { force: true });
+      return { directory, isNew: !files.includes(kept) };
+    });
+  }
+
+  /** Smallest first. `faultline shrink` writes shrunk.json. */
+  #filesOf(name: string): { readonly file: string; readonly bytes: number }[] {
+    return readdirSync(this.directoryOf(name))
+      .filter((file) => /^(?:plan|shrunk|found-[0-9a-f]+)\.json$/.test(file))
+      .sort()
+      .map((file) => join(this.directoryOf(name), file))
+      .map((file) => ({ file, bytes: statSync(file).size }))
+      .sort((a, b) => a.bytes - b.bytes);
+  }
+}
+
+export const lineOfFailure = ({ directory, isNew }: SettledFailure): string =>
+  `known    ${directory}${isNew ? " (new)" : ""}`;

@@ -1,0 +1,152 @@
+/*
+ * Reads and writes the directory of a run: plan.json, history.jsonl, verdict.json, report.html, junit.xml, and
+ * members/*.log of drills. A drill writes its history during the run, so that a crash of Faultline or of a check does
+ * not lose it. `faultline report` writes the page and the JUnit file again from the other files.
+ */
+import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { jsonTextsOf } from "../../scenarios/check/formats/format.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult, RunSummary } from "../../scenarios/run.ts";
+import { UsageError } from "../exit-code.ts";
+import { junitOf } from "../page/junit.ts";
+import { pageOf } from "../page/page.ts";
+import { readTextFile } from "./text-file.ts";
+
+/** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
+export const toolVersion = "faultline 0.1.0";
+
+export class RunDirectory {
+  readonly path: string;
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  /**
+   * Creates the directory and writes the plan. Deletes the results of an earlier run: if this one ends early, they would
+   * be taken for its own.
+   */
+  static create(path: string, plan: Plan): RunDirectory {
+    for (const name of ["members", "history.jsonl", "verdict.json", "report.html", "junit.xml"]) {
+      rmSync(join(path, name), { recursive: true, force: true });
+    }
+    mkdirSync(join(path, "members"), { recursive: true });
+    writeFileSync(join(path, "plan.json"), `${JSON.stringify(plan, undefined, 2)}\n`);
+    return new RunDirectory(path);
+  }
+
+  /** Path of the log of a member's process. */
+  memberLog(member: string): string {
+    return join(this.path, "members", `${fileNameOf(member)}.log`);
+  }
+
+  openHistory(): HistoryWriter {
+    return new HistoryWriter(join(this.path, "history.jsonl"));
+  }
+
+  /** Writes a complete history. The simulator holds it in memory until the run ends. */
+  writeHistory(history: readonly HistoryEvent[]): void {
+    const writer = this.openHistory();
+    for (const event of history) writer.append(event);
+    writer.close();
+  }
+
+  /** Writes verdict.json, report.html and junit.xml. */
+  writeVerdict(run: RunResult): void {
+    writeFileSync(join(this.path, "verdict.json"), `${JSON.stringify(summaryOf(run), undefined, 2)}\n`);
+    writeFileSync(join(this.path, "report.html"), pageOf(run));
+    writeFileSync(join(this.path, "junit.xml"), junitOf([summaryOf(run)]));
+  }
+}
+
+/** Appends events as JSON lines. Writes to the file after each 64 KiB and at `flush`. */
+export class HistoryWriter {
+  readonly #file: number;
+  #pending = "";
+  #open = true;
+
+  constructor(path: string) {
+    this.#file = openSync(path, "w");
+  }
+
+  append(event: HistoryEvent): void {
+    this.#pending += `${JSON.stringify(event)}\n`;
+    if (this.#pending.length >= 65_536) this.flush();
+  }
+
+  flush(): void {
+    if (this.#pending === "" || !this.#open) return;
+    writeSync(this.#file, this.#pending);
+    this.#pending = "";
+  }
+
+  close(): void {
+    if (!this.#open) return;
+    this.flush();
+    this.#open = false;
+    closeSync(this.#file);
+  }
+}
+
+/** The content of verdict.json: the result without plan and history, which have their own files. */
+export function summaryOf(run: RunResult<unknown>): RunSummary {
+  const { plan: _plan, history: _history, ...rest } = run;
+  return { ...rest, tool: toolVersion };
+}
+
+/** @throws UsageError when a file is missing or malformed */
+export function readRunDirectory(path: string): RunResult {
+  const { tool: _tool, ...summary } = readJson<RunSummary>(join(path, "verdict.json"));
+  if (typeof summary.scenario !== "string" || !Array.isArray(summary.checks)) {
+    throw new UsageError(`${join(path, "verdict.json")} is not the verdict of a run; give the directory of a run`);
+  }
+  return {
+    ...summary,
+    plan: readJson<Plan>(join(path, "plan.json")),
+    history: readHistoryFile(join(path, "history.jsonl")),
+  };
+}
+
+/** Ignores an incomplete last line, which a crash can leave. @throws UsageError for any other malformed line */
+function readHistoryFile(path: string): HistoryEvent[] {
+  const values = [...jsonTextsOf(readText(path))];
+  const history: HistoryEvent[] = [];
+  for (const [position, { line, text }] of values.entries()) {
+    try {
+      history.push(JSON.parse(text) as HistoryEvent);
+    } catch (error) {
+      if (position === values.length - 1) break;
+      throw new UsageError(`${path}:${line}: not a JSON line (${(error as Error).message})`);
+    }
+  }
+  return history;
+}
+
+export function readJson<Shape>(path: string): Shape {
+  try {
+    return JSON.parse(readText(path)) as Shape;
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    throw new UsageError(`${path}: not JSON (${(error as Error).message})`);
+  }
+}
+
+function readText(path: string): string {
+  if (!existsSync(path)) throw new UsageError(`${path} does not exist; give the directory of a run`);
+  return readTextFile(path);
+}
+
+/** The name of a member or run as a file name: characters other than letters, digits, dot and dash become a dash. */
+export const fileNameOf = (name: string): string =>
+  name.replace(/[^A-Za-z0-9.-]+/g, "-").replace(/^\.+/, "") || "unnamed";
+
+/** The name of the directory of a simulated run. */
+export const runNameOf = ({
+  scenario,
+  seed,
+  known,
+  varied,
+}: Pick<RunResult, "scenario" | "seed" | "known" | "varied">): string =>
+  fileNameOf(known === undefined ? `${scenario}-${seed}${varied ? "-varied" : ""}` : `known-${known}`);

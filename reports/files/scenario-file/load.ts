@@ -1,0 +1,97 @@
+/*
+ * Runs a compiled scenario file and generates its plans. Every error of the user's code becomes a usage error with its
+ * place in the source. The file runs again for each plan: otherwise a variable of the file would make a plan depend on
+ * the seeds that the same thread generated before.
+ */
+import { createRequire, SourceMap } from "node:module";
+import { resolve } from "node:path";
+import { compileFunction } from "node:vm";
+import { scenarioOfValue } from "../../../scenarios/authoring/define-scenario.ts";
+import * as authoring from "../../../scenarios/authoring/index.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import { UsageError } from "../../exit-code.ts";
+import { type CompiledScenario, compileScenario } from "./compile.ts";
+import { forbiddenGlobals } from "./forbidden-globals.ts";
+
+/** How a world generates the plan of a seed. */
+type Generate = (scenario: Scenario, seed: number) => Plan;
+
+export interface ScenarioFile {
+  readonly compiled: CompiledScenario;
+  readonly scenario: Scenario;
+}
+
+/**
+ * Loads the files of `--from`.
+ *
+ * @param others names of the other scenarios of the command; runs of equal names would overwrite each other
+ * @throws UsageError
+ */
+export async function loadScenarioFiles(
+  paths: readonly string[],
+  others: readonly string[],
+): Promise<readonly ScenarioFile[]> {
+  const files: ScenarioFile[] = [];
+  const names = new Set(others);
+  for (const path of paths) {
+    const compiled = await compileScenario(path);
+    const scenario = withPlace(compiled, "", () => evaluate(compiled));
+    if (names.has(scenario.name)) {
+      throw new UsageError(`${path}: another scenario of this command is named ${scenario.name}; rename one of them`);
+    }
+    names.add(scenario.name);
+    files.push({ compiled, scenario });
+  }
+  return files;
+}
+
+/** @throws UsageError when the scenario throws, or generates an invalid plan */
+export function planOfFile(compiled: CompiledScenario, seed: number, generate: Generate): Plan {
+  return withPlace(compiled, `seed ${seed}: `, () => {
+    const reading = checkPlan(generate(evaluate(compiled), seed));
+    if (!reading.ok) throw new Error(reading.error);
+    return reading.plan;
+  });
+}
+
+/** As {@link planOfFile}, but generates the plan twice. This detects other sources of randomness, such as node:crypto. */
+export function verifiedPlanOfFile(compiled: CompiledScenario, seed: number, generate: Generate): Plan {
+  const plan = planOfFile(compiled, seed, generate);
+  if (JSON.stringify(plan) === JSON.stringify(planOfFile(compiled, seed, generate))) return plan;
+  throw new UsageError(
+    `${compiled.path}: seed ${seed} gives two different plans; take random values only from the random stream that the scenario's functions receive`,
+  );
+}
+
+const scriptName = "compiled-scenario";
+
+function evaluate({ path, code }: CompiledScenario): Scenario {
+  const module: { exports: { default?: unknown } } = { exports: {} };
+  const require = (name: string): unknown => (name === "faultline" ? authoring : createRequire(resolve(path))(name));
+  const scope = { ...forbiddenGlobals, module, exports: module.exports, require };
+  compileFunction(code, Object.keys(scope), { filename: scriptName })(...Object.values(scope));
+  if (module.exports.default === undefined) {
+    throw new Error('the file has no default export; write: export default scenario({ name: "my-scenario" })');
+  }
+  return scenarioOfValue(module.exports.default);
+}
+
+function withPlace<Result>(compiled: CompiledScenario, prefix: string, body: () => Result): Result {
+  try {
+    return body();
+  } catch (cause) {
+    const { message, stack = "" } = cause instanceof Error ? cause : new Error(String(cause));
+    throw new UsageError(`${placeOf(compiled, stack)}: ${prefix}${message}`, { cause });
+  }
+}
+
+/** File, line and column of the innermost frame in the user's code; only the file if the stack has no such frame. */
+function placeOf({ path, sourceMap }: CompiledScenario, stack: string): string {
+  const frame = new RegExp(`${scriptName}:(\\d+):(\\d+)`).exec(stack);
+  if (frame === null) return path;
+  const entry = new SourceMap(JSON.parse(sourceMap)).findEntry(Number(frame[1]) - 1, Number(frame[2]) - 1);
+  if (!("originalSource" in entry)) return path;
+  return `${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+}

@@ -1,0 +1,36 @@
+/*
+ * Reads and writes the directory of a run of a small scope. It has explanation.json instead of a history.
+ */
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import type { RunSummary } from "../../scenarios/run.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import { junitOf } from "../page/junit.ts";
+import { readJson } from "./run-directory.ts";
+import { type StepExplanation, stepPageOf } from "../page/step-page.ts";
+
+/** Writes the plan, and deletes the results of an earlier run. */
+export function createStepDirectory(path: string, plan: StepPlan): void {
+  for (const name of ["cluster", "shrunk.json", "explanation.json", "verdict.json", "report.html", "junit.xml"]) {
+    rmSync(join(path, name), { recursive: true, force: true });
+  }
+  mkdirSync(path, { recursive: true });
+  writeFileSync(join(path, "plan.json"), serialisePlan(plan));
+}
+
+export function writeStepVerdict(path: string, run: RunSummary, explanation: StepExplanation): void {
+  writeFileSync(join(path, "verdict.json"), `${JSON.stringify(run, undefined, 2)}\n`);
+  writeFileSync(join(path, "explanation.json"), `${JSON.stringify(explanation, undefined, 2)}\n`);
+  writeFileSync(join(path, "report.html"), stepPageOf(run, explanation));
+  writeFileSync(join(path, "junit.xml"), junitOf([run]));
+}
+
+export const isStepDirectory = (path: string): boolean => existsSync(join(path, "explanation.json"));
+
+/** Writes the page and the JUnit file again. @throws UsageError when a file is missing or is not JSON */
+export function rewriteStepReport(path: string): RunSummary {
+  const run = readJson<RunSummary>(join(path, "verdict.json"));
+  writeStepVerdict(path, run, readJson<StepExplanation>(join(path, "explanation.json")));
+  return run;
+}

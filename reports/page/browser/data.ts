@@ -1,0 +1,87 @@
+/*
+ * The data of the page: unpacks the timeline that the page carries and gives the columns of its rows names. All other
+ * modules read these objects.
+ */
+import type { MemberLane } from "../../explain/members.ts";
+import type { OperationRow, OutcomeNumber, ReplyMark, Timeline, WatchRow } from "../../explain/timeline.ts";
+
+export interface Operation {
+  readonly id: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly outcome: OutcomeNumber;
+  readonly client: number;
+  readonly member: string;
+  readonly request: string;
+  readonly answer: string;
+  readonly isEvidence: boolean;
+}
+export interface Reply {
+  readonly atMs: number;
+  readonly kind: ReplyMark[1];
+  readonly text: string;
+}
+export interface Watch {
+  readonly id: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly client: number;
+  readonly member: string;
+  readonly request: string;
+  readonly end: string;
+  readonly isEvidence: boolean;
+  readonly replies: readonly Reply[];
+}
+export interface ClientRow {
+  readonly label: string;
+  /** In order of time; they do not overlap. */
+  readonly operations: readonly Operation[];
+}
+export interface WatchRows {
+  readonly label: string;
+  /** In order of time; they do not overlap. */
+  readonly watches: readonly Watch[];
+}
+export type Fault = Timeline["faults"][number];
+export interface PageData {
+  readonly endMs: number;
+  readonly phases: Timeline["phases"];
+  readonly faults: readonly Fault[];
+  readonly members: readonly MemberLane[];
+  readonly clients: readonly ClientRow[];
+  readonly watches: readonly WatchRows[];
+}
+
+/** @param packed the timeline as JSON, compressed with gzip, in base64 */
+export async function unpackData(packed: string): Promise<PageData> {
+  const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0));
+  const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+  const timeline = (await new Response(stream).json()) as Timeline;
+  const { endMs, phases, faults, members } = timeline;
+  const clients = timeline.clients.map(({ label, operations }) => ({ label, operations: operations.map(operationOf) }));
+  const watches = timeline.watches.map((lane) => ({ label: lane.label, watches: lane.watches.map(watchOf) }));
+  return { endMs, phases, faults, members, clients, watches };
+}
+
+function operationOf(row: OperationRow): Operation {
+  const [id, fromMs, toMs, outcome, client, member, request, answer, isEvidence] = row;
+  return { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence: isEvidence === 1 };
+}
+
+function watchOf(row: WatchRow): Watch {
+  const [id, fromMs, toMs, client, member, request, end, isEvidence, marks] = row;
+  const replies = marks.map(([atMs, kind, text]) => ({ atMs, kind, text }));
+  return { id, fromMs, toMs, client, member, request, end, isEvidence: isEvidence === 1, replies };
+}
+
+/** Index of the first item for which `isReached` is true. It must be false before that item and true after it. */
+export function firstIndex<Item>(items: readonly Item[], isReached: (item: Item) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isReached(items[middle] as Item)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,0 +1,50 @@
+/*
+ * The rows of the timeline from top to bottom: phases, faults, members, clients, watches.
+ */
+import type { MemberLane } from "../../explain/members.ts";
+import type { ClientRow, WatchRows } from "./data.ts";
+import type { View } from "./view.ts";
+
+export type Row = { readonly label: string; readonly top: number; readonly height: number } & RowContent;
+export type RowContent =
+  | { readonly kind: "title" | "phases" | "faults" }
+  | { readonly kind: "member"; readonly lane: MemberLane }
+  | { readonly kind: "client"; readonly lane: ClientRow }
+  | { readonly kind: "watch"; readonly lane: WatchRows };
+
+export interface Layout {
+  readonly rows: readonly Row[];
+  readonly height: number;
+}
+
+const titleHeight = 20;
+
+export function layoutOf({ data, onlyEvidence }: View): Layout {
+  const rows: Row[] = [];
+  let top = 6;
+  const add = (label: string, height: number, content: RowContent): void => {
+    rows.push({ label, top, height, ...content });
+    top += height;
+  };
+  const addTitle = (label: string): void => {
+    top += 8;
+    add(label, titleHeight, { kind: "title" });
+  };
+  if (data.phases.length > 0) add("phases", 22, { kind: "phases" });
+  add("faults", 26, { kind: "faults" });
+  addTitle("Members");
+  for (const lane of data.members) add(lane.name, 24, { kind: "member", lane });
+
+  const isShown = (items: readonly { readonly isEvidence: boolean }[]): boolean =>
+    !onlyEvidence || items.some(({ isEvidence }) => isEvidence);
+  const clients = data.clients.filter(({ operations }) => isShown(operations));
+  if (clients.length > 0) addTitle("Clients");
+  const clientHeight = clients.length > 120 ? 9 : clients.length > 40 ? 13 : 20;
+  for (const lane of clients) add(lane.label, clientHeight, { kind: "client", lane });
+
+  const watches = data.watches.filter((lane) => isShown(lane.watches));
+  if (watches.length > 0) addTitle("Watches");
+  const watchHeight = watches.length > 60 ? 12 : 20;
+  for (const lane of watches) add(lane.label, watchHeight, { kind: "watch", lane });
+  return { rows, height: top + 8 };
+}
