@@ -16,13 +16,13 @@ export type { Program, SimulatedRun, SimulateOptions };
 async function load(): Promise<typeof simulate> {
   const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
     import("./sim/program/simulate.ts"),
-    import("./chaos/program/services.ts"),
+    import("./chaos/drill/program/services.ts"),
     import("./chaos/member/version.ts"),
   ]);
   const environment: Environment = {
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
-    realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
+    realWorld: async (settings) => (await import("./chaos/drill/program/real-world.ts")).realWorld(settings),
     explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
   };
   return (options, program) => simulateIn(environment, options, program);

@@ -11,10 +11,10 @@ import {
   refusedStatus,
   type Status,
   type Transport,
-} from "../../scenarios/program/transport.ts";
-import type { CallTarget, LocalService } from "../member/calls/call-router.ts";
-import { electionService } from "../member/services/election.ts";
-import { lockService } from "../member/services/lock.ts";
+} from "../../../scenarios/program/transport.ts";
+import type { CallTarget, LocalService } from "../../member/calls/call-router.ts";
+import { electionService } from "../../member/services/election.ts";
+import { lockService } from "../../member/services/lock.ts";
 
 const nothing = (): void => {};
 const goneReason = "the call of the service ended";

@@ -2,15 +2,15 @@
  * The transport of a program under test to real members.
  */
 import type { ServiceError } from "@grpc/grpc-js";
-import { assert } from "../../core/index.ts";
+import { assert } from "../../../core/index.ts";
 import {
   droppedStatus,
   okStatus,
   refusedStatus,
   type Status,
   type Transport,
-} from "../../scenarios/program/transport.ts";
-import { type EtcdClient, failureOf } from "../client/client.ts";
+} from "../../../scenarios/program/transport.ts";
+import { type EtcdClient, failureOf } from "../../client/client.ts";
 
 /** @param clients one for each member */
 export function grpcTransport(clients: readonly EtcdClient[]): Transport {
