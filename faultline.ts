@@ -1,10 +1,10 @@
 #!/usr/bin/env node
-import { exitCodes, runProgram } from "./reports/exit-code.ts";
 /*
  * The program `faultline`: finds the command and runs it. Each command is loaded only when it is used, so that
  * `faultline etcd` does not load the simulator.
  */
 import { loadBundled } from "./reports/cli/bundles.ts";
+import { exitCodes, runProgram } from "./reports/exit-code.ts";
 
 interface CommandGroup {
   readonly title: string;

@@ -8,7 +8,16 @@ export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { Credential } from "./auth/identity.ts";
 export { bytesOfId } from "./bytes/byte-io.ts";
 export { ByteSlab } from "./bytes/byte-slab.ts";
-export { bytesOfText, compareBytes, emptyBytes, equalBytes, textOfBytes, utf8Decode, utf8Encode } from "./bytes/bytes.ts";
+export {
+  bytesOfText,
+  compareBytes,
+  emptyBytes,
+  equalBytes,
+  textOfBytes,
+  utf8Decode,
+  utf8Encode,
+} from "./bytes/bytes.ts";
+export { crc32c } from "./bytes/crc32c.ts";
 export {
   checkMemberConfig,
   defaultMemberConfig,
@@ -18,7 +27,6 @@ export {
 export { type MemberCounts, ttlPowerMax } from "./counts.ts";
 export { type CoveragePoint, coveragePoints } from "./coverage/points.ts";
 export { reached } from "./coverage/reached.ts";
-export { crc32c } from "./bytes/crc32c.ts";
 export { type Refusal, type RefusalName, refusals, rpcCodeNumbers } from "./errors.ts";
 export * from "./ids.ts";
 export type { Input } from "./input.ts";

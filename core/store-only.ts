@@ -8,9 +8,6 @@ export { refusalOfCall, refusalOfKeepAlive, refusalOfShownKeys, refusalOfWatch }
 export type { AuthChange } from "./auth/change.ts";
 export { anonymous, type Identity, memberItself } from "./auth/identity.ts";
 export { revokeRetryMs } from "./lease/lessor.ts";
-export { SnapshotInbox, SnapshotOutbox } from "./storage/snapshot.ts";
-export { WatchHub } from "./watch/hub.ts";
-export type { WatchReplyBody } from "./watch/replies.ts";
 export { Applier } from "./server/applier.ts";
 export { Outbox } from "./server/outbox.ts";
 export { AuthRequestHandler } from "./server/requests/auth-request-handler.ts";
@@ -19,3 +16,6 @@ export { LeaseQueries } from "./server/requests/lease-queries.ts";
 export { LongReads } from "./server/requests/long-reads.ts";
 export { Quota } from "./server/requests/quota.ts";
 export { refusalOfRequest } from "./server/requests/validate.ts";
+export { SnapshotInbox, SnapshotOutbox } from "./storage/snapshot.ts";
+export { WatchHub } from "./watch/hub.ts";
+export type { WatchReplyBody } from "./watch/replies.ts";

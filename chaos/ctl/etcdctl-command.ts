@@ -1,9 +1,9 @@
 #!/usr/bin/env node
-import { runProgram } from "../../reports/exit-code.ts";
 /*
  * The program `faultline-etcdctl`: the same as `faultline etcdctl`.
  */
 import { loadBundled } from "../../reports/cli/bundles.ts";
+import { runProgram } from "../../reports/exit-code.ts";
 import { runWithDescriptors } from "../member/ports/file-descriptors.ts";
 
 await runProgram((argv) =>

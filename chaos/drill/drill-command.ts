@@ -5,12 +5,12 @@
 import { existsSync } from "node:fs";
 import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
-import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
-import { worstVerdict } from "../../scenarios/check/verdict.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
+import { worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";

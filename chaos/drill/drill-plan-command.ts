@@ -2,18 +2,18 @@
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 import { join } from "node:path";
-import { writeCampaign } from "../../reports/files/campaign.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { fileNameOf, RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
 import { shellWord } from "../../reports/explain/verdict.ts";
-import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { writeCampaign } from "../../reports/files/campaign.ts";
+import { fileNameOf, RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { seededRandom } from "../member/random.ts";
 import type { Machine } from "./cluster-options.ts";

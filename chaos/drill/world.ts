@@ -5,8 +5,8 @@
 import type { Random } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";

@@ -4,8 +4,8 @@
  */
 import { join, resolve } from "node:path";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun, shellWord } from "../../reports/explain/verdict.ts";
+import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";

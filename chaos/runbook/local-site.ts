@@ -5,9 +5,9 @@
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type Random, unreachable } from "../../core/index.ts";
+import { keysFrom } from "../../scenarios/generate/workload/source.ts";
 import type { Launch, LocalAction } from "../../scenarios/runbooks/runbook.ts";
 import { type Machine, machinesOf, type Site } from "../../scenarios/runbooks/site.ts";
-import { keysFrom } from "../../scenarios/generate/workload/source.ts";
 import { quoted } from "../cluster/exit-guard.ts";
 import { linksBetween, type MemberEndpoints } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";

@@ -11,9 +11,9 @@
 import { assert, unreachable } from "../assert.ts";
 import { bytesOfCount, readCount } from "../bytes/byte-io.ts";
 import { compareBytes, emptyBytes, utf8Encode } from "../bytes/bytes.ts";
+import { crc32c } from "../bytes/crc32c.ts";
 import { authBounds, type MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
-import { crc32c } from "../bytes/crc32c.ts";
 import type { RefusalName } from "../errors.ts";
 import type { Backend, Bucket } from "../ports.ts";
 import type { AuthAnswer, KeyRange, Permission } from "../request.ts";

@@ -14,8 +14,8 @@
  */
 
 import { utf8Encode } from "../bytes/bytes.ts";
-import { reached } from "../coverage/reached.ts";
 import { crc32c } from "../bytes/crc32c.ts";
+import { reached } from "../coverage/reached.ts";
 import type { Backend } from "../ports.ts";
 import type { CompactionHash } from "./hash.ts";
 import { decodeKeyText } from "./key-value.ts";

@@ -9,10 +9,10 @@
 import { unreachable } from "../assert.ts";
 import type { ByteSlab } from "../bytes/byte-slab.ts";
 import { crc32cOfSlice } from "../bytes/crc32c.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import type { MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import type { RaftMessage } from "../raft/message.ts";
-import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { visitFields } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
 import {

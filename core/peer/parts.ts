@@ -4,6 +4,7 @@
  * too large.
  */
 import { utf8Decode } from "../bytes/bytes.ts";
+import type { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { type RefusalName, refusals } from "../errors.ts";
 import {
   indexOf,
@@ -25,7 +26,6 @@ import type {
   KnownMatch,
   Registration,
 } from "../raft/message.ts";
-import type { UntrustedReader } from "../bytes/untrusted-reader.ts";
 
 /** Terms and indexes grow by one, so no cluster reaches a higher value. */
 const placeMax = 2 ** 52;

@@ -8,9 +8,9 @@
  */
 import { assert } from "../assert.ts";
 import { ByteSlab } from "../bytes/byte-slab.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { indexOf, type LogIndex, type Term } from "../ids.ts";
 import type { Entry, EntryList } from "../raft/message.ts";
-import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { readEntry } from "./log-record.ts";
 
 /** A part of one segment. */

@@ -6,6 +6,7 @@ import { assert } from "../assert.ts";
 import { ByteWriter, writeId } from "../bytes/byte-io.ts";
 import type { ByteSlab } from "../bytes/byte-slab.ts";
 import { crc32c } from "../bytes/crc32c.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import {
   type ClusterId,
   clusterIdOf,
@@ -19,7 +20,6 @@ import {
 } from "../ids.ts";
 import { noRegistrations } from "../raft/hard-state.ts";
 import type { Entry, EntryKind, HardState, Registration } from "../raft/message.ts";
-import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { headerBytes, recordOverheadBytes, type Seal, sealRecord } from "./record.ts";
 
 /** The owner of a log. */

@@ -6,11 +6,11 @@
 
 import { unreachable } from "../assert.ts";
 import { emptyBytes } from "../bytes/bytes.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, noIndex, noTerm, type Term } from "../ids.ts";
 import { blankHardState } from "../raft/hard-state.ts";
 import type { EntryList, HardState } from "../raft/message.ts";
-import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { EntryPlaces } from "./found-entries.ts";
 import {
   decodeBaseMoved,

@@ -5,9 +5,9 @@
  */
 import { ByteWriter } from "../bytes/byte-io.ts";
 import { crc32cOfSlice } from "../bytes/crc32c.ts";
+import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { type Bucket, buckets } from "../ports.ts";
 import type { SnapshotChunk } from "../raft/message.ts";
-import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 
 const formatVersion = 1;
 const entryTag = 1;

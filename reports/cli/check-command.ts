@@ -3,11 +3,11 @@
  */
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
-import { runVerb, wholeNumber } from "./command.ts";
 import { UsageError } from "../exit-code.ts";
+import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
 import { readHistory, requireFormat } from "../files/history/read-history.ts";
-import { exitCodeOfVerdict } from "../explain/verdict.ts";
+import { runVerb, wholeNumber } from "./command.ts";
 
 /**
  * Budgets count steps, not time, so that a history has the same verdict on every machine. Users give seconds: one

@@ -4,11 +4,11 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { scenarios } from "../../scenarios/catalog/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { drilledOn, type FaultName, faultMeanings } from "../../scenarios/plan/faults.ts";
-import { scenarios } from "../../scenarios/catalog/index.ts";
-import { runVerb } from "./command.ts";
 import { UsageError } from "../exit-code.ts";
+import { runVerb } from "./command.ts";
 
 interface Row {
   readonly name: string;
@@ -45,7 +45,9 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
  */
 function plantedBugs(): Row[] {
   // From reports/, and from dist/reports/.
-  const places = ["../test/planted", "../../test/planted"].map((path) => fileURLToPath(new URL(path, import.meta.url)));
+  const places = ["../../test/planted", "../../../test/planted"].map((path) =>
+    fileURLToPath(new URL(path, import.meta.url)),
+  );
   const folder = places.find((path) => existsSync(path));
   if (folder === undefined) return [];
   return readdirSync(folder)

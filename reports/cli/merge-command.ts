@@ -7,16 +7,16 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
-import { writeCampaign } from "../files/campaign.ts";
-import { runVerb } from "./command.ts";
 import { exitCodes, UsageError } from "../exit-code.ts";
-import { countText } from "../html.ts";
-import { requireWritableDirectory } from "../files/text-file.ts";
+import { linesOfCoverage, missedPoints } from "../explain/coverage.ts";
+import { runsIn, verdictsOf } from "../explain/totals.ts";
 import { exitCodeOfVerdict, repeatLine } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
-import { linesOfCoverage, missedPoints } from "../explain/coverage.ts";
+import { writeCampaign } from "../files/campaign.ts";
 import { KnownFailures, lineOfFailure } from "../files/known-failures.ts";
-import { runsIn, verdictsOf } from "../explain/totals.ts";
+import { requireWritableDirectory } from "../files/text-file.ts";
+import { countText } from "../html.ts";
+import { runVerb } from "./command.ts";
 
 interface Flags {
   readonly out: string;

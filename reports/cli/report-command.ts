@@ -3,10 +3,10 @@
  */
 
 import type { RunResult } from "../../scenarios/run.ts";
-import { runVerb } from "./command.ts";
+import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
 import { RunDirectory, readRunDirectory } from "../files/run-directory.ts";
 import { isStepDirectory, rewriteStepReport } from "../files/step-directory.ts";
-import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
+import { runVerb } from "./command.ts";
 
 /** @param argv after the command @returns the exit code of the process */
 export function runReport(argv: readonly string[]): Promise<number> {

@@ -1,8 +1,9 @@
 /*
  * Describes the faults of a failed program, one sentence for each.
  */
-import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+
 import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
 

@@ -8,8 +8,8 @@ import { CheckContext, defaultCheckOptions } from "../../scenarios/check/context
 import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
 import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { operationText, returnText, watchText } from "./describe.ts";
 import { durationText, quoteBytes } from "../html.ts";
+import { operationText, returnText, watchText } from "./describe.ts";
 import { type OperationPair, pairOperations } from "./timeline.ts";
 
 /** A call that takes longer has waited for a fault. */

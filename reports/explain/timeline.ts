@@ -3,9 +3,15 @@
  * run has a hundred thousand of them. `page/data.ts` gives their columns names again.
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { CallEvent, HistoryEvent, ReturnEvent, WatchOpenEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
-import { operationText, returnText, watchText } from "./describe.ts";
+import type {
+  CallEvent,
+  HistoryEvent,
+  ReturnEvent,
+  WatchOpenEvent,
+  WatchReplyEvent,
+} from "../../scenarios/history/history.ts";
 import { quoteBytes } from "../html.ts";
+import { operationText, returnText, watchText } from "./describe.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */

@@ -5,12 +5,12 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { CampaignRun } from "./campaign.ts";
 import { UsageError } from "../exit-code.ts";
-import { runNameOf } from "./run-directory.ts";
-import { readTextFile, replaceTextFile } from "./text-file.ts";
 import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
 import type { RunTotals } from "../explain/totals.ts";
+import type { CampaignRun } from "./campaign.ts";
+import { runNameOf } from "./run-directory.ts";
+import { readTextFile, replaceTextFile } from "./text-file.ts";
 
 export interface ShardBlob {
   readonly format: "faultline-shard";

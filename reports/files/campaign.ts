@@ -5,9 +5,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import type { RunSummary } from "../../scenarios/run.ts";
+import type { OtherRuns } from "../explain/totals.ts";
 import { junitOf } from "../page/junit.ts";
 import { overviewOf } from "../page/overview.ts";
-import type { OtherRuns } from "../explain/totals.ts";
 
 export interface CampaignRun {
   readonly summary: RunSummary;

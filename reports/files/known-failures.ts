@@ -7,8 +7,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
 import { isStepDirectory } from "./step-directory.ts";
 import { readTextFile, replaceTextFile, requireWritableDirectory } from "./text-file.ts";

@@ -7,11 +7,11 @@ import { cpSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { secondsText } from "../html.ts";
-import { fileNameOf, RunDirectory } from "./run-directory.ts";
 import { currentTest } from "../explain/current-test.ts";
 import { faultSteps } from "../explain/fault-steps.ts";
 import { operationSteps } from "../explain/operation-steps.ts";
+import { secondsText } from "../html.ts";
+import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
 /** Operations fill the story up to this number of steps. Faults are never left out. */
 const stepsMax = 10;

@@ -4,11 +4,11 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { RunSummary } from "../../scenarios/run.ts";
 import { junitOf } from "../page/junit.ts";
-import { readJson } from "./run-directory.ts";
 import { type StepExplanation, stepPageOf } from "../page/step-page.ts";
+import { readJson } from "./run-directory.ts";
 
 /** Writes the plan, and deletes the results of an earlier run. */
 export function createStepDirectory(path: string, plan: StepPlan): void {

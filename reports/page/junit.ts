@@ -7,10 +7,10 @@
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import { escapeXml } from "../html.ts";
 import { missedPoints } from "../explain/coverage.ts";
 import { type OtherRuns, runsIn } from "../explain/totals.ts";
 import { repeatLine } from "../explain/verdict.ts";
+import { escapeXml } from "../html.ts";
 
 export type JunitRun = Pick<
   RunSummary,

@@ -4,11 +4,11 @@
  */
 import { type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import { style } from "./style.ts";
-import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "../explain/coverage.ts";
 import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "../explain/totals.ts";
 import { findingOf, repeatLine, worstFirst } from "../explain/verdict.ts";
+import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { style } from "./style.ts";
 
 export interface OverviewRow {
   readonly summary: RunSummary;

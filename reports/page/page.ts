@@ -4,19 +4,19 @@
  * timeline is compressed base64, which cannot contain markup.
  */
 import { gzipSync } from "node:zlib";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
-import { type FaultName, faultMeanings } from "../../scenarios/plan/faults.ts";
 import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
-import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { type FaultName, faultMeanings } from "../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { script } from "./script.ts";
-import { style } from "./style.ts";
 import { operationText, returnText, watchText } from "../explain/describe.ts";
-import { countText, durationText, escapeHtml, htmlTable, secondsText } from "../html.ts";
 import { figuresOf, longestWriteGap } from "../explain/summary.ts";
 import { type OperationPair, pairOperations, type Timeline, timelineOf } from "../explain/timeline.ts";
 import { faultRows, findingOf, repeatLine, worstFirst } from "../explain/verdict.ts";
+import { countText, durationText, escapeHtml, htmlTable, secondsText } from "../html.ts";
+import { script } from "./script.ts";
+import { style } from "./style.ts";
 
 /** Rows that a table shows. The page says how many it leaves out. */
 const violationsShownMax = 50;

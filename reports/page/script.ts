@@ -19,7 +19,7 @@ const esbuild: typeof import("esbuild") | undefined = isCompiled
 function join(name: string, joined: Set<string>): string {
   if (joined.has(name)) return "";
   joined.add(name);
-  const text = readFileSync(new URL(`../page/${name}.${isCompiled ? "js" : "ts"}`, import.meta.url), "utf8");
+  const text = readFileSync(new URL(`./browser/${name}.${isCompiled ? "js" : "ts"}`, import.meta.url), "utf8");
   const code = esbuild?.transformSync(text, { loader: "ts", target: "es2023" }).code ?? text;
   const imported = [...code.matchAll(/^import\b[^;]*"\.\/([a-z-]+)\.[jt]s";$/gm)].map(([, other = ""]) => other);
   const own = code.replace(/^import\b[^;]*;$/gm, "").replace(/^export (?:\{[^}]*\};?)?/gm, "");

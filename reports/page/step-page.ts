@@ -2,12 +2,13 @@
  * The run of a small scope as one HTML page: the broken rule, the steps that lead to it with their events, and the
  * result of trying the failure in whole clusters.
  */
-import type { RunSummary } from "../../scenarios/run.ts";
+
 import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
-import { style } from "./style.ts";
-import { countText, escapeHtml, htmlTable } from "../html.ts";
-import { repeatLine } from "../explain/verdict.ts";
+import type { RunSummary } from "../../scenarios/run.ts";
 import { type ClusterTrial, clusterTrialText } from "../explain/cluster-trial.ts";
+import { repeatLine } from "../explain/verdict.ts";
+import { countText, escapeHtml, htmlTable } from "../html.ts";
+import { style } from "./style.ts";
 
 export interface StepExplanation {
   /** The shrunk plan of a failed run; otherwise the plan itself. */

@@ -1,10 +1,11 @@
 /*
  * The kinds of random faults that users select by name.
  */
+
+import * as swarm from "../generate/swarm.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../shape.ts";
-import * as swarm from "../generate/swarm.ts";
 
 const faultKinds = {
   partitions: [swarm.isolation, swarm.partitions],

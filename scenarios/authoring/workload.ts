@@ -1,8 +1,7 @@
 /*
  * The workload of a user's scenario: kinds of operations by name and weight, and the user's own sources.
  */
-import type { Workload } from "../plan/scenario.ts";
-import { aFunction, listOf, name, objectOf, requireShape, wholeNumber } from "../shape.ts";
+
 import { leases } from "../generate/workload/lease.ts";
 import { locks } from "../generate/workload/lock.ts";
 import { standardWorkload } from "../generate/workload/mix.ts";
@@ -10,6 +9,8 @@ import { compactions, rangeDeletes, ranges } from "../generate/workload/range.ts
 import { deletes, gets, oldGets, puts, serializableGets } from "../generate/workload/register.ts";
 import type { OperationSource } from "../generate/workload/source.ts";
 import { compareAndSets, wideTxns } from "../generate/workload/txn.ts";
+import type { Workload } from "../plan/scenario.ts";
+import { aFunction, listOf, name, objectOf, requireShape, wholeNumber } from "../shape.ts";
 
 const sourceOfKind = {
   put: puts,

@@ -1,6 +1,8 @@
 /*
  * All scenarios.
  */
+
+import type { Scenario } from "../plan/scenario.ts";
 import usersAndRoles from "./auth/users-and-roles.ts";
 import clockDriftLeases from "./clock/clock-drift-leases.ts";
 import fencedLocks from "./clock/fenced-locks.ts";
@@ -44,7 +46,6 @@ import isolatedLeaderFlooded from "./network/isolated-leader-flooded.ts";
 import leaderCutOff from "./network/leader-cut-off.ts";
 import majorityLostThenBack from "./network/majority-lost-then-back.ts";
 import oneWayLinks from "./network/one-way-links.ts";
-import type { Scenario } from "../plan/scenario.ts";
 import steady from "./steady.ts";
 
 /** Sorted by name. */

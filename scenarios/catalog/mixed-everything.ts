@@ -8,13 +8,9 @@
  */
 
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
-import { standardChecks } from "../plan/checks.ts";
-import { withVisiblePauses } from "../generate/visible-pauses.ts";
 import { withOneStateLoss } from "../generate/one-state-loss.ts";
-import type { PlannedFault } from "../plan/faults.ts";
 import { membershipChanges } from "../generate/random-changes.ts";
-import { oneOf, withProbability } from "../random-values.ts";
-import { type GenerationContext, scenario, type World } from "../plan/scenario.ts";
+import { generateShortRun } from "../generate/short-run.ts";
 import {
   clockDrifts,
   clockJumps,
@@ -25,10 +21,14 @@ import {
   swarmOf,
   transfers,
 } from "../generate/swarm.ts";
-import { generateRareTuning } from "../generate/tuning.ts";
-import { combinedWorkload } from "../generate/workload/combined.ts";
-import { generateShortRun } from "../generate/short-run.ts";
 import { mayCheckpoint } from "../generate/topics.ts";
+import { generateRareTuning } from "../generate/tuning.ts";
+import { withVisiblePauses } from "../generate/visible-pauses.ts";
+import { combinedWorkload } from "../generate/workload/combined.ts";
+import { standardChecks } from "../plan/checks.ts";
+import type { PlannedFault } from "../plan/faults.ts";
+import { type GenerationContext, scenario, type World } from "../plan/scenario.ts";
+import { oneOf, withProbability } from "../random-values.ts";
 
 /** A long run costs as much as about 20 short ones. */
 const longRunEvery = 300;

@@ -1,9 +1,10 @@
 /*
  * A run without faults. If it fails, the bug is in normal operation.
  */
+
+import { standardWorkload } from "../generate/workload/mix.ts";
 import { standardChecks } from "../plan/checks.ts";
 import { inMostSeeds, scenario } from "../plan/scenario.ts";
-import { standardWorkload } from "../generate/workload/mix.ts";
 
 export default scenario({
   name: "steady",

@@ -2,11 +2,12 @@
  * Data that all checks of a history share: the compact history, the linearizability decision and the revision log. Each
  * is derived at most once.
  */
+
+import { compileHistory } from "../history/compile-history.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import type { ClusterEvent, CompactHistory } from "../history/operations.ts";
 import { type Fit, fitOrder } from "./order/fit-order.ts";
 import { type Decision, decideLinearizable } from "./order/linearizable.ts";
-import { compileHistory } from "../history/compile-history.ts";
-import type { ClusterEvent, CompactHistory } from "../history/operations.ts";
 import type { RevisionLog } from "./revision-log.ts";
 import { type CheckBudget, type CheckResult, type Violation, violationsMax } from "./verdict.ts";
 

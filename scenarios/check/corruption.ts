@@ -3,8 +3,8 @@
  * other member. Once a member reports it, no later write may be accepted.
  */
 import type { AlarmsEvent } from "../history/history.ts";
-import { type CheckContext, resultOf } from "./context.ts";
 import { type ClusterEvent, compareText, mayWrite } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkCorruption(context: CheckContext): CheckResult {

@@ -3,8 +3,6 @@
  * check also detects a lost write; this one names it.
  */
 import type { HistoryKeyValue, OperationAnswer } from "../history/history.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import { kvText } from "./order/key-values.ts";
 import { opText } from "../history/operation-text.ts";
 import {
   answerWrote,
@@ -15,6 +13,8 @@ import {
   type Op,
   type Step,
 } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
+import { kvText } from "./order/key-values.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 /**

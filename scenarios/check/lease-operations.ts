@@ -2,11 +2,12 @@
  * What a history contains about each lease: its operations, the revisions that attach or detach its keys, the keys that
  * answers show to be attached, and the events that may have stopped its clock. leases.ts checks the rules.
  */
-import type { FaultName } from "../plan/faults.ts";
+
 import type { OperationAnswer } from "../history/history.ts";
-import type { LeaseEvent } from "../model/lease.ts";
-import type { CheckContext } from "./context.ts";
 import { answerWrote, compareText, type Op, type Step } from "../history/operations.ts";
+import type { LeaseEvent } from "../model/lease.ts";
+import type { FaultName } from "../plan/faults.ts";
+import type { CheckContext } from "./context.ts";
 import type { RevisionLog } from "./revision-log.ts";
 
 export interface LeaseOperations {

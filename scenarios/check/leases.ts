@@ -4,6 +4,8 @@
  *
  * Requires a verified order of operations. Without one, only renewals after a revoke are checked.
  */
+
+import { mayWrite, never, type Op, type Step } from "../history/operations.ts";
 import { type LeaseEvent, leaseWindow } from "../model/lease.ts";
 import { type CheckContext, resultOf } from "./context.ts";
 import {
@@ -19,7 +21,6 @@ import {
   ttlMsOf,
 } from "./lease-operations.ts";
 import { firstIndex } from "./order/binary-search.ts";
-import { mayWrite, never, type Op, type Step } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkLeases(context: CheckContext): CheckResult {

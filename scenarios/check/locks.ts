@@ -6,9 +6,9 @@
  * clients held the lock at once. Needs no verified order, because revisions order the observations.
  */
 import type { HistoryKeyValue } from "../history/history.ts";
-import { type CheckContext, resultOf } from "./context.ts";
 import { opText } from "../history/operation-text.ts";
 import type { Op, Step } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 /** At `revision` a client observed the key with that create revision: as the oldest one, or only that it existed. */

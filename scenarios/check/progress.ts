@@ -2,8 +2,9 @@
  * Checks that a write is acknowledged within a time limit after healing. The result is unknown if the run ended earlier
  * or no client tried to write.
  */
-import { type CheckContext, resultOf } from "./context.ts";
+
 import { answerWrote, mayWrite } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkProgress(context: CheckContext): CheckResult {

@@ -2,8 +2,9 @@
  * Compares members with each other. Members with the same revision and the same compact revision must have the same
  * hash. At the end of a run all members must have the same revision.
  */
-import { type CheckContext, resultOf } from "./context.ts";
+
 import { compareText } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 interface Sample {

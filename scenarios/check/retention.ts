@@ -4,8 +4,8 @@
  * revision was current at which time, so the check requires a verified order.
  */
 import type { AutoCompactionEvent } from "../history/history.ts";
-import { type CheckContext, resultOf } from "./context.ts";
 import type { Op } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 export function checkRetention(context: CheckContext): CheckResult {

@@ -4,8 +4,6 @@
  * log.
  */
 import type { HistoryKeyValue, OperationAnswer } from "../history/history.ts";
-import { ReplayStore } from "./order/replay-store.ts";
-import type { Order } from "./order/verify-order.ts";
 import {
   type CompactHistory,
   compareText,
@@ -15,6 +13,8 @@ import {
   type Step,
   unreported,
 } from "../history/operations.ts";
+import { ReplayStore } from "./order/replay-store.ts";
+import type { Order } from "./order/verify-order.ts";
 
 export interface LogChange {
   readonly key: string;

@@ -10,6 +10,8 @@
  */
 import { unreachable } from "../../core/index.ts";
 import type { KvOperation } from "../history/history.ts";
+import { opText } from "../history/operation-text.ts";
+import type { Op } from "../history/operations.ts";
 import {
   intervalOf,
   type KeyInterval,
@@ -20,8 +22,6 @@ import {
   type Window,
 } from "../model/rights.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { opText } from "../history/operation-text.ts";
-import type { Op } from "../history/operations.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 const deniedText = "etcdserver: permission denied";

@@ -3,9 +3,9 @@
  * already. Within one incarnation, a member never goes back to an older revision.
  */
 import type { HistoryEvent } from "../history/history.ts";
-import { type CheckContext, resultOf } from "./context.ts";
 import { opText } from "../history/operation-text.ts";
 import type { Op } from "../history/operations.ts";
+import { type CheckContext, resultOf } from "./context.ts";
 import { staleReadsOf } from "./stale-reads.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 

@@ -4,9 +4,9 @@
  * several orders are legal.
  */
 
-import type { ReplayStore } from "./order/replay-store.ts";
 import { opText } from "../history/operation-text.ts";
 import type { CompactHistory, Op } from "../history/operations.ts";
+import type { ReplayStore } from "./order/replay-store.ts";
 import type { RevisionLog } from "./revision-log.ts";
 import type { Violation } from "./verdict.ts";
 

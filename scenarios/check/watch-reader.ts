@@ -9,8 +9,8 @@
  * Source: etcd v3 API, Watch; etcd's API guarantees page.
  */
 import type { HistoryEvent, HistoryKeyValue, HistoryWatchEvent } from "../history/history.ts";
-import { kvText, sameKv } from "./order/key-values.ts";
 import { type CompactHistory, never, type Watch } from "../history/operations.ts";
+import { kvText, sameKv } from "./order/key-values.ts";
 import { isInside, type LogChange, type LogEntry, type RevisionLog } from "./revision-log.ts";
 import { type Violation, violationsMax } from "./verdict.ts";
 

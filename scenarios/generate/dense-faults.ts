@@ -5,10 +5,10 @@
  */
 import { defaultMemberConfig, type Random, withFields } from "../../core/index.ts";
 import type { CriticalMoment, PlannedFault } from "../plan/faults.ts";
-import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
-import { type FaultClass, optionalClasses, plainClasses, transfers } from "./swarm.ts";
 import { at } from "../plan/timeline.ts";
+import { between, oneOf, someOf, withProbability } from "../random-values.ts";
+import { type FaultClass, optionalClasses, plainClasses, transfers } from "./swarm.ts";
 
 export const electionMsOf = ({ config }: Pick<GenerationContext, "config">): number =>
   config.tickMs * config.electionTicks;

@@ -1,10 +1,11 @@
 /*
  * Fault classes that consist of several faults in an order that independent episodes rarely produce.
  */
-import { between, oneOf, someOf } from "../random-values.ts";
-import type { FaultClass } from "./swarm.ts";
+
 import { at } from "../plan/timeline.ts";
+import { between, oneOf, someOf } from "../random-values.ts";
 import { electionMsOf, snapshotMoments } from "./dense-faults.ts";
+import type { FaultClass } from "./swarm.ts";
 
 /** Each process ends after a few requests, so that answers for it reach its successor. */
 export const crashLoops: FaultClass = {

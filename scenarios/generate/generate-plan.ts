@@ -5,8 +5,8 @@
 import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../../core/index.ts";
 import type { LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
-import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Scenario, World } from "../plan/scenario.ts";
+import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import { generateTuning } from "./tuning.ts";
 
 /**

@@ -12,10 +12,10 @@
  */
 import type { Random } from "../../core/index.ts";
 import { mayStopMember, type PlannedFault } from "../plan/faults.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
-import { type EpisodeOptions, episodes } from "./swarm.ts";
 import { at } from "../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
+import { type EpisodeOptions, episodes } from "./swarm.ts";
 
 /** Time to elect a leader, and for the leader to tell all members what each of them holds. */
 const quietMs = 6_000;

@@ -11,10 +11,10 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { PlannedFault } from "../plan/faults.ts";
-import { oneOf, someOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
-import { type EpisodeOptions, episodes } from "./swarm.ts";
 import { at, type Moment } from "../plan/timeline.ts";
+import { oneOf, someOf, withProbability } from "../random-values.ts";
+import { type EpisodeOptions, episodes } from "./swarm.ts";
 
 /** The members by role, if every change so far succeeded. */
 interface MembersByRole {

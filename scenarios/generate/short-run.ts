@@ -5,15 +5,15 @@
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
  */
 import { type MemberConfig, type Random, withFields } from "../../core/index.ts";
-import { withVisiblePauses } from "./visible-pauses.ts";
 import type { PlannedFault } from "../plan/faults.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, ShortRun, Workload } from "../plan/scenario.ts";
-import { generateRareTuning } from "./tuning.ts";
-import { combinedMix, combinedSources } from "./workload/combined.ts";
-import { usersAndRights } from "./workload/users.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
 import { denseFaults, electionMsOf } from "./dense-faults.ts";
 import { generateTopics, type Topic } from "./topics.ts";
+import { generateRareTuning } from "./tuning.ts";
+import { withVisiblePauses } from "./visible-pauses.ts";
+import { combinedMix, combinedSources } from "./workload/combined.ts";
+import { usersAndRights } from "./workload/users.ts";
 
 export function generateShortRun(random: Random): ShortRun {
   const topics = generateTopics(random.fork("topics"));

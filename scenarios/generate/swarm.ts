@@ -8,9 +8,9 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { PlannedFault } from "../plan/faults.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
 
 /** The time during which something is broken. */
 export interface Episode {

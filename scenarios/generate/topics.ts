@@ -6,11 +6,20 @@
  * No topic flips a stored value: a compaction or a snapshot may hide it, and no check of client results would apply.
  */
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
-import { withOneStateLoss } from "./one-state-loss.ts";
 import type { LinkParameters, PlannedFault } from "../plan/faults.ts";
-import { membershipChanges } from "./random-changes.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
 import type { GenerationContext, Scenario } from "../plan/scenario.ts";
+import { at } from "../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
+import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
+import {
+  crashLoops,
+  interruptedCatchUps,
+  restartsDuringCommits,
+  returnsToSlowLeader,
+  slowCrashLoops,
+} from "./fault-sequences.ts";
+import { withOneStateLoss } from "./one-state-loss.ts";
+import { membershipChanges } from "./random-changes.ts";
 import {
   badLinks,
   clockDrifts,
@@ -26,20 +35,11 @@ import {
   slowDisks,
   transfers,
 } from "./swarm.ts";
-import { at } from "../plan/timeline.ts";
 import { leases } from "./workload/lease.ts";
 import { compactions, rangeDeletes, ranges } from "./workload/range.ts";
 import { gets, puts } from "./workload/register.ts";
 import type { OperationSource } from "./workload/source.ts";
 import { readOnlyTxns, wideTxns } from "./workload/txn.ts";
-import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
-import {
-  crashLoops,
-  interruptedCatchUps,
-  restartsDuringCommits,
-  returnsToSlowLeader,
-  slowCrashLoops,
-} from "./fault-sequences.ts";
 
 /** What a topic adds to a short run. */
 export interface Topic {

@@ -3,8 +3,8 @@
  * near the limits of what makes sense. Some bugs never occur with fixed settings.
  */
 import type { MemberConfig, Random } from "../../core/index.ts";
-import { oneOf, withProbability } from "../random-values.ts";
 import type { World } from "../plan/scenario.ts";
+import { oneOf, withProbability } from "../random-values.ts";
 
 type Choices = { readonly [Field in keyof MemberConfig]?: readonly [MemberConfig[Field], ...MemberConfig[Field][]] };
 

@@ -4,14 +4,13 @@
  */
 import { assert, defaultMemberConfig, type Random } from "../../core/index.ts";
 import { type Fault, type FaultName, mayStopMember, type PlannedFault } from "../plan/faults.ts";
-import { denseFaults, electionMsOf } from "./dense-faults.ts";
-import mixedEverything from "../catalog/mixed-everything.ts";
 import type { Plan } from "../plan/plan.ts";
-import { oneOf } from "../random-values.ts";
 import type { GenerationContext, Scenario } from "../plan/scenario.ts";
-import { needsOperator } from "../session/operator.ts";
-import { isolation, powerLosses } from "./swarm.ts";
 import { at } from "../plan/timeline.ts";
+import { oneOf } from "../random-values.ts";
+import { needsOperator } from "../session/operator.ts";
+import { denseFaults, electionMsOf } from "./dense-faults.ts";
+import { isolation, powerLosses } from "./swarm.ts";
 
 /**
  * Returns a plan whose run is identical up to and including `atMs`. Its first new fault follows within a few round
@@ -24,7 +23,7 @@ export function varyPlan(
   plan: Plan,
   variation: { readonly atMs: number; readonly random: Random },
 ): Plan {
-  assert(scenario === mixedEverything, "only plans of mixed-everything can be varied");
+  assert(scenario.name === "mixed-everything", "only plans of mixed-everything can be varied");
   const { random } = variation;
   const context = contextOf(plan, random.fork(`variation/${random.nextUint32()}`));
   const lastMs = context.safetyMs - 1;

@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from "../../core/index.ts";
+import { ColumnBuffer } from "./columns.ts";
 import {
   closedByClient,
   type HistoryEvent,
@@ -12,7 +13,6 @@ import {
   type Operation,
   type TxnOperation,
 } from "./history.ts";
-import { ColumnBuffer } from "./columns.ts";
 import {
   answerWrote,
   type ClusterEvent,

@@ -2,9 +2,10 @@
  * Reads a plan file of any scope. For a small scope it validates only the outer fields: the scope itself defines its
  * setup and its steps.
  */
+
+import { describeValue, isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../shape.ts";
 import type { Plan } from "./plan.ts";
 import { checkPlan, type PlanReading, parseJson } from "./plan-format.ts";
-import { describeValue, isRecord, issueText, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../shape.ts";
 import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
 
 export type AnyPlan = Plan | StepPlan;

@@ -3,10 +3,10 @@
  * reader reports each mistake with its place and remedy. It corrects nothing: a plan runs as written or not at all.
  */
 import { checkNames } from "../check/all.ts";
+import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import type { Fault, LinkParameters } from "./faults.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
-import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
 
 export type PlanReading<Kind = Plan> =

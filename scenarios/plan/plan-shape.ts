@@ -2,9 +2,7 @@
  * Validates the fields of a plan file. It follows the types in plan.ts.
  */
 import { memberConfigFields } from "../../core/index.ts";
-import { criticalMoments, faultMeanings, interruptKinds } from "./faults.ts";
 import { statusTopics } from "../history/history.ts";
-import { planFormat, planVersion } from "./plan.ts";
 import {
   byTag,
   bytes,
@@ -21,6 +19,8 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
+import { criticalMoments, faultMeanings, interruptKinds } from "./faults.ts";
+import { planFormat, planVersion } from "./plan.ts";
 
 /** At most one day; a longer run is a mistake. */
 const milliseconds = wholeNumber({ min: 0, max: 86_400_000 });

@@ -2,8 +2,15 @@
  * A run as data: everything that was generated from a scenario and a seed. Replaying a plan makes no random decision.
  * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
  */
+
+import type {
+  CompareOperation,
+  DeleteRangeOperation,
+  Operation,
+  PutOperation,
+  RangeOperation,
+} from "../history/history.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
-import type { CompareOperation, DeleteRangeOperation, Operation, PutOperation, RangeOperation } from "../history/history.ts";
 
 export const planFormat = "faultline-plan";
 export const planVersion = 1;

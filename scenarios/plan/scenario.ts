@@ -3,9 +3,9 @@
  * a plan (generate-plan.ts), and a world runs the plan.
  */
 import type { CoveragePoint, MemberConfig, Random } from "../../core/index.ts";
+import { withProbability } from "../random-values.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { ExpectedViolation, PlannedClient, PlannedWatch } from "./plan.ts";
-import { withProbability } from "../random-values.ts";
 
 /** Where a scenario can run: "sim" is the simulator, "real" a drill with real processes. */
 export type World = "sim" | "real";

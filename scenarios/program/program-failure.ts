@@ -1,8 +1,9 @@
 /*
  * A failed run of a program, as `simulate` passes it to the report.
  */
-import type { RunResult } from "../run.ts";
+
 import type { ProgramFault } from "../generate/program-faults.ts";
+import type { RunResult } from "../run.ts";
 
 /** The name of the check that fails when the program throws. */
 export const programCheck = "program";

@@ -4,14 +4,14 @@
 import type { Random } from "../../core/index.ts";
 import { resultOf } from "../check/context.ts";
 import type { CheckResult } from "../check/verdict.ts";
-import { standardChecks } from "../plan/checks.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
-import type { HistoryEvent } from "../history/history.ts";
-import type { Plan } from "../plan/plan.ts";
-import { scenario } from "../plan/scenario.ts";
 import { mix } from "../generate/workload/mix.ts";
 import { deletes, gets, puts, serializableGets } from "../generate/workload/register.ts";
 import { compareAndSets } from "../generate/workload/txn.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { standardChecks } from "../plan/checks.ts";
+import type { Plan } from "../plan/plan.ts";
+import { scenario } from "../plan/scenario.ts";
 import type { Runbook } from "./runbook.ts";
 
 /** The load ends with the last step. This is an upper bound, without the times in which the load is stopped. */

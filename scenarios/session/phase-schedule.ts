@@ -6,8 +6,8 @@
  * Usage: call `wake(nowMs)` at the start and at each `wakeAt`, and carry out the outputs in order.
  */
 import { unreachable } from "../../core/index.ts";
-import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history/history.ts";
+import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";

@@ -2,16 +2,16 @@
  * Runs and shrinks a plan of any scope.
  */
 import { setImmediate } from "node:timers/promises";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { verifyPlan } from "../cluster/replay.ts";
 import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "../cluster/runner.ts";
 import { shrinkPlan, shrinkSteps } from "../cluster/shrink.ts";
+import type { World } from "../cluster/world.ts";
 import { runSteps } from "../steps/run-steps.ts";
 import { smallScopes } from "./scopes.ts";
 import { stepResultOf } from "./step-result.ts";
-import type { World } from "../cluster/world.ts";
 
 export interface RunMode {
   /** Run the plan twice and compare the runs. A cluster also encodes and decodes every message. */

@@ -7,8 +7,8 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile, replaceTextFile } from "../../reports/files/text-file.ts";
-import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
+import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 import type { Recipe } from "./search/corpus.ts";
 
 /** Older files are deleted. */

@@ -5,8 +5,8 @@ import { coveragePoints } from "../../core/index.ts";
 import type { Coverage } from "../../reports/explain/coverage.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { arePointsRecorded, pointNames } from "./search/points.ts";
 import type { FinishedTask } from "./pool.ts";
+import { arePointsRecorded, pointNames } from "./search/points.ts";
 
 export class CoverageCounter {
   readonly #scopes = scopeNames.map((name) => ({ name, runs: 0, wallMs: 0 }));

@@ -3,8 +3,8 @@
  */
 
 import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { planOf, runPlan } from "../cluster/runner.ts";
 import { runSteps } from "../steps/run-steps.ts";
 import { smallScopes } from "./scopes.ts";

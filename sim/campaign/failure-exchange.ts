@@ -6,10 +6,10 @@
  * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
  */
 import { setImmediate } from "node:timers/promises";
-import { fileNameOf } from "../../reports/files/run-directory.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import { fileNameOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./any-scope.ts";
 import { readPlan } from "./read-plan.ts";
 

@@ -5,9 +5,9 @@ import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
+import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { issueText } from "../../scenarios/shape.ts";
-import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { stepPlanIssue } from "./scopes.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */

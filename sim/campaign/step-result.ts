@@ -2,8 +2,8 @@
  * Gives the run of a small scope the form of a cluster's result, so that campaigns and reports treat both alike.
  */
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { runSteps, type StepRun } from "../steps/run-steps.ts";
 import { smallScopes } from "./scopes.ts";
 

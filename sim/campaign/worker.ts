@@ -3,25 +3,25 @@
  * checks hold returns without its plan and history, so that little data crosses between threads.
  */
 import { UsageError } from "../../reports/exit-code.ts";
+import { shellWord } from "../../reports/explain/verdict.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
-import { shellWord } from "../../reports/explain/verdict.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { SmallScopeName } from "../../scenarios/plan/step-plan.ts";
 import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
-import { SimRandom } from "../random.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { SmallScopeName } from "../../scenarios/plan/step-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { checkHistory, type EndedRun, planOf } from "../cluster/runner.ts";
+import type { World } from "../cluster/world.ts";
+import { SimRandom } from "../random.ts";
+import { runSeed } from "../steps/run-steps.ts";
+import { type RunMode, simulateCluster } from "./any-scope.ts";
+import { smallScopes } from "./scopes.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
-import { runSeed } from "../steps/run-steps.ts";
-import { smallScopes } from "./scopes.ts";
 import { stepResultOf } from "./step-result.ts";
-import type { World } from "../cluster/world.ts";
-import { type RunMode, simulateCluster } from "./any-scope.ts";
 
 export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */

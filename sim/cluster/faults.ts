@@ -12,14 +12,14 @@ import {
   objectionTo,
 } from "../../scenarios/session/operator.ts";
 import type { Recorder } from "../../scenarios/session/recorder.ts";
-import { Interrupts, type InterruptWorld } from "./interrupts.ts";
 import type { Invariants } from "../invariants.ts";
+import { combine32 } from "../random.ts";
+import { Interrupts, type InterruptWorld } from "./interrupts.ts";
 import type { DiskCopy } from "./machine/host-disk.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 import { changeRelease, enableDowngrade } from "./machine/release-changes.ts";
 import type { SimNetwork } from "./network.ts";
 import type { Operator } from "./operator.ts";
-import { combine32 } from "../random.ts";
 
 interface FaultWorld extends Pick<InterruptWorld, "later" | "makeFault"> {
   readonly operator: Operator;

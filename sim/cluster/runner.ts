@@ -7,10 +7,10 @@ import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
-import { roundTrip } from "./codec-round-trip.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
+import { roundTrip } from "./codec-round-trip.ts";
 import type { Verification } from "./replay.ts";
 import { World, type WorldOptions } from "./world.ts";
 

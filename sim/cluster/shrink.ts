@@ -3,9 +3,9 @@
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
  */
 
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { shrinkItems } from "../shrink-items.ts";
 

@@ -20,27 +20,27 @@ import {
   type StreamReply,
   unreachable,
 } from "../../core/index.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
 import { needsOperator } from "../../scenarios/session/operator.ts";
 import { operatorEveryMs } from "../../scenarios/session/operator-call.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../scenarios/session/phase-schedule.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import { Digest } from "../digest.ts";
+import { type BrokenInvariant, Invariants } from "../invariants.ts";
+import { SimRandom } from "../random.ts";
 import { ClientLinks } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/planned-sessions.ts";
-import { ClusterRules } from "./rules/cluster-rules.ts";
 import { changedField, MessageSample } from "./codec-round-trip.ts";
-import { Digest } from "../digest.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
 import { Faults } from "./faults.ts";
-import { type BrokenInvariant, Invariants } from "../invariants.ts";
 import type { HostWorld, PasswordWork, StartMember } from "./machine/host-world.ts";
 import { MemberHost } from "./machine/member-host.ts";
 import { SimPasswords } from "./machine/passwords.ts";
 import { SimNetwork } from "./network.ts";
 import { Operator } from "./operator.ts";
-import { SimRandom } from "../random.ts";
+import { ClusterRules } from "./rules/cluster-rules.ts";
 import { Schedule, type ScheduledEvent } from "./schedule.ts";
 
 export interface WorldOptions {

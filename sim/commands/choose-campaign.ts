@@ -11,6 +11,7 @@ import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
+import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
   mixedBatches,
@@ -29,7 +30,6 @@ import {
 } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
-import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import { defaultOut } from "./write-run-command.ts";
 
 export interface CampaignFlags {

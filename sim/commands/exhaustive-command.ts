@@ -10,9 +10,9 @@ import { unreachable } from "../../core/index.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { fileNameOf, toolVersion } from "../../reports/files/run-directory.ts";
-import { didYouMean } from "../../scenarios/similar-names.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
+import { didYouMean } from "../../scenarios/similar-names.ts";
 import { type Ending, Explorer } from "../raft/exhaustive/explorer.ts";
 import { describePath } from "../raft/exhaustive/path.ts";
 

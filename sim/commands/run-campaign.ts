@@ -4,14 +4,14 @@
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { writeCampaign } from "../../reports/files/campaign.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { countText } from "../../reports/html.ts";
-import { toolVersion } from "../../reports/files/run-directory.ts";
-import { writeBlob } from "../../reports/files/blob.ts";
 import { type Coverage, linesOfCoverage, missedPoints, rarestFirst } from "../../reports/explain/coverage.ts";
-import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
 import { listedRunsMax } from "../../reports/explain/totals.ts";
+import { writeBlob } from "../../reports/files/blob.ts";
+import { writeCampaign } from "../../reports/files/campaign.ts";
+import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
+import { toolVersion } from "../../reports/files/run-directory.ts";
+import { countText } from "../../reports/html.ts";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";

@@ -3,13 +3,13 @@
  */
 
 import { join } from "node:path";
-import type { CampaignRun } from "../../reports/files/campaign.ts";
 import { Progress } from "../../reports/cli/command.ts";
-import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/totals.ts";
 import { jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import type { CampaignRun } from "../../reports/files/campaign.ts";
+import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../campaign/any-scope.ts";
 import { replayLine, writeRun } from "./write-run-command.ts";
 

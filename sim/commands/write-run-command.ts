@@ -4,14 +4,14 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { type ClusterTrial, clusterTrialText } from "../../reports/explain/cluster-trial.ts";
-import { createStepDirectory, writeStepVerdict } from "../../reports/files/step-directory.ts";
 import { shellWord, worstFirst } from "../../reports/explain/verdict.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { createStepDirectory, writeStepVerdict } from "../../reports/files/step-directory.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
 import { clusterAttempts, traceOf, tryInCluster } from "../campaign/explain.ts";
 

@@ -2,8 +2,9 @@
  * Makes the faults of a program at their times, and repairs them. It uses the program's timers, so it works in virtual
  * and in real time.
  */
-import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
+
 import { type ClientFault, type ProgramFault, repairs } from "../../scenarios/generate/program-faults.ts";
+import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Clients } from "./client/clients.ts";
 import { MisuseError } from "./errors.ts";
 import { OperatorClient } from "./operator-client.ts";

@@ -1,12 +1,7 @@
 /*
  * The options of `simulate`: their validation, their defaults, and the plan that they give for a seed.
  */
-import { standardChecks } from "../../scenarios/plan/checks.ts";
-import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
-import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { faultShapes } from "../../scenarios/plan/plan-shape.ts";
-import { programScenario } from "../../scenarios/program/program-cluster.ts";
-import { seedVariable } from "../../scenarios/program/program-failure.ts";
+
 import {
   clientFaultNames,
   generateProgramFaults,
@@ -16,6 +11,12 @@ import {
   type ProgramFaultKind,
   programFaultKinds,
 } from "../../scenarios/generate/program-faults.ts";
+import { standardChecks } from "../../scenarios/plan/checks.ts";
+import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
+import { faultShapes } from "../../scenarios/plan/plan-shape.ts";
+import { programScenario } from "../../scenarios/program/program-cluster.ts";
+import { seedVariable } from "../../scenarios/program/program-failure.ts";
 import { oneOf } from "../../scenarios/random-values.ts";
 import {
   byTag,

@@ -2,9 +2,9 @@
  * One run of a program against a cluster of either world: its clients, its faults, its time limit and its outcome.
  */
 import { assert } from "../../core/index.ts";
+import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";

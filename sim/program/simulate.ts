@@ -3,8 +3,8 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";

@@ -4,13 +4,13 @@
  */
 
 import type { MemberConfig, Random } from "../../core/raft-only.ts";
-import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { mix } from "../../scenarios/generate/workload/mix.ts";
+import { gets, puts } from "../../scenarios/generate/workload/register.ts";
+import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { scenario } from "../../scenarios/plan/scenario.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
-import { mix } from "../../scenarios/generate/workload/mix.ts";
-import { gets, puts } from "../../scenarios/generate/workload/register.ts";
 import { combine32, SimRandom } from "../random.ts";
 import { slotOfName } from "./member/configuration.ts";
 import { memberCount, memberNames, type RaftSetup } from "./plan/setup.ts";

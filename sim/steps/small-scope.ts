@@ -3,8 +3,8 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { Shape } from "../../scenarios/shape.ts";
 import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { Shape } from "../../scenarios/shape.ts";
 
 export interface SmallScope<Setup = unknown, Step = unknown> {
   readonly name: SmallScopeName;

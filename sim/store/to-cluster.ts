@@ -2,9 +2,10 @@
  * Converts a plan of the store scope into a short plan for a cluster of three, so that a report can show what clients
  * observe. Calls, watches and faults keep their order. Steps that a cluster plan cannot express are left out.
  */
+
+import { allKeys } from "../../scenarios/model/kv.ts";
 import { standardChecks } from "../../scenarios/plan/checks.ts";
 import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
-import { allKeys } from "../../scenarios/model/kv.ts";
 import {
   type Plan,
   type PlannedCall,

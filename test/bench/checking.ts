@@ -11,8 +11,8 @@ import { readFileSync } from "node:fs";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
-import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import { checkIndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
+import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import { history, independentKeys, type KeyWorkload, type Workload } from "./history-load.ts";
 
 function time<Result>(work: () => Result): { readonly ms: number; readonly result: Result } {

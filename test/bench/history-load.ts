@@ -1,10 +1,11 @@
 /*
  * Generates large histories of a correct store from a seed, for benchmarks and tests of the checks.
  */
-import { never } from "../../scenarios/history/operations.ts";
+
 import type { IndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
 import { anyValue, changed, fits, type KeyValue, noChange } from "../../scenarios/check/order/search/key-operation.ts";
 import type { HistoryEvent, HistoryKeyValue } from "../../scenarios/history/history.ts";
+import { never } from "../../scenarios/history/operations.ts";
 import { HistoryRandom } from "../check/generate.ts";
 
 export interface Workload {

@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { FormatError, type FormatName } from "../../scenarios/check/formats/format.ts";
 import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
-import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { generate } from "./generate.ts";
 

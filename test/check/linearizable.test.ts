@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { checkByName } from "../../scenarios/check/all.ts";
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
-import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { isLinearizable } from "./brute-force.ts";
 import { faultNames, type GenerateOptions, generate, HistoryRandom } from "./generate.ts";

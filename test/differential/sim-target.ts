@@ -29,12 +29,12 @@ import {
 } from "../../core/index.ts";
 import { roundTrip } from "../../sim/cluster/codec-round-trip.ts";
 import { kindOrders, kinds } from "../../sim/cluster/event-kinds.ts";
-import { type BrokenInvariant, Invariants } from "../../sim/invariants.ts";
 import type { HostWorld, PasswordWork } from "../../sim/cluster/machine/host-world.ts";
 import { MemberHost } from "../../sim/cluster/machine/member-host.ts";
 import { SimNetwork } from "../../sim/cluster/network.ts";
-import { SimRandom } from "../../sim/random.ts";
 import { Schedule } from "../../sim/cluster/schedule.ts";
+import { type BrokenInvariant, Invariants } from "../../sim/invariants.ts";
+import { SimRandom } from "../../sim/random.ts";
 import { type Caller, type OpenStream, type Outcome, okStatus, type PendingCall, type Target } from "./target.ts";
 
 const link = { minDelayMs: 1, maxDelayMs: 2, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };

@@ -1,14 +1,15 @@
 /*
  * The runs that test a legal change. legal.test.ts bundles this file with the change.
  */
-import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
+
 import { jsonOfRun } from "../../reports/explain/verdict.ts";
+import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { smallScopes } from "../../sim/campaign/scopes.ts";
+import { stepResultOf } from "../../sim/campaign/step-result.ts";
 import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { runSeed } from "../../sim/steps/run-steps.ts";
-import { smallScopes } from "../../sim/campaign/scopes.ts";
-import { stepResultOf } from "../../sim/campaign/step-result.ts";
 
 /** The first scenario runs at its full length, because some changes act only after seconds. */
 export function* runsOf([own = "", common = ""]: readonly string[]): Generator<RunResult<unknown>> {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { summaryOf } from "../../reports/files/run-directory.ts";
 import { mergeBlobs, readBlob, type ShardBlob, writeBlob } from "../../reports/files/blob.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 const blobOf = (index: number, count: number, seeds: readonly number[], change: Partial<ShardBlob> = {}) => ({

@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { RunDirectory, readRunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { escapeXml, quoteBytes } from "../../reports/html.ts";
 import { junitOf } from "../../reports/page/junit.ts";
-import { RunDirectory, readRunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 /** Throws unless elements are balanced, attributes quoted and texts escaped. */

@@ -1,11 +1,11 @@
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { memberLanes } from "../../reports/explain/members.ts";
-import { overviewOf } from "../../reports/page/overview.ts";
-import { pageOf } from "../../reports/page/page.ts";
-import { summaryOf } from "../../reports/files/run-directory.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
 import { operationsShownMax, type Timeline, timelineOf } from "../../reports/explain/timeline.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
+import { overviewOf } from "../../reports/page/overview.ts";
+import { pageOf } from "../../reports/page/page.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { syntheticRun } from "./synthetic.ts";
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { script } from "../../reports/page/script.ts";
 import { pageOf } from "../../reports/page/page.ts";
+import { script } from "../../reports/page/script.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 /** A developer's machine may lack Chromium. Where CI is set, the test must run. */

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { checkMemberConfig, defaultMemberConfig, memberConfigFields } from "../../core/index.ts";
-import { faultMeanings } from "../../scenarios/plan/faults.ts";
+import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { type Operation, statusTopics } from "../../scenarios/history/history.ts";
-import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
+import { faultMeanings } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { checkPlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario, World } from "../../scenarios/plan/scenario.ts";

@@ -2,10 +2,10 @@ import { describe, expect, test } from "vitest";
 import { clusterIdOf, memberIdOf, type Reply, revisionOf, termOf } from "../../core/index.ts";
 import type { CallEvent, HistoryEvent, OperationAnswer, ReturnEvent } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import { type FinalOutput, FinalSession } from "../../scenarios/session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../scenarios/session/phase-schedule.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import { at } from "../../scenarios/plan/timeline.ts";
 
 const plan: Plan = {
   format: "faultline-plan",

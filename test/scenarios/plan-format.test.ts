@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { PlannedFault } from "../../scenarios/plan/faults.ts";
-import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan, parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";

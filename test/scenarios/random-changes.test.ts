@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import { defaultMemberConfig as config } from "../../core/index.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
 import { membershipChanges } from "../../scenarios/generate/random-changes.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 const members = ["n1", "n2", "n3", "n4"];

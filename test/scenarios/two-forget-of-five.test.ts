@@ -4,9 +4,9 @@
  */
 import { describe, expect, test } from "vitest";
 import { defaultMemberConfig } from "../../core/index.ts";
-import type { FaultName } from "../../scenarios/plan/faults.ts";
-import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import type { FaultName } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario, World } from "../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../sim/random.ts";

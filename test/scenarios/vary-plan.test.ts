@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { expect, test } from "vitest";
+import mixed from "../../scenarios/catalog/mixed-everything.ts";
+import steady from "../../scenarios/catalog/steady.ts";
+import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import { withVisiblePauses } from "../../scenarios/generate/visible-pauses.ts";
 import { mayStopMember, type PlannedFault } from "../../scenarios/plan/faults.ts";
-import mixed from "../../scenarios/catalog/mixed-everything.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { needsOperator } from "../../scenarios/session/operator.ts";
-import steady from "../../scenarios/catalog/steady.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
-import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
-import { SimRandom } from "../../sim/random.ts";
+import { needsOperator } from "../../scenarios/session/operator.ts";
 import { planOf, worldOf } from "../../sim/cluster/runner.ts";
+import { SimRandom } from "../../sim/random.ts";
 
 const varied = (plan: Plan, atMs: number, seed: number): Plan =>
   varyPlan(mixed, plan, { atMs, random: new SimRandom(seed) });

@@ -7,8 +7,8 @@ import { clusterIdOf, memberIdOf, requestIdOf } from "../../core/ids.ts";
 import type { Output } from "../../core/output.ts";
 import type { HostWorld, SimMember } from "../../sim/cluster/machine/host-world.ts";
 import { MemberHost } from "../../sim/cluster/machine/member-host.ts";
-import { SimRandom } from "../../sim/random.ts";
 import { Schedule } from "../../sim/cluster/schedule.ts";
+import { SimRandom } from "../../sim/random.ts";
 
 const pass: Output = { type: "streamEnded", streamId: 1 as never, refusal: undefined };
 

@@ -2,9 +2,9 @@
  * A cheap plan for tests of single faults and rules: three voters and a spare, reliable links, and no clients.
  */
 import type { MemberConfig } from "../../core/index.ts";
+import steady from "../../scenarios/catalog/steady.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import steady from "../../scenarios/catalog/steady.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 
 export function quietPlan(faults: readonly PlannedFault[], config: Partial<MemberConfig> = {}): Plan {

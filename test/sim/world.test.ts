@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { verifyPlan } from "../../sim/cluster/replay.ts";
 import { planOf, worldOf } from "../../sim/cluster/runner.ts";

@@ -1,11 +1,11 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { ByteSlab } from "../../core/bytes/byte-slab.ts";
+import { UntrustedReader } from "../../core/bytes/untrusted-reader.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { HardState } from "../../core/raft/message.ts";
 import { decodeWrite, encodeWrite, hardStateAt, WriteHead } from "../../core/storage/log-record.ts";
 import { RecordReader } from "../../core/storage/record.ts";
-import { UntrustedReader } from "../../core/bytes/untrusted-reader.ts";
 import { entry } from "./log-kit.ts";
 
 const memberId = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }).map(memberIdOf);

@@ -45,7 +45,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
 /** Whether a file implements a command of the command line. */
 const isCli = (file: SourceFile): boolean =>
   /(?:^|\/)(?:cli|[a-z-]*command)\.ts$/.test(file.path) ||
-  /^sim\/(?:commands|campaign)\//.test(file.path) ||
+  /^sim\/(?:commands\/|campaign\/(?!search\/|bugs\/))/.test(file.path) ||
   file.path.startsWith("chaos/ctl/") ||
   file.path === "chaos/member/main.ts";
 
@@ -86,23 +86,7 @@ test("other folders enter core only through its index", () => {
 
 /** The modules of core in order. Each may import itself and earlier ones, but no other module of its own line. */
 const modules: readonly (readonly string[])[] = [
-  [
-    "ids",
-    "errors",
-    "assert",
-    "bytes",
-    "byte-io",
-    "byte-slab",
-    "crc32c",
-    "untrusted-reader",
-    "config",
-    "counts",
-    "coverage",
-    "ports",
-    "sliced",
-    "with-fields",
-    "request",
-  ],
+  ["ids", "errors", "assert", "bytes", "config", "counts", "coverage", "ports", "sliced", "with-fields", "request"],
   ["raft", "mvcc", "lease", "auth"],
   ["peer"],
   ["input", "output"],
@@ -111,7 +95,7 @@ const modules: readonly (readonly string[])[] = [
   ["server"],
   ["member"],
   ["start"],
-  ["wire", "index", "raft-only"],
+  ["wire", "index", "raft-only", "store-only"],
 ];
 
 test("each module of core imports only earlier modules", () => {

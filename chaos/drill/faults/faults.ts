@@ -3,8 +3,8 @@
  * as skipped, with the reason. This file selects the function for each fault and handles faults of whole processes.
  */
 import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Capabilities } from "../machine/abilities.ts";
 import { abilityOf, whyNot } from "../machine/capabilities.ts";

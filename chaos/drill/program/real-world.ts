@@ -9,10 +9,10 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { seededRandom } from "../../member/random.ts";
 import { probeMachine } from "../machine/probe-machine.ts";
 import { parseTarget } from "../target.ts";
 import { type DrillStage, runDrill } from "../world.ts";
-import { seededRandom } from "../../member/random.ts";
 import { grpcTransport } from "./grpc-transport.ts";
 import { RootAccess } from "./root-access.ts";
 

@@ -5,11 +5,11 @@
  * All members must decide alike: if one applies a request that another refuses, their data differ from then on.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { isolation, kills, partitions, pauses, powerLosses, swarmOf } from "../../generate/swarm.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 export default scenario({
   name: "users-and-roles",

@@ -6,15 +6,15 @@
  * explained by the clocks: a lease that ends earlier than that, or that is alive after its expiry was seen.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { between } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes, kills, repeatFault } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
 import { compareAndSets } from "../../generate/workload/txn.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between } from "../../random-values.ts";
 
 export default scenario({
   name: "clock-drift-leases",

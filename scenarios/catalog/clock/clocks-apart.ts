@@ -6,14 +6,14 @@
  * Two scenarios use this: lease reads must become stale, reads confirmed by a quorum must not.
  */
 
-import type { PlannedFault } from "../../plan/faults.ts";
-import { between } from "../../random-values.ts";
-import type { GenerationContext, Workload } from "../../plan/scenario.ts";
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
 import { compareAndSets } from "../../generate/workload/txn.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between } from "../../random-values.ts";
 
 /**
  * Few keys and many reads, so that a stale read is soon seen. No leases: they depend on the same clocks and have their

@@ -3,12 +3,13 @@
  * expired still believes that it holds the lock. The fence protects the data: each write names the revision of the
  * holder's key, and fails when that key is gone.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { isolation, kills, pauses, swarmOf } from "../../generate/swarm.ts";
 import { locks } from "../../generate/workload/lock.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets } from "../../generate/workload/register.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "fenced-locks",

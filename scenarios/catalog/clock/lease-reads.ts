@@ -7,13 +7,13 @@
  * that is unreachable.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes, isolation, kills, oneWayCuts, pauses, repeatFault } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
-import { readersAndWriters } from "./clocks-apart.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { readersAndWriters } from "./clocks-apart.ts";
 
 export default scenario({
   name: "lease-reads",

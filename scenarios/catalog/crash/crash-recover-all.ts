@@ -6,13 +6,13 @@
  * those that lost most may elect a leader among themselves.
  */
 
+import { type Episode, episodes } from "../../generate/swarm.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
-import { between, withProbability } from "../../random-values.ts";
 import { type GenerationContext, inMostSeeds, scenario } from "../../plan/scenario.ts";
-import { type Episode, episodes } from "../../generate/swarm.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between, withProbability } from "../../random-values.ts";
 
 export default scenario({
   name: "crash-recover-all",

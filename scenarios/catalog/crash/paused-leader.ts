@@ -1,11 +1,12 @@
 /*
  * Pauses the leader for longer than an election takes. When it continues, it still believes that it leads.
  */
+
+import { episodes } from "../../generate/swarm.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
-import { episodes } from "../../generate/swarm.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
 
 export default scenario({
   name: "paused-leader",

@@ -2,11 +2,11 @@
  * Restarts one member after another while clients work, as an operator does for every upgrade.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { between } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between } from "../../random-values.ts";
 
 const downMs = 1_000;
 

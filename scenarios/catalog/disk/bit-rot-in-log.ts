@@ -8,12 +8,12 @@
  * member that counts. The others may crash and lose power, which loses nothing acknowledged.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { between, someOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, someOf } from "../../random-values.ts";
 
 export default scenario({
   name: "bit-rot-in-log",

@@ -6,10 +6,11 @@
  * An operator frees space and disarms the alarm, and writes continue. If the reserved space is used up first, the
  * member ends. It restarts with everything it acknowledged.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { fullDisks, isolation, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "disk-full",

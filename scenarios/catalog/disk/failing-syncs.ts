@@ -5,10 +5,11 @@
  *
  * Recovery is always possible, because only unsynced data is lost and none of it was acknowledged.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { failedSyncs, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "failing-syncs",

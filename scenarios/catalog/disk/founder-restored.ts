@@ -7,12 +7,12 @@
  * others keep running: if no other member can reach it, it continues alone.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { catchingUp } from "../membership/catching-up.ts";
-import { between } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between } from "../../random-values.ts";
+import { catchingUp } from "../membership/catching-up.ts";
 
 const founder = "n1";
 

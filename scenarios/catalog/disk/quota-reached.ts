@@ -7,12 +7,12 @@
  * from then on.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { defragments, isolation, kills, repeatFault } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { puts } from "../../generate/workload/register.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 const kib = 1_024;
 

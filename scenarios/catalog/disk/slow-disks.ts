@@ -1,10 +1,11 @@
 /*
  * Slows the syncs of one member after another. Acknowledgements must wait for them.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { kills, powerLosses, repeatFault, slowDisks } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "slow-disks",

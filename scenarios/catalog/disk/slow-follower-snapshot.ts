@@ -3,12 +3,12 @@
  * writes and watches continue. The log sizes are small, so that a few seconds suffice.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf } from "../../random-values.ts";
 
 export default scenario({
   name: "slow-follower-snapshot",

@@ -7,12 +7,12 @@
  * (core/raft/recovery/recovery.ts).
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { catchingUp } from "../membership/catching-up.ts";
-import { between } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between } from "../../random-values.ts";
+import { catchingUp } from "../membership/catching-up.ts";
 
 export default scenario({
   name: "stale-snapshot-restored",

@@ -15,10 +15,6 @@
  *   between.
  */
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
-import { type GenerationContext, inMostSeeds, scenario } from "../../plan/scenario.ts";
 import {
   badLinks,
   clogs,
@@ -30,8 +26,12 @@ import {
   swarmOf,
   transfers,
 } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { type GenerationContext, inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 
 const linkClasses: readonly FaultClass[] = [isolation, partitions, oneWayCuts, badLinks, clogs, transfers];
 

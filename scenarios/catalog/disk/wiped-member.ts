@@ -3,11 +3,11 @@
  * acknowledged entries. It must learn that from the others and recover before it takes part in anything.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { between, withProbability } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between, withProbability } from "../../random-values.ts";
 
 export default scenario({
   name: "wiped-member",

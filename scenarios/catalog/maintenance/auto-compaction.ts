@@ -3,11 +3,11 @@
  * Slow watchers, reads of past revisions and members that catch up all meet a compact revision that moves.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 export default scenario({
   name: "auto-compaction",

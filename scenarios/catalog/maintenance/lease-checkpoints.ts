@@ -4,14 +4,14 @@
  * lease that is not renewed must expire although no leader stays for its whole time to live.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario, type World } from "../../plan/scenario.ts";
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario, type World } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf } from "../../random-values.ts";
 
 /** Short elections: a leader change must prolong a lease by much less than a leader's time in office. */
 const quick = (random: Random): Partial<MemberConfig> => ({

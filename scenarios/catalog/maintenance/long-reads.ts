@@ -2,13 +2,14 @@
  * Members read only a few entries in one step, so that nearly every range takes many steps. Writes, compactions,
  * received snapshots and crashes come between two slices of a read, as they do with hundreds of thousands of keys.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { compactions, rangeDeletes, ranges } from "../../generate/workload/range.ts";
 import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 export default scenario({
   name: "long-reads",

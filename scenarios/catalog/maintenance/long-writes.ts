@@ -2,13 +2,14 @@
  * Members change only a few keys in one step, so that range deletes, transactions and lease revokes take many steps.
  * Reads, watches, snapshots, backend commits and crashes come between two slices of a write.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { rangeDeletes } from "../../generate/workload/range.ts";
 import { comparisons, wideTxns } from "../../generate/workload/txn.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 export default scenario({
   name: "long-writes",

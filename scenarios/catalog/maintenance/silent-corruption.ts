@@ -5,11 +5,12 @@
  *
  * Logs are never compacted here, because a snapshot would copy the flipped bit to another member.
  */
-import { between, oneOf, withProbability } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 
 export default scenario({
   name: "silent-corruption",

@@ -4,11 +4,11 @@
  * returns with an even older disk.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { between, withProbability } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
 
 export default scenario({

@@ -2,12 +2,12 @@
  * Transfers leadership repeatedly, sometimes to a member that cannot take it.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { between, oneOf, someOf } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf } from "../../random-values.ts";
 
 export default scenario({
   name: "leader-transfer",

@@ -2,11 +2,11 @@
  * A learner joins, catches up under faults, and becomes a voter that is needed soon after.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { between, withProbability } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
 
 export default scenario({

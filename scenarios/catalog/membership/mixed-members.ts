@@ -4,13 +4,13 @@
  * entry of the log must have the same effect on each member, whatever its own settings are.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { oneOf, withProbability } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
 
 export default scenario({
   name: "mixed-members",

@@ -2,11 +2,11 @@
  * A machine fails for good. The operator removes its member first, then adds a new one on another machine.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { between, someOf, withProbability } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between, someOf, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
 
 export default scenario({

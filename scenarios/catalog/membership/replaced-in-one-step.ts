@@ -3,11 +3,11 @@
  * At that moment the cluster is partitioned, or the leader crashes before it leaves the joint configuration.
  */
 
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
 
 export default scenario({

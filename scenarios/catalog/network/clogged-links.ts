@@ -2,10 +2,11 @@
  * The links of a member hold all messages for a while and then deliver them at once. Votes, appends and replies of old
  * terms arrive in order, after the others have continued without the member.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { clogs, isolation, repeatFault } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "clogged-links",

@@ -1,10 +1,11 @@
 /*
  * Links fail and recover faster than an election takes, at changing places, and also lose and reorder messages.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { badLinks, isolation, oneWayCuts, partitions, repeatFault } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "flapping-links",

@@ -2,12 +2,13 @@
  * Clients flood an isolated leader with writes. The leader may hold only a few kilobytes of uncommitted entries and
  * refuses the rest. A refusal guarantees that the write never happens.
  */
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
 
 export default scenario({
   name: "isolated-leader-flooded",

@@ -2,11 +2,12 @@
  * Isolates the leader from the other members while clients still reach it. It must not acknowledge a write, nor answer
  * a read with data that the majority has since changed.
  */
+
+import { episodes } from "../../generate/swarm.ts";
+import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
-import { episodes } from "../../generate/swarm.ts";
 import { at } from "../../plan/timeline.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
 
 export default scenario({
   name: "leader-cut-off",

@@ -3,12 +3,12 @@
  * returns; then service must continue.
  */
 
-import { standardChecks } from "../../plan/checks.ts";
-import { someOf, withProbability } from "../../random-values.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { episodes } from "../../generate/swarm.ts";
-import { at } from "../../plan/timeline.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { someOf, withProbability } from "../../random-values.ts";
 
 export default scenario({
   name: "majority-lost-then-back",

@@ -15,8 +15,8 @@ import type { Decision } from "./linearizable.ts";
 import type { ReplayStore } from "./replay-store.ts";
 import { type RevisionClaims, trustedClaims } from "./revisions/revision-claims.ts";
 import { orderByRevision } from "./revisions/revision-order.ts";
-import { verifyOrder } from "./verify-order.ts";
 import { type Agreement, WatchObservation } from "./revisions/watch-observation.ts";
+import { verifyOrder } from "./verify-order.ts";
 
 export interface Fit {
   readonly log: RevisionLog;

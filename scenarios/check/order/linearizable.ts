@@ -13,11 +13,11 @@
 import { unreachable } from "../../../core/index.ts";
 import { opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
-import { searchWithoutRevisions } from "./search/search-without-revisions.ts";
 import type { VerdictWord, Violation } from "../verdict.ts";
 import { type ClaimFault, collectClaims, isClaimFault, type RevisionClaims } from "./revisions/revision-claims.ts";
 import { type Contradiction, orderByRevision } from "./revisions/revision-order.ts";
 import { sortByRevision } from "./revisions/sort-by-revision.ts";
+import { searchWithoutRevisions } from "./search/search-without-revisions.ts";
 import { type Order, type OrderFault, verifyOrder } from "./verify-order.ts";
 
 export interface Decision {

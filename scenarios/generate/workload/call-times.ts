@@ -3,8 +3,8 @@
  * phase of a run of full length.
  */
 import type { Random } from "../../../core/index.ts";
-import { oneOf } from "../../random-values.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 /** After the safety phase clients call less often by this factor, which is enough to measure progress. */
 const quietFactor = 5;

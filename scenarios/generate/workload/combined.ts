@@ -5,8 +5,8 @@
 
 import { withFields } from "../../../core/index.ts";
 import type { PlannedClient, PlannedWatch } from "../../plan/plan.ts";
-import { between, withProbability } from "../../random-values.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import { between, withProbability } from "../../random-values.ts";
 import { locks } from "./lock.ts";
 import { type MixOptions, standardSources, standardWorkload } from "./mix.ts";
 import { statusQueries } from "./status-queries.ts";

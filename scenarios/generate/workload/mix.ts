@@ -5,8 +5,8 @@
 
 import { withFields } from "../../../core/index.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 import { evenCallTimes, shortCallTimes } from "./call-times.ts";
 import { leases } from "./lease.ts";
 import { compactions, rangeDeletes, ranges } from "./range.ts";

@@ -9,8 +9,8 @@
 import { type Random, withFields } from "../../../core/index.ts";
 import type { AuthOperation } from "../../history/history.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 import { leases } from "./lease.ts";
 import { mix, withinShortHistory } from "./mix.ts";
 import { rangeDeletes, ranges } from "./range.ts";

@@ -5,8 +5,8 @@
 
 import { withFields } from "../../../core/index.ts";
 import type { PlannedWatch } from "../../plan/plan.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 import { keysEnd, keysFrom } from "./source.ts";
 
 /** Client numbers of watchers start after those of callers. */

@@ -4,8 +4,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { failureOf, runAnyPlan } from "../any-scope.ts";
 import { sizeOf } from "../../cluster/shrink.ts";
+import { failureOf, runAnyPlan } from "../any-scope.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";

@@ -9,9 +9,10 @@ import { applyCodeChange, type CodeChange, parseCodeChange } from "./code-change
 
 /** The source checkout: the parent of `sim`, or of `dist` when this file runs compiled. */
 export const checkout =
-  [new URL("../..", import.meta.url), new URL("../../..", import.meta.url)]
+  [new URL("../../..", import.meta.url), new URL("../../../..", import.meta.url)]
     .map((url) => fileURLToPath(url))
-    .find((folder) => existsSync(join(folder, "test", "planted"))) ?? fileURLToPath(new URL("../..", import.meta.url));
+    .find((folder) => existsSync(join(folder, "test", "planted"))) ??
+  fileURLToPath(new URL("../../..", import.meta.url));
 
 /** Missing outside a source checkout. */
 export const bugsFolder = join(checkout, "test", "planted");

@@ -25,7 +25,7 @@ export interface CommandRun {
 const compiledPageScript: Plugin = {
   name: "page-script",
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/assets\/script\.ts$/ }, () => ({
+    onResolve({ filter: /\/script\.ts$/ }, () => ({
       path: join(checkout, "dist/reports/page/script.js"),
       external: true,
     })),

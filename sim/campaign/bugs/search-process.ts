@@ -3,9 +3,9 @@
  * thread, and shrinks the failure. It knows nothing about the bug.
  */
 
-import type { RunResult } from "../../../scenarios/run.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import { type RunMode, shrinkFailure } from "../any-scope.ts";
 import { Pool } from "../pool.ts";
 import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";

@@ -5,8 +5,8 @@
 import type { Random } from "../../../core/index.ts";
 import { simulatedScenarios } from "../../../scenarios/catalog/index.ts";
 import mixedEverything from "../../../scenarios/catalog/mixed-everything.ts";
-import { withProbability } from "../../../scenarios/random-values.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
+import { withProbability } from "../../../scenarios/random-values.ts";
 import { SimRandom } from "../../random.ts";
 import { Corpus, type Recipe } from "./corpus.ts";
 import type { ReachedPoints } from "./points.ts";

@@ -9,6 +9,6 @@ export const recordingPlugin: Plugin = {
   name: "record-coverage",
   setup: ({ onLoad }) =>
     onLoad({ filter: /\/core\/coverage\/reached\.[jt]s$/ }, ({ path }) => ({
-      contents: `export { reached } from "../../sim/search/point-recorder${extname(path)}";`,
+      contents: `export { reached } from "../../sim/campaign/search/point-recorder${extname(path)}";`,
     })),
 };

@@ -19,9 +19,9 @@ import {
   unreachable,
 } from "../../../core/index.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { combine32, remainder } from "../../random.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";
 import type { MemberHost } from "../machine/member-host.ts";
-import { combine32, remainder } from "../../random.ts";
 import type { Schedule, ScheduledEvent } from "../schedule.ts";
 import { type Arrival, type Call, type CallerId, newStream, type Result, type Stream } from "./client-traffic.ts";
 

@@ -6,9 +6,9 @@
  */
 import { type LogOperation, type Random, type WriteId, writeIdOf } from "../../../core/index.ts";
 import { SimBackend } from "../../backend/backend.ts";
-import { type SegmentContent, SimDisk } from "./disk.ts";
-import { kinds } from "../event-kinds.ts";
 import { combine32, remainder } from "../../random.ts";
+import { kinds } from "../event-kinds.ts";
+import { type SegmentContent, SimDisk } from "./disk.ts";
 
 /** A copy of a machine's disk. */
 export interface DiskCopy {

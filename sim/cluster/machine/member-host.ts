@@ -18,10 +18,10 @@ import {
   withFields,
   writeIdOf,
 } from "../../../core/index.ts";
-import { SimClock } from "./clock.ts";
-import { kindOrders, kinds } from "../event-kinds.ts";
 import { combine32, remainder } from "../../random.ts";
+import { kindOrders, kinds } from "../event-kinds.ts";
 import type { ScheduledEvent } from "../schedule.ts";
+import { SimClock } from "./clock.ts";
 import { HostDisk } from "./host-disk.ts";
 import type { HostOptions, HostWorld, SimMember } from "./host-world.ts";
 import { inputOf, type PasswordResult } from "./passwords.ts";

@@ -6,8 +6,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bundle } from "../../../sim/campaign/bugs/bundle.ts";
-import { setV8Flags } from "../../../sim/campaign/v8-flags.ts";
 import { recordingPlugin } from "../../../sim/campaign/search/recording-plugin.ts";
+import { setV8Flags } from "../../../sim/campaign/v8-flags.ts";
 import type { Bundle } from "./components.ts";
 import type { runSeeds } from "./seeds.ts";
 

@@ -2,11 +2,11 @@
  * Short plans for drills: the standard workload with fast elections and the faults of one test.
  */
 import { generateDrill } from "../../../chaos/drill/drill-plan-command.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 /** Elections begin after 300 to 540 ms. A change of members does not wait until they have been connected for 5 s. */
 const config = { tickMs: 60, electionTicks: 5, strictReconfig: false };

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { run as runReports } from "../../../reports/cli/cli.ts";
 import { loadBundled } from "../../../reports/cli/bundles.ts";
+import { run as runReports } from "../../../reports/cli/cli.ts";
 import { smallScopeNames } from "../../../scenarios/plan/step-plan.ts";
 import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";

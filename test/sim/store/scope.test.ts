@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { listOf } from "../../../scenarios/shape.ts";
-import { SimRandom } from "../../../sim/random.ts";
 import { runPlan } from "../../../sim/cluster/runner.ts";
+import { SimRandom } from "../../../sim/random.ts";
 import { runSeed, runSteps } from "../../../sim/steps/run-steps.ts";
 import type { StepOperation, StoreStep } from "../../../sim/store/plan.ts";
 import { storeScope } from "../../../sim/store/scope.ts";

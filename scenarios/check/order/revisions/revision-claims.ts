@@ -5,9 +5,9 @@
  */
 
 import { unreachable } from "../../../../core/index.ts";
-import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
 import { ColumnBuffer } from "../../../history/columns.ts";
 import { keyInterval } from "../../../history/compile-history.ts";
+import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
 import { type CompactHistory, effects, never, type Op, type Step, type Watch } from "../../../history/operations.ts";
 import { stateOf } from "../../stale-reads.ts";
 

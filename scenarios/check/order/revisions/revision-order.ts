@@ -7,10 +7,14 @@
  * the most promising first and returns to the choice when it fails (backjumping.ts). The result is an order for
  * `verifyOrder`, or a contradiction that no choice removes.
  */
-import type { HistoryKeyValue } from "../../../history/history.ts";
+
 import { ColumnBuffer } from "../../../history/columns.ts";
+import type { HistoryKeyValue } from "../../../history/history.ts";
 import { type CompactHistory, mayWrite, never, type Op, type Step } from "../../../history/operations.ts";
 import { showsState } from "../../stale-reads.ts";
+import { sameKv } from "../key-values.ts";
+import { ReplayStore } from "../replay-store.ts";
+import type { Order } from "../verify-order.ts";
 import {
   anyChoice,
   type Candidate,
@@ -22,12 +26,9 @@ import {
 } from "./backjumping.ts";
 import { CertainErrors } from "./certain-errors.ts";
 import { KeyConstraints, openEnd, type PlacementPriority } from "./key-constraints.ts";
-import { sameKv } from "../key-values.ts";
 import { gapOrder, gapsOf, lastRevisionsOfLeases, needsKeysOnly, readsOf } from "./operations-by-revision.ts";
-import { ReplayStore } from "../replay-store.ts";
 import type { Fact, RevisionClaims, Scope } from "./revision-claims.ts";
 import { UnknownWrites } from "./unknown-writes.ts";
-import type { Order } from "../verify-order.ts";
 import type { Agreement } from "./watch-observation.ts";
 
 export interface Contradiction {

@@ -4,8 +4,8 @@
  */
 
 import { type CompactHistory, effects } from "../../../history/operations.ts";
-import type { RevisionClaims } from "./revision-claims.ts";
 import type { Order } from "../verify-order.ts";
+import type { RevisionClaims } from "./revision-claims.ts";
 
 /**
  * Returns the operations sorted by revision and then by call, with the write of a revision before its reads. Checks

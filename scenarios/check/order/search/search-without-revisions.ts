@@ -3,12 +3,12 @@
  * group with one key and simple operations has a faster search (key-search.ts) and gives smaller evidence.
  */
 
-import type { Order } from "../verify-order.ts";
 import { opText } from "../../../history/operation-text.ts";
 import { answerWrote, type CompactHistory, mayWrite, never, type Op } from "../../../history/operations.ts";
 import type { Violation } from "../../verdict.ts";
-import { boundText, type Part, searchInTurn } from "./in-turn.ts";
 import { KeyGroups } from "../key-groups.ts";
+import type { Order } from "../verify-order.ts";
+import { boundText, type Part, searchInTurn } from "./in-turn.ts";
 import { reduce } from "./key-operation-of.ts";
 import { OneKey } from "./one-key.ts";
 import { type SearchLimits, type SearchResult, searchOrder } from "./search.ts";

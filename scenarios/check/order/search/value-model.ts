@@ -6,8 +6,8 @@
  */
 import { unreachable } from "../../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
-import { compareHolds } from "../key-values.ts";
 import { type CompiledCompare, compareText, contentAfter, type Op, type Step } from "../../../history/operations.ts";
+import { compareHolds } from "../key-values.ts";
 import type { SearchModel, SearchOperation } from "./search.ts";
 
 /** One step of a group: an operation, or the expiry of a lease. */
