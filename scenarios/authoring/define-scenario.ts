@@ -3,8 +3,7 @@
  * settings and operations are validated later, as parts of each generated plan.
  */
 import { coveragePoints } from "../../core/index.ts";
-import { checkNames } from "../check/all.ts";
-import { standardChecks } from "../plan/checks.ts";
+import { checkNames, standardChecks } from "../plan/checks.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { Scenario } from "../plan/scenario.ts";
 import {

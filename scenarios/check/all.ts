@@ -3,6 +3,7 @@
  * once for a run.
  */
 import type { HistoryEvent } from "../history/history.ts";
+import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
 import { checkCorruption } from "./corruption.ts";
 import { checkDurable } from "./durable.ts";
@@ -19,7 +20,6 @@ import { checkWatches } from "./watch.ts";
 export type { CheckOptions } from "./context.ts";
 
 interface CheckDefinition {
-  readonly name: string;
   readonly meaning: string;
   readonly run: (context: CheckContext) => CheckResult;
 }
@@ -29,69 +29,56 @@ function checkLinearizable(context: CheckContext): CheckResult {
   return { name: "linearizable", verdict, detail, violations, method, judged };
 }
 
-const definitions: readonly CheckDefinition[] = [
-  {
-    name: "linearizable",
+const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
+  linearizable: {
     meaning: "All answers, including their revisions, fit one order of operations that respects real time.",
     run: checkLinearizable,
   },
-  {
-    name: "watch",
+  watch: {
     meaning:
       "Watches deliver every matching change exactly once, in order, whole revisions at a time, and nothing else.",
     run: checkWatches,
   },
-  {
-    name: "leases",
+  leases: {
     meaning:
       "No lease ends before its time to live, outlasts it by more than the allowed delay, or is renewed after its end.",
     run: checkLeases,
   },
-  {
-    name: "serializable",
+  serializable: {
     meaning:
       "A serializable read returns the state at the revision it reports, and no member goes back to older revisions.",
     run: checkSerializable,
   },
-  {
-    name: "replicas",
+  replicas: {
     meaning: "Members with the same revision have the same hash, and all members end at the same revision.",
     run: checkReplicas,
   },
-  {
-    name: "durable",
+  durable: {
     meaning: "Every acknowledged write is in the final reads, unless a later write replaced it.",
     run: checkDurable,
   },
-  {
-    name: "progress",
+  progress: {
     meaning: "A write is acknowledged within the time limit after healing.",
     run: checkProgress,
   },
-  {
-    name: "locks",
+  locks: {
     meaning: "No two clients hold the same lock at once: the fencing revision of its holders never falls.",
     run: checkLocks,
   },
-  {
-    name: "rights",
+  rights: {
     meaning: "Members accept and refuse calls according to the rights of the user, and no token outlives its password.",
     run: checkRights,
   },
-  {
-    name: "retention",
+  retention: {
     meaning: "Automatic compaction keeps the history that its retention setting protects.",
     run: checkRetention,
   },
-  {
-    name: "corruption",
+  corruption: {
     meaning:
       "The CORRUPT alarm is raised for every member whose data changed and for no other, and no write is accepted after it.",
     run: checkCorruption,
   },
-];
-
-export const checkNames: readonly string[] = definitions.map((definition) => definition.name);
+};
 
 /** Returns all checks in a fixed order. They share derived data. */
 export function allChecks(options: CheckOptions = {}): readonly Check[] {
@@ -118,8 +105,8 @@ export function checksByNames(names: readonly string[], options: CheckOptions = 
   };
   const checks: Check[] = [];
   for (const name of names) {
-    const definition = definitions.find((other) => other.name === name);
-    if (definition === undefined) return undefined;
+    if (!isCheckName(name)) return undefined;
+    const definition = definitions[name];
     checks.push({
       name,
       meaning: definition.meaning,

@@ -2,8 +2,9 @@
  * Reads and writes plan files. A plan is written with one part a line, so that it can be edited and compared. The
  * reader reports each mistake with its place and remedy. It corrects nothing: a plan runs as written or not at all.
  */
-import { checkNames } from "../check/all.ts";
+
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
+import { checkNames } from "./checks.ts";
 import type { Fault, LinkParameters } from "./faults.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";

@@ -2,13 +2,14 @@
  * Checks one history. A history that Faultline wrote is checked as its run was; any other history is checked by those
  * checks that it has data for.
  */
-import { checkNames, checksByNames } from "../../../scenarios/check/all.ts";
+import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
 import { checkIndependentKeys } from "../../../scenarios/check/order/search/independent-keys.ts";
 import { checkSets } from "../../../scenarios/check/order/sets.ts";
 import { type CheckResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { type History, historyOfText } from "./read-history.ts";
 
