@@ -14,7 +14,7 @@ test("the page on checks describes every check with the sentence that the progra
 
 test("the example of a workload is code of the file that it names", () => {
   const [, source = "missing"] = codeBlocks(read("README.md"));
-  expect(read("workload", "register.ts")).toContain(source);
+  expect(read("generate", "workload", "register.ts")).toContain(source);
 });
 
 test("every saved plan has a row that says what broke", () => {
