@@ -6,11 +6,11 @@
 import type { Random } from "../../../core/index.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
 import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";
+import { recording } from "../../../scenarios/program/recording.ts";
 import type { OpenCall, Transport } from "../../../scenarios/program/transport.ts";
 import { MisuseError } from "../errors.ts";
 import { type ClientOptions, clientOptionsOf } from "./channel.ts";
 import { ClientNetwork } from "./client-network.ts";
-import { recording } from "./recording.ts";
 
 interface ClientsOptions {
   readonly cluster: ProgramCluster;

@@ -7,14 +7,14 @@ import {
   rpcCodeNumbers,
   type WatchCreateRequest,
   type WatchReply,
-} from "../../../core/index.ts";
-import type { Operation } from "../../../scenarios/history/history.ts";
-import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
-import { droppedStatus, refusedStatus, type Status } from "../../../scenarios/program/transport.ts";
-import { type CallResult, outcomeOf, returnEventOf } from "../../../scenarios/session/call.ts";
-import { watchReplyEventOf } from "../../../scenarios/session/convert.ts";
-import type { Recorder } from "../../../scenarios/session/recorder.ts";
+} from "../../core/index.ts";
+import type { Operation } from "../history/history.ts";
+import { type CallResult, outcomeOf, returnEventOf } from "../session/call.ts";
+import { watchReplyEventOf } from "../session/convert.ts";
+import type { Recorder } from "../session/recorder.ts";
 import { rangeOf } from "./operation-of-request.ts";
+import type { ProgramCluster } from "./program-cluster.ts";
+import { droppedStatus, refusedStatus, type Status } from "./transport.ts";
 
 /** A call that waits for its result. Only the first result is recorded. */
 export interface RecordedCall {

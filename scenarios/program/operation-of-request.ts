@@ -11,8 +11,8 @@ import {
   type TxnOperation,
   textOfBytes,
   unreachable,
-} from "../../../core/index.ts";
-import type { CompareOperation, KvOperation, Operation } from "../../../scenarios/history/history.ts";
+} from "../../core/index.ts";
+import type { CompareOperation, KvOperation, Operation } from "../history/history.ts";
 
 /**
  * @returns undefined for requests that change neither keys nor leases and that the history cannot describe

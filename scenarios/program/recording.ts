@@ -1,12 +1,12 @@
 /*
  * A transport that records the calls of one client in the history, as the client sees them.
  */
-import { type LeaseId, leaseIdOf, noLease, type Random, rpcCodeNumbers } from "../../../core/index.ts";
-import { callsByPath, streamCalls, type UnaryCall } from "../../../core/wire/calls.ts";
-import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
-import type { Status, Transport } from "../../../scenarios/program/transport.ts";
+import { type LeaseId, leaseIdOf, noLease, type Random, rpcCodeNumbers } from "../../core/index.ts";
+import { callsByPath, streamCalls, type UnaryCall } from "../../core/wire/calls.ts";
 import { CallHistory, type RecordedCall, type WatchStreamHistory } from "./call-history.ts";
 import { operationOf, withoutFilteredKeys } from "./operation-of-request.ts";
+import type { ProgramCluster } from "./program-cluster.ts";
+import type { Status, Transport } from "./transport.ts";
 
 /** Observes the messages of one call. */
 interface Tap {
