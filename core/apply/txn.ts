@@ -54,9 +54,9 @@ export type Outcome<Body> =
   | { readonly ok: true; readonly answer: Body }
   | { readonly ok: false; readonly refusal: RefusalName };
 
-/** Applies a put outside a transaction. The lease is checked before the key. */
+/** Applies a put outside a transaction. */
 export function applyPut(space: KeySpace, request: PutRequest): Outcome<PutAnswer> {
-  const refusal = refusalOfLease(space, request) ?? refusalOfMissingKey(space, request);
+  const refusal = refusalOfPut(space, request);
   reached("lease/put-with-missing-lease", refusal === "leaseNotFound");
   return refusal === undefined ? { ok: true, answer: put(space, request) } : { ok: false, refusal };
 }
@@ -176,13 +176,16 @@ function refusalOfPath(space: KeySpace, request: TxnRequest, path: Path): Refusa
   for (const operation of branchOf(request, path.succeeded)) {
     let refusal: RefusalName | undefined;
     if (operation.type === "range") refusal = space.store.refusalInTxn(operation.revision);
-    else if (operation.type === "put") {
-      refusal = refusalOfMissingKey(space, operation) ?? refusalOfLease(space, operation);
-    } else if (operation.type === "txn") refusal = refusalOfPath(space, operation, nestedPath(path, nested++));
+    else if (operation.type === "put") refusal = refusalOfPut(space, operation);
+    else if (operation.type === "txn") refusal = refusalOfPath(space, operation, nestedPath(path, nested++));
     if (refusal !== undefined) return refusal;
   }
   return undefined;
 }
+
+/** The lease is checked before the key, as in etcd 3.7. */
+const refusalOfPut = (space: KeySpace, request: PutRequest): RefusalName | undefined =>
+  refusalOfLease(space, request) ?? refusalOfMissingKey(space, request);
 
 function refusalOfLease(space: KeySpace, request: PutRequest): RefusalName | undefined {
   return request.lease !== noLease && !space.lessor.has(request.lease) ? "leaseNotFound" : undefined;

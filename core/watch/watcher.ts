@@ -109,9 +109,12 @@ export const plainEvent = (change: Change): WatchEvent => ({
   prevKv: undefined,
 });
 
-/** {@link plainEvent} with the previous value of the key, if that can still be read. */
-export const eventWithPrevious = (change: Change, source: HistorySource): WatchEvent => ({
-  type: change.type,
-  keyValue: change.keyValue,
-  prevKv: source.valueAt(change.keyValue.key, revisionOf(change.keyValue.modRevision - 1)),
-});
+/**
+ * {@link plainEvent} with the value of the key at the previous revision, if that can still be read. A put that creates
+ * its key has none, also if the same transaction has deleted the key before.
+ */
+export function eventWithPrevious({ type, keyValue }: Change, source: HistorySource): WatchEvent {
+  const isCreation = keyValue.createRevision === keyValue.modRevision;
+  const prevKv = isCreation ? undefined : source.valueAt(keyValue.key, revisionOf(keyValue.modRevision - 1));
+  return { type, keyValue, prevKv };
+}

@@ -150,8 +150,7 @@ function refusalOf(
       const ofLease = lease === "0" || state.leases.includes(lease) ? undefined : "leaseNotFound";
       const needsKey = operation.ignoreValue === true || operation.ignoreLease === true;
       const ofKey = needsKey && contents(state, operation).length === 0 ? "keyNotFound" : undefined;
-      // Inside a transaction, etcd checks the key first.
-      return plan.size > 0 ? (ofKey ?? ofLease) : (ofLease ?? ofKey);
+      return ofLease ?? ofKey;
     }
     case "deleteRange":
       return undefined;

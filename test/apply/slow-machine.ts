@@ -220,10 +220,10 @@ export class SlowMachine {
         if (operation.revision < this.compacted && this.compacted >= 0) throw new Refused("compacted");
       }
       if (operation.type === "put") {
+        if (operation.lease !== 0n && !this.knows(operation.lease)) throw new Refused("leaseNotFound");
         if ((operation.ignoreValue || operation.ignoreLease) && !this.alive(operation.key)) {
           throw new Refused("keyNotFound");
         }
-        if (operation.lease !== 0n && !this.knows(operation.lease)) throw new Refused("leaseNotFound");
       }
     }
   }

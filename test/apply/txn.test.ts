@@ -95,7 +95,8 @@ describe("running a transaction", () => {
     const member = new TestMachine();
     const refusalOf = (operation: TxnRequest["success"][number]) =>
       member.refusal(txnOf({ success: [putOf("b"), txnOf({ success: [operation] })] }));
-    expect(refusalOf(putOf("a", "", { ignoreValue: true, lease: leaseIdOf(9n) }))).toBe("keyNotFound");
+    expect(refusalOf(putOf("a", "", { ignoreValue: true, lease: leaseIdOf(9n) }))).toBe("leaseNotFound");
+    expect(refusalOf(putOf("a", "", { ignoreValue: true }))).toBe("keyNotFound");
     expect(refusalOf(putOf("a", "", { lease: leaseIdOf(9n) }))).toBe("leaseNotFound");
     expect(refusalOf(rangeOf("a", undefined, { revision: 2 }))).toBe("futureRevision");
     expect(member.range(rangeOf("b")).count).toBe(0);

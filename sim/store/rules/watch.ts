@@ -49,9 +49,9 @@ export class Watch {
       const kv = change.kv ?? tombstoneOf(change);
       const received = actual[expected.length];
       if (this.#mayBeRemoved(change) && firstDifference(kv, received?.kv) !== undefined) continue;
-      // The previous value may be absent once its revision is compacted.
+      // A put that creates its key has no previous value. Any other may lack it once its revision is compacted.
       const hasPrevious =
-        this.options.prevKv === true && (revision > compactRevision || received?.prevKv !== undefined);
+        this.options.prevKv === true && kv.createRevision !== revision && (revision > compactRevision || received?.prevKv !== undefined);
       const prevKv = hasPrevious ? contents({ changes, revision: revision - 1 }, { key })[0] : undefined;
       expected.push({ type: change.kv === undefined ? "delete" : "put", kv, prevKv });
     }
