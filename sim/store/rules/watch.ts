@@ -51,7 +51,9 @@ export class Watch {
       if (this.#mayBeRemoved(change) && firstDifference(kv, received?.kv) !== undefined) continue;
       // A put that creates its key has no previous value. Any other may lack it once its revision is compacted.
       const hasPrevious =
-        this.options.prevKv === true && kv.createRevision !== revision && (revision > compactRevision || received?.prevKv !== undefined);
+        this.options.prevKv === true &&
+        kv.createRevision !== revision &&
+        (revision > compactRevision || received?.prevKv !== undefined);
       const prevKv = hasPrevious ? contents({ changes, revision: revision - 1 }, { key })[0] : undefined;
       expected.push({ type: change.kv === undefined ? "delete" : "put", kv, prevKv });
     }
