@@ -21,7 +21,7 @@ import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
 import type { Scenario } from "./scenarios/plan/scenario.ts";
 import { at } from "./scenarios/plan/timeline.ts";
-import { defaultMode } from "./sim/campaign/any-scope.ts";
+import { defaultMode } from "./sim/campaign/shrink-failure.ts";
 import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";

@@ -10,7 +10,7 @@ import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./any-scope.ts";
+import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./shrink-failure.ts";
 import { readPlan } from "./read-plan.ts";
 
 export class FailureExchange {

@@ -5,7 +5,7 @@
 import { setImmediate } from "node:timers/promises";
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
-import type { RunMode } from "./any-scope.ts";
+import type { RunMode } from "./shrink-failure.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 

@@ -8,7 +8,7 @@ import { readTextFile } from "../../reports/files/text-file.ts";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { issueText } from "../../scenarios/shape.ts";
-import { stepPlanIssue } from "./scopes.ts";
+import { stepPlanIssue } from "../scopes.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): AnyPlan {

@@ -16,12 +16,12 @@ import { checkHistory, type EndedRun, planOf } from "../cluster/runner.ts";
 import type { World } from "../cluster/world.ts";
 import { SimRandom } from "../random.ts";
 import { runSeed } from "../steps/run-steps.ts";
-import { type RunMode, simulateCluster } from "./any-scope.ts";
-import { smallScopes } from "./scopes.ts";
+import { type RunMode, simulateCluster } from "./shrink-failure.ts";
+import { smallScopes } from "../scopes.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
-import { stepResultOf } from "./step-result.ts";
+import { stepResultOf } from "../steps/step-scope.ts";
 
 export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */

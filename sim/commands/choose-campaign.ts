@@ -10,7 +10,7 @@ import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
-import type { RunMode } from "../campaign/any-scope.ts";
+import type { RunMode } from "../campaign/shrink-failure.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,

@@ -10,7 +10,7 @@ import { linesOfRun } from "../../reports/explain/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { failureOf, runAnyPlan, shrinkFailure } from "../campaign/any-scope.ts";
+import { failureOf, runAnyPlan, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { readPlan } from "../campaign/read-plan.ts";
 import { sizeOf } from "../cluster/shrink.ts";
 

@@ -12,8 +12,8 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type RunMode, shrinkFailure } from "../campaign/any-scope.ts";
-import { clusterAttempts, traceOf, tryInCluster } from "../campaign/explain.ts";
+import { type RunMode, shrinkFailure } from "../campaign/shrink-failure.ts";
+import { clusterAttempts, traceOf, tryInCluster } from "../campaign/try-in-cluster.ts";
 
 export const defaultOut = join("reports", "out");
 

@@ -5,8 +5,8 @@
 import { jsonOfRun } from "../../reports/explain/verdict.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { smallScopes } from "../../sim/campaign/scopes.ts";
-import { stepResultOf } from "../../sim/campaign/step-result.ts";
+import { smallScopes } from "../../sim/scopes.ts";
+import { stepResultOf } from "../../sim/steps/step-scope.ts";
 import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { runSeed } from "../../sim/steps/run-steps.ts";

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { sizeOf } from "../../cluster/shrink.ts";
-import { failureOf, runAnyPlan } from "../any-scope.ts";
+import { failureOf, runAnyPlan } from "../shrink-failure.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";

@@ -6,7 +6,7 @@
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { type RunMode, shrinkFailure } from "../any-scope.ts";
+import { type RunMode, shrinkFailure } from "../shrink-failure.ts";
 import { Pool } from "../pool.ts";
 import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";
 

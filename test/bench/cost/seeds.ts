@@ -2,7 +2,7 @@
  * Runs consecutive seeds of a small scope or a scenario with all checks, in batches as a long campaign does.
  * bundled-seeds.ts loads this file.
  */
-import { defaultMode } from "../../../sim/campaign/any-scope.ts";
+import { defaultMode } from "../../../sim/campaign/shrink-failure.ts";
 import { clusterBatchRunsMax } from "../../../sim/campaign/seed-batches.ts";
 import { type RunTask, runBatch } from "../../../sim/campaign/worker.ts";
 

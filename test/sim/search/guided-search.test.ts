@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { mergeCoverage, missedPoints } from "../../../reports/explain/coverage.ts";
-import { defaultMode } from "../../../sim/campaign/any-scope.ts";
+import { defaultMode } from "../../../sim/campaign/shrink-failure.ts";
 import { Pool } from "../../../sim/campaign/pool.ts";
 import { Corpus, type Recipe } from "../../../sim/campaign/search/corpus.ts";
 import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";

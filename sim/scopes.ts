@@ -2,11 +2,11 @@
  * The small scopes by name.
  */
 
-import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
-import { listOf, type ValidationIssue } from "../../scenarios/shape.ts";
-import { raftScope } from "../raft/scope.ts";
-import type { SmallScope } from "../steps/small-scope.ts";
-import { storeScope } from "../store/scope.ts";
+import type { SmallScopeName, StepPlan } from "../scenarios/plan/step-plan.ts";
+import { listOf, type ValidationIssue } from "../scenarios/shape.ts";
+import { raftScope } from "./raft/scope.ts";
+import type { SmallScope } from "./steps/small-scope.ts";
+import { storeScope } from "./store/scope.ts";
 
 export const smallScopes: { readonly [Name in SmallScopeName]: SmallScope } = { raft: raftScope, store: storeScope };
 

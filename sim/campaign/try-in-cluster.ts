@@ -7,7 +7,7 @@ import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { planOf, runPlan } from "../cluster/runner.ts";
 import { runSteps } from "../steps/run-steps.ts";
-import { smallScopes } from "./scopes.ts";
+import { smallScopes } from "../scopes.ts";
 
 export function traceOf(plan: StepPlan): StepTrace {
   const parts: { title: string; events: string[] }[] = [{ title: "start", events: [] }];

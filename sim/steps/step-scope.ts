@@ -4,8 +4,8 @@
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { runSteps, type StepRun } from "../steps/run-steps.ts";
-import { smallScopes } from "./scopes.ts";
+import { runSteps, type StepRun } from "./run-steps.ts";
+import { smallScopes } from "../scopes.ts";
 
 /** @param verify also replays the plan, and compares both runs */
 export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<StepPlan> {

@@ -10,8 +10,8 @@ import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "
 import { shrinkPlan, shrinkSteps } from "../cluster/shrink.ts";
 import type { World } from "../cluster/world.ts";
 import { runSteps } from "../steps/run-steps.ts";
-import { smallScopes } from "./scopes.ts";
-import { stepResultOf } from "./step-result.ts";
+import { smallScopes } from "../scopes.ts";
+import { stepResultOf } from "../steps/step-scope.ts";
 
 export interface RunMode {
   /** Run the plan twice and compare the runs. A cluster also encodes and decodes every message. */
