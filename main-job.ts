@@ -21,11 +21,12 @@ import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
 import type { Scenario } from "./scenarios/plan/scenario.ts";
 import { at } from "./scenarios/plan/timeline.ts";
-import { defaultMode } from "./sim/campaign/shrink-failure.ts";
 import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";
 import { writeRun } from "./sim/commands/write-run-command.ts";
+import { defaultMode } from "./sim/scope.ts";
+import { scenarioScope } from "./sim/scopes.ts";
 
 interface Flags {
   readonly seeds: number;
@@ -97,7 +98,7 @@ async function simulate(flags: Flags, signal: AbortSignal, rows: CampaignRun[]):
   const total = simulatedScenarios.length;
   const seeds = { from: flags.seed, to: flags.seed + flags.seeds - 1 };
   const tasks = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined }).map(
-    ({ scenario, seed }): RunTask => ({ scope: "cluster", scenario: scenario.name, seed, variations: [] }),
+    ({ scenario, seed }): RunTask => ({ scope: scenarioScope, scenario: scenario.name, seed, variations: [] }),
   );
   const different = Math.min(tasks.length, total);
   process.stderr.write(

@@ -1,7 +1,7 @@
 /*
  * The result of a run, as both worlds return it and reports read it.
  */
-import type { CheckResult, VerdictWord } from "./check/verdict.ts";
+import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { Plan } from "./plan/plan.ts";
 import type { SmallScopeName } from "./plan/step-plan.ts";
@@ -53,6 +53,13 @@ export interface StoryStep {
   /** The call or watch of the history that the step describes. */
   readonly call?: number;
   readonly watch?: number;
+}
+
+/** The events of a simulated run, as text. */
+export interface Trace {
+  /** A small scope has a part for its start, for each step and for its final checks. A cluster has one, without a title. */
+  readonly parts: readonly { readonly title?: string; readonly events: readonly string[] }[];
+  readonly broken?: BrokenRule | undefined;
 }
 
 /** Contents of `verdict.json` in a run directory. */

@@ -3,7 +3,9 @@
  * expensive rules compare whole logs and key spaces, and run once in many events.
  * Source: Raft paper figure 3 (election safety, log matching, leader completeness, state-machine safety).
  */
+
 import { describeConfiguration, type Entry, equalBytes, indexOf, type RaftView } from "../core/index.ts";
+import type { BrokenRule } from "../scenarios/check/verdict.ts";
 
 /** The state of a member that is checked. */
 export interface Watched {
@@ -20,11 +22,6 @@ export interface Watched {
   authHash(): number;
   /** The hash of the current revision. It reads only what is new since the last call. */
   runningHash(): { readonly hash: number; readonly compactRevision: number; readonly hashRevision: number };
-}
-
-export interface BrokenInvariant {
-  readonly rule: string;
-  readonly text: string;
 }
 
 /** The last observed state of a member's current process. */
@@ -48,7 +45,7 @@ export class Invariants {
   readonly #committedIn: number[] = [0];
   /** By index: the revision after the entry was applied; undefined where no step has ended. */
   readonly #revisions: (number | undefined)[] = [];
-  #broken: BrokenInvariant | undefined;
+  #broken: BrokenRule | undefined;
   /** Slots whose stored data was changed by a fault. */
   readonly #changed = new Set<number>();
   #checked = 0;
@@ -59,7 +56,7 @@ export class Invariants {
   }
 
   /** The first broken rule. */
-  get broken(): BrokenInvariant | undefined {
+  get broken(): BrokenRule | undefined {
     return this.#broken;
   }
   /** Number of states and entries that were checked. */

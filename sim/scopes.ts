@@ -1,17 +1,22 @@
 /*
- * The small scopes by name.
+ * The table of scopes. Nothing that it imports needs Node, so a browser can run it too.
  */
-
-import type { SmallScopeName, StepPlan } from "../scenarios/plan/step-plan.ts";
-import { listOf, type ValidationIssue } from "../scenarios/shape.ts";
+import { type AnyPlan, isStepPlan } from "../scenarios/plan/any-plan.ts";
+import type { ScopeName } from "../scenarios/plan/step-plan.ts";
+import { clusterScope } from "./cluster/scope.ts";
 import { raftScope } from "./raft/scope.ts";
-import type { SmallScope } from "./steps/small-scope.ts";
+import type { Scope } from "./scope.ts";
+import { scopeOfSteps } from "./steps/step-scope.ts";
 import { storeScope } from "./store/scope.ts";
 
-export const smallScopes: { readonly [Name in SmallScopeName]: SmallScope } = { raft: raftScope, store: storeScope };
+export const scopes: { readonly [Name in ScopeName]: Scope } = {
+  raft: scopeOfSteps(raftScope),
+  store: scopeOfSteps(storeScope),
+  cluster: clusterScope,
+};
 
-/** The first mistake in the setup or the steps of a plan file. */
-export function stepPlanIssue({ scope, setup, steps }: StepPlan): ValidationIssue | undefined {
-  const { setupShape, stepShape } = smallScopes[scope];
-  return setupShape(setup, "plan.setup") ?? listOf(stepShape)(steps, "plan.steps");
-}
+/** The scope that runs scenarios, whether built in or from a file. */
+export const scenarioScope: ScopeName = clusterScope.name;
+
+/** The scope that can run this plan. */
+export const scopeOf = (plan: AnyPlan): Scope => scopes[isStepPlan(plan) ? plan.scope : scenarioScope];

@@ -3,8 +3,8 @@
  * result of trying the failure in whole clusters.
  */
 
-import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { RunSummary, Trace } from "../../scenarios/run.ts";
 import { type ClusterTrial, clusterTrialText } from "../explain/cluster-trial.ts";
 import { repeatLine } from "../explain/verdict.ts";
 import { countText, escapeHtml, htmlTable } from "../html.ts";
@@ -13,7 +13,7 @@ import { style } from "./style.ts";
 export interface StepExplanation {
   /** The shrunk plan of a failed run; otherwise the plan itself. */
   readonly plan: StepPlan;
-  readonly trace: StepTrace;
+  readonly trace: Trace;
   /** Only for a failed run. */
   readonly cluster?: ClusterTrial;
 }
@@ -24,7 +24,7 @@ const eventsShownMax = 25;
 export function stepPageOf(run: RunSummary, { plan, trace, cluster }: StepExplanation): string {
   const broken = trace.broken ?? run.checks.flatMap(({ violations }) => violations)[0];
   const title = escapeHtml(`${plan.scope} scope, seed ${run.seed}${run.varied ? ", varied" : ""}`);
-  const rows = trace.parts.map((part) => [escapeHtml(part.title), eventsOf(part.events)]);
+  const rows = trace.parts.map((part) => [escapeHtml(part.title ?? ""), eventsOf(part.events)]);
   return [
     "<!doctype html>",
     '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">',

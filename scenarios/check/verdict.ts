@@ -6,12 +6,16 @@ import type { HistoryEvent } from "../history/history.ts";
 
 export type VerdictWord = "holds" | "violated" | "unknown";
 
-/** One violation, small enough to verify by hand. */
-export interface Violation {
-  /** Constant name of the violated rule, for example "real-time" or "watch-gap". */
+/** A rule that a run broke: a rule of a check, or one about the internal state of members. */
+export interface BrokenRule {
+  /** Constant name of the rule, for example "real-time" or "watch-gap". */
   readonly rule: string;
   /** One sentence with the expected and the actual values. */
   readonly text: string;
+}
+
+/** A broken rule with its evidence, small enough to verify by hand. */
+export interface Violation extends BrokenRule {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
@@ -50,6 +54,15 @@ export interface Check {
 export function worstVerdict(words: readonly VerdictWord[]): VerdictWord {
   if (words.includes("violated")) return "violated";
   return words.length === 0 || words.includes("unknown") ? "unknown" : "holds";
+}
+
+/**
+ * The first violated check and its rule, for example `linearizable: real-time`. Runs with the same text are taken to
+ * fail for the same cause. Undefined if no check is violated.
+ */
+export function causeOf({ checks }: { readonly checks: readonly CheckResult[] }): string | undefined {
+  const check = checks.find(({ verdict }) => verdict === "violated");
+  return check === undefined ? undefined : `${check.name}: ${check.violations[0]?.rule ?? "violated"}`;
 }
 
 /** A result lists at most this many violations. */

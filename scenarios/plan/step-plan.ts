@@ -22,9 +22,3 @@ export interface StepPlan<Setup = unknown, Step = unknown> {
   readonly setup: Setup;
   readonly steps: readonly Step[];
 }
-
-/** The events of a run, as text: those of its start, of each step, and of its final checks. */
-export interface StepTrace {
-  readonly parts: readonly { readonly title: string; readonly events: readonly string[] }[];
-  readonly broken?: { readonly rule: string; readonly text: string };
-}

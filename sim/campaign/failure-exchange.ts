@@ -5,13 +5,17 @@
  * Two runs have the same failure if scenario, check and rule are equal. A known plan that no longer fails stays as a
  * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
  */
+
 import { setImmediate } from "node:timers/promises";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
+import { causeOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { failureOf, type RunMode, runAnyPlan, shrinkFailure } from "./shrink-failure.ts";
+import type { RunMode } from "../scope.ts";
+import { scopeOf } from "../scopes.ts";
 import { readPlan } from "./read-plan.ts";
+import { shrinkFailure } from "./shrink-failure.ts";
 
 export class FailureExchange {
   readonly #known: KnownFailures;
@@ -72,11 +76,12 @@ export class FailureExchange {
   /** Lets the process handle signals before the run. */
   async #runSmallest(name: string): Promise<RunResult<AnyPlan>> {
     await setImmediate();
-    return runAnyPlan(readPlan(this.#known.smallest(name)), this.#mode);
+    const plan = readPlan(this.#known.smallest(name));
+    return scopeOf(plan).run(plan, this.#mode);
   }
 }
 
 function signatureOf(result: RunResult<unknown>): string | undefined {
-  const failure = failureOf(result);
+  const failure = causeOf(result);
   return failure === undefined ? undefined : fileNameOf(`${result.scenario}.${failure.replace(": ", ".")}`);
 }

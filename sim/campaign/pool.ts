@@ -2,10 +2,11 @@
  * Runs batches of simulations on the cores of this machine. The order in which it requests batches and returns results
  * is fixed. So neither the output nor a guided search depends on the number of threads, or on which one finishes first.
  */
+
 import { setImmediate } from "node:timers/promises";
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
-import type { RunMode } from "./shrink-failure.ts";
+import type { RunMode } from "../scope.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 

@@ -5,10 +5,10 @@ import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
-import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { issueText } from "../../scenarios/shape.ts";
-import { stepPlanIssue } from "../scopes.ts";
+import { scopeOf } from "../scopes.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): AnyPlan {
@@ -17,10 +17,9 @@ export function readPlan(path: string): AnyPlan {
   if (!existsSync(file)) throw new UsageError(`${path} contains no plan.json: give the directory of a run`);
   const reading = parseAnyPlan(readTextFile(file));
   if (!reading.ok) throw new UsageError(`${file}: ${reading.error}`);
-  if (isStepPlan(reading.plan)) {
-    const issue = stepPlanIssue(reading.plan);
-    if (issue !== undefined) throw new UsageError(`${file}: ${issueText(issue)}`);
-  } else if (reading.plan.scenario === programScenario) {
+  const issue = scopeOf(reading.plan).issueOf?.(reading.plan);
+  if (issue !== undefined) throw new UsageError(`${file}: ${issueText(issue)}`);
+  if ("scenario" in reading.plan && reading.plan.scenario === programScenario) {
     throw new UsageError(`${file} is a run of simulate() and needs its program; use the command in its report.html`);
   }
   return reading.plan;

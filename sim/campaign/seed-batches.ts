@@ -1,7 +1,7 @@
 /*
  * Turns the seeds of a campaign into batches. A run of a small scope takes about a millisecond, so many share one batch.
  */
-import { type SmallScopeName, smallScopeNames } from "../../scenarios/plan/step-plan.ts";
+import { type ScopeName, smallScopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { SeedRange, Shard } from "./selection.ts";
 import type { RunTask } from "./worker.ts";
 
@@ -28,7 +28,7 @@ export function seedsOfShard(
 }
 
 export function* smallBatches(
-  scope: SmallScopeName,
+  scope: ScopeName,
   { first, step, count }: SeedSequence,
   keep = false,
 ): Generator<readonly RunTask[]> {

@@ -1,65 +1,24 @@
 /*
- * Runs and shrinks a plan of any scope.
+ * Shrinks the plan of a failed run of any scope, as long as it fails for the same cause.
  */
+
 import { setImmediate } from "node:timers/promises";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { causeOf } from "../../scenarios/check/verdict.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { verifyPlan } from "../cluster/replay.ts";
-import { checkHistory, type EndedRun, endedRunOf, resultOfBoth, worldOf } from "../cluster/runner.ts";
-import { shrinkPlan, shrinkSteps } from "../cluster/shrink.ts";
-import type { World } from "../cluster/world.ts";
-import { runSteps } from "../steps/run-steps.ts";
-import { smallScopes } from "../scopes.ts";
-import { stepResultOf } from "../steps/step-scope.ts";
-
-export interface RunMode {
-  /** Run the plan twice and compare the runs. A cluster also encodes and decodes every message. */
-  readonly verify: boolean;
-  /** Check the internal state of members as well. Small scopes always do. */
-  readonly invariants: boolean;
-}
-export const defaultMode: RunMode = { verify: false, invariants: true };
-
-export function runAnyPlan(plan: AnyPlan, mode = defaultMode): RunResult<AnyPlan> {
-  if (!isStepPlan(plan)) return checkHistory(simulateCluster(plan, mode));
-  return stepResultOf(() => runSteps(smallScopes[plan.scope], plan), mode.verify);
-}
-
-/** @param onWorld receives each world before it runs */
-export function simulateCluster(
-  plan: Plan,
-  { verify, invariants }: RunMode,
-  onWorld?: (world: World) => void,
-): EndedRun {
-  const startedMs = performance.now();
-  const newWorld = (): World => {
-    const world = worldOf(plan, verify ? { recodeEvery: 1, invariants } : { invariants });
-    onWorld?.(world);
-    return world;
-  };
-  if (verify) return { result: resultOfBoth(verifyPlan(plan, newWorld), { startedMs }), needsChecks: false };
-  const world = newWorld();
-  world.run();
-  return endedRunOf(world, { startedMs });
-}
-
-/** The first violated check and its rule, for example `linearizable: real-time`; undefined when none is violated. */
-export function failureOf(result: Pick<RunResult, "checks">): string | undefined {
-  const check = result.checks.find(({ verdict }) => verdict === "violated");
-  return check === undefined ? undefined : `${check.name}: ${check.violations[0]?.rule ?? "violated"}`;
-}
+import type { RunMode } from "../scope.ts";
+import { scopeOf } from "../scopes.ts";
 
 export interface FailureShrinking {
   readonly mode?: RunMode;
-  /** False ends the search. */
+  /** False ends the shrinking. */
   readonly mayGoOn: () => boolean;
   readonly onSmaller?: (plan: AnyPlan) => void;
 }
 
 interface Shrunk<Kind> {
   readonly plan: Kind;
-  /** Number of runs that the search took. */
+  /** Number of runs that the shrinking took. */
   readonly tries: number;
 }
 
@@ -70,21 +29,19 @@ export function shrinkFailure<Kind extends AnyPlan>(
 ): Promise<Shrunk<Kind>>;
 export async function shrinkFailure(
   failed: RunResult<AnyPlan>,
-  { mode, ...search }: FailureShrinking,
+  { mode, ...options }: FailureShrinking,
 ): Promise<Shrunk<AnyPlan>> {
+  const scope = scopeOf(failed.plan);
   let tries = 0;
   const fails = async (candidate: AnyPlan): Promise<boolean> => {
     // Lets the process handle signals.
     await setImmediate();
     tries += 1;
-    const result = runAnyPlan(candidate, mode);
+    const result = scope.run(candidate, mode);
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    return failureOf(result) === failureOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+    return causeOf(result) === causeOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
   };
-  const options = { ...search, fails };
-  const plan = isStepPlan(failed.plan)
-    ? await shrinkSteps(failed.plan, options)
-    : await shrinkPlan(failed.plan, options);
+  const plan = await scope.shrink(failed.plan, { ...options, fails });
   return { plan, tries };
 }
 

@@ -3,31 +3,17 @@
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
  */
 
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
-import { shrinkItems } from "../shrink-items.ts";
+import type { ShrinkOptions } from "../scope.ts";
+import { shrinkList } from "../shrink-items.ts";
 
-export interface ShrinkOptions<Kind = Plan> {
-  /** True when the plan still fails in the same way. */
-  readonly fails: (plan: Kind) => boolean | Promise<boolean>;
-  /** False ends the search. */
-  readonly mayGoOn: () => boolean;
-  readonly onSmaller?: (plan: Kind) => void;
-}
-
-/** Number of parts that shrinking can remove. */
-export const sizeOf = (plan: AnyPlan): number =>
-  isStepPlan(plan)
-    ? plan.steps.length
-    : plan.faults.length +
-      plan.watches.length +
-      plan.clients.length +
-      plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
+/** Number of parts that shrinking can remove: faults, watches, clients and calls. */
+export const sizeOf = ({ faults, watches, clients }: Plan): number =>
+  faults.length + watches.length + clients.reduce((sum, client) => sum + 1 + client.calls.length, 0);
 
 /** Returns the smallest plan found that still fails; the given plan when nothing can be removed. */
-export async function shrinkPlan(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+export async function shrinkPlan(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
   let smallest = plan;
   for (let round = 0; round < 10; round++) {
     const before = JSON.stringify(smallest).length;
@@ -37,13 +23,7 @@ export async function shrinkPlan(plan: Plan, options: ShrinkOptions): Promise<Pl
   return smallest;
 }
 
-/** As {@link shrinkPlan}, for the plan of a small scope. */
-export async function shrinkSteps(plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
-  const smaller = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
-  return smaller === plan ? plan : shrinkSteps(smaller, options);
-}
-
-type Pass = (plan: Plan, options: ShrinkOptions) => Promise<Plan>;
+type Pass = (plan: Plan, options: ShrinkOptions<Plan>) => Promise<Plan>;
 
 const passes: readonly Pass[] = [
   shortenPhases,
@@ -56,32 +36,13 @@ const passes: readonly Pass[] = [
 ];
 
 /** Skips plans that could not be read again, such as one that restores a disk without its copy. */
-function shrinkFaults(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+function shrinkFaults(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
   const fails = (fewer: Plan) => checkPlan({ ...fewer, clients: [] }).ok && options.fails(fewer);
   return shrinkList(plan, { ...options, fails }, plan.faults, (faults) => ({ ...plan, faults }));
 }
 
-/** Removes items of one list as long as the plan still fails. */
-async function shrinkList<Kind, Item>(
-  plan: Kind,
-  options: ShrinkOptions<Kind>,
-  items: readonly Item[],
-  rebuild: (items: readonly Item[]) => Kind,
-): Promise<Kind> {
-  let smallest = plan;
-  const fails = async (fewer: readonly Item[]): Promise<boolean> => {
-    const candidate = rebuild(fewer);
-    if (!(await options.fails(candidate))) return false;
-    smallest = candidate;
-    options.onSmaller?.(smallest);
-    return true;
-  };
-  await shrinkItems(items, { fails, mayGoOn: options.mayGoOn });
-  return smallest;
-}
-
 /** Treats the calls of all clients as one list in the order of time, so that whole periods can be removed at once. */
-async function shrinkCalls(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+async function shrinkCalls(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
   const calls = plan.clients.flatMap((client) => client.calls.map((call) => ({ client: client.client, call })));
   calls.sort((a, b) => a.call.atMs - b.call.atMs || a.call.id - b.call.id);
   return shrinkList(plan, options, calls, (kept) => {
@@ -92,7 +53,7 @@ async function shrinkCalls(plan: Plan, options: ShrinkOptions): Promise<Plan> {
 }
 
 /** Halves the fault phase repeatedly, and removes the faults after its end. */
-async function shortenPhases(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+async function shortenPhases(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
   let smallest = plan;
   for (;;) {
     const { safetyMs } = smallest.phases;
@@ -108,7 +69,7 @@ async function shortenPhases(plan: Plan, options: ShrinkOptions): Promise<Plan> 
 }
 
 /** Tries a network without loss, copies and reordering and with a constant delay, then each of these alone. */
-async function simplifyLinks(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+async function simplifyLinks(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
   const { link } = plan;
   const simpler = [
     { ...link, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0, maxDelayMs: link.minDelayMs },
@@ -130,7 +91,7 @@ async function simplifyLinks(plan: Plan, options: ShrinkOptions): Promise<Plan> 
 }
 
 /** Resets configuration fields to their defaults, one by one, on all members together. */
-async function resetOptions(plan: Plan, options: ShrinkOptions): Promise<Plan> {
+async function resetOptions(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
   const fields = [...new Set(plan.members.flatMap((member) => Object.keys(member.config)))].sort((a, b) =>
     a < b ? -1 : 1,
   );

@@ -2,10 +2,25 @@
  * Describes events and members as text. This happens only for output, never during normal runs. Messages are described
  * by core, as in interaction files and reports.
  */
+
 import { describeMessage, hexOf, type PeerMessage } from "../../core/index.ts";
+import type { Trace } from "../../scenarios/run.ts";
+import type { TraceOptions } from "../scope.ts";
 import { kindNames, kinds } from "./event-kinds.ts";
 import type { ScheduledEvent } from "./schedule.ts";
 import type { World } from "./world.ts";
+
+/** Runs the world, and describes its events and then the state of each member. */
+export function traceOf(world: World, { untilMs = Infinity, eventsMax = Infinity }: TraceOptions): Trace {
+  const events: ScheduledEvent[] = [];
+  while (!world.isOver && (world.schedule.nextTimeUs ?? 0) <= untilMs * 1_000) {
+    world.stepEvent();
+    if (world.lastEvent !== undefined) events.push(world.lastEvent);
+    if (events.length > eventsMax) events.shift();
+  }
+  const lines = [...events.map((event) => traceLine(world, event)), ...stateLines(world)];
+  return { parts: [{ events: lines }], broken: world.broken };
+}
 
 /** `12.345 ms n2 peerMessage 1→2 append …`. */
 export function traceLine(world: World, event: ScheduledEvent): string {

@@ -3,6 +3,7 @@
  * step of a member the invariants are checked, and each event is added to the digest. The first broken invariant ends
  * the run and leaves all state in place for inspection.
  */
+
 import {
   type AlarmRecord,
   clusterIdOf,
@@ -20,6 +21,7 @@ import {
   type StreamReply,
   unreachable,
 } from "../../core/index.ts";
+import type { BrokenRule } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
@@ -28,7 +30,7 @@ import { operatorEveryMs } from "../../scenarios/session/operator-call.ts";
 import { type PhaseOutput, PhaseSchedule } from "../../scenarios/session/phase-schedule.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { Digest } from "../digest.ts";
-import { type BrokenInvariant, Invariants } from "../invariants.ts";
+import { Invariants } from "../invariants.ts";
 import { SimRandom } from "../random.ts";
 import { ClientLinks } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/planned-sessions.ts";
@@ -84,7 +86,7 @@ export class World implements HostWorld<MemberHost> {
   readonly #passwords: SimPasswords;
   readonly #recoded: MessageSample;
   readonly #endUs: number;
-  #broken: BrokenInvariant | undefined;
+  #broken: BrokenRule | undefined;
   #over = false;
   #lastEvent: ScheduledEvent | undefined;
 
@@ -110,7 +112,7 @@ export class World implements HostWorld<MemberHost> {
   }
 
   /** The first broken invariant, which ended the run. */
-  get broken(): BrokenInvariant | undefined {
+  get broken(): BrokenRule | undefined {
     return this.#broken ?? this.invariants.broken ?? this.#rules.broken;
   }
   /** Whether the internal state of members is checked. */

@@ -17,6 +17,7 @@ import { noSeeds, searchExhaustively, searchSeeds } from "../campaign/bugs/bug-s
 import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
+import { scenarioScope, scopes } from "../scopes.ts";
 import { commitOf } from "./commit.ts";
 
 interface Flags {
@@ -91,7 +92,7 @@ const helpOf = ({ name, description, smallScenario, isSimulated }: PlantedBug): 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {
   const waiting = [...bugsNamed(names)];
   checkCombination(waiting, given);
-  const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: "cluster" } : given;
+  const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: scenarioScope } : given;
   if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
   const planned = waiting.length;
   const reports: BugReport[] = [];
@@ -125,11 +126,11 @@ async function search(names: readonly string[], given: Flags, argv: readonly str
   return reports.every(({ found }) => found) ? exitCodes.passed : exitCodes.failed;
 }
 
-function checkCombination(bugs: readonly PlantedBug[], { withoutInvariants, by, scope = "cluster" }: Flags): void {
+function checkCombination(bugs: readonly PlantedBug[], { withoutInvariants, by, scope = scenarioScope }: Flags): void {
   if (withoutInvariants && by === "exhaustive") {
     throw new UsageError("--without-invariants works only with random seeds: leave it out, or use --by seeds");
   }
-  if (withoutInvariants && scope !== "cluster") {
+  if (withoutInvariants && scopes[scope].isSmall) {
     throw new UsageError(`--without-invariants needs the clients of a cluster: leave it or --scope ${scope} out`);
   }
   const unfit = bugs.find(({ smallScenario }) => by === "exhaustive" && smallScenario === undefined);

@@ -1,6 +1,7 @@
 /*
  * Turns the arguments of `faultline sim` into a campaign, and refuses combinations that make no sense.
  */
+
 import { createHash } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
@@ -10,7 +11,6 @@ import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
-import type { RunMode } from "../campaign/shrink-failure.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
@@ -30,6 +30,8 @@ import {
 } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
+import type { RunMode } from "../scope.ts";
+import { scenarioScope, scopes } from "../scopes.ts";
 import { defaultOut } from "./write-run-command.ts";
 
 export interface CampaignFlags {
@@ -87,7 +89,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
   named.forEach(requireSimulated);
   const scenarios = named.length > 0 ? named : simulatedScenarios;
-  const only = named.length > 0 || flags.withoutInvariants ? "cluster" : flags.scope;
+  const only = named.length > 0 || flags.withoutInvariants ? scenarioScope : flags.scope;
   const shard = shardOf(flags);
   const selection = { named, scenarios, files, shard, scopes: only === undefined ? scopeNames : [only] };
   const seeds = chooseSeeds(selection, flags);
@@ -116,11 +118,11 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
 
 /** @param scenarios as the user typed them */
 function checkCombination(scenarios: readonly string[], flags: CampaignFlags): void {
-  const { scope = "cluster" } = flags;
-  if (scope !== "cluster" && scenarios.length > 0) {
+  const { scope = scenarioScope } = flags;
+  if (scopes[scope].isSmall && scenarios.length > 0) {
     throw new UsageError(`--scope ${scope} has no scenarios: leave ${scenarios.join(" ")} out`);
   }
-  if (scope !== "cluster" && flags.withoutInvariants) {
+  if (scopes[scope].isSmall && flags.withoutInvariants) {
     throw new UsageError(`--scope ${scope} has no clients, so it needs its invariants: leave --without-invariants out`);
   }
   if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
@@ -135,9 +137,9 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
 }
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {
-  const { scope = "cluster" } = flags;
+  const { scope = scenarioScope } = flags;
   if (flags.searchS !== undefined && flags.seeds === undefined) return { scope, count: 0, batches: [] };
-  if (scope === "cluster") {
+  if (!scopes[scope].isSmall) {
     const tasks = clusterTasks(selection, flags);
     const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks);
     return { scope, count: tasks.length, batches };
@@ -165,17 +167,23 @@ function clusterTasks({ named, scenarios, files, shard }: Selection, flags: Camp
   const keep = runs.length === 1 && flags.out !== undefined;
   return runs.map(({ scenario, seed }) => {
     const file = files.find((one) => one.scenario === scenario)?.compiled;
-    return { scope: "cluster", scenario: scenario.name, file, seed, variations: [], keep };
+    return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], keep };
   });
 }
 
 /** After a range of seeds, the search uses higher ones. */
-function chooseSearch({ scopes, shard }: Selection, flags: CampaignFlags): Campaign["search"] {
+function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["search"] {
   if (flags.searchS === undefined) return undefined;
   const seeds = seedsOf(flags);
   const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
-  const { first, step } = seedsOfShard({ from, to: from }, shard);
-  return { scopes, firstSeed: first, seedStep: step, isGuided: true, durationMs: flags.searchS * 1_000 };
+  const { first, step } = seedsOfShard({ from, to: from }, selection.shard);
+  return {
+    scopes: selection.scopes,
+    firstSeed: first,
+    seedStep: step,
+    isGuided: true,
+    durationMs: flags.searchS * 1_000,
+  };
 }
 
 /** Describes the campaign. It includes a hash of each scenario file, so that shards of two versions cannot be merged. */

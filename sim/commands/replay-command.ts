@@ -1,6 +1,7 @@
 /*
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
+
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
@@ -8,15 +9,9 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { runNameOf } from "../../reports/files/run-directory.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
-import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { StepPlan, StepTrace } from "../../scenarios/plan/step-plan.ts";
-import { runAnyPlan } from "../campaign/shrink-failure.ts";
-import { traceOf } from "../campaign/try-in-cluster.ts";
+import type { Trace } from "../../scenarios/run.ts";
 import { readPlan } from "../campaign/read-plan.ts";
-import { worldOf } from "../cluster/runner.ts";
-import type { ScheduledEvent } from "../cluster/schedule.ts";
-import { stateLines, traceLine } from "../cluster/trace.ts";
+import { scopeOf } from "../scopes.ts";
 import { defaultOut, replayLine, writeRun } from "./write-run-command.ts";
 
 interface Flags {
@@ -52,15 +47,16 @@ export function run(argv: readonly string[]): Promise<number> {
 
 async function replay(path: string, flags: Flags): Promise<number> {
   const plan = readPlan(path);
-  if (isStepPlan(plan)) {
-    if (flags.untilMs !== undefined)
-      throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
-    if (flags.trace) return printSteps(plan);
-  } else if (flags.trace || flags.untilMs !== undefined) {
-    return printEvents(plan, flags);
-  }
+  const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
-  const result = { ...runAnyPlan(plan, mode), repeat: replayLine(path, mode) };
+  const { untilMs, trace } = flags;
+  if (untilMs !== undefined && scope.isSmall) {
+    throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
+  }
+  if (trace || untilMs !== undefined) {
+    return printTrace(scope.trace(plan, { ...mode, untilMs, eventsMax: trace ? undefined : shownEvents }));
+  }
+  const result = { ...scope.run(plan, mode), repeat: replayLine(path, mode) };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   const notes = agreement === undefined ? [] : [agreement.detail];
   const recorded = recordedDigest(path);
@@ -74,26 +70,11 @@ async function replay(path: string, flags: Flags): Promise<number> {
   return exitCodeOfVerdict(result.verdict);
 }
 
-function printSteps(plan: StepPlan): number {
-  const { parts, broken } = traceOf(plan);
-  for (const { title, events } of parts) process.stdout.write(`${[title, ...events].join("\n  ")}\n`);
-  return printBroken(broken);
-}
-
-function printEvents(plan: Plan, { untilMs = Number.POSITIVE_INFINITY, trace, withoutInvariants }: Flags): number {
-  const world = worldOf(plan, { invariants: withoutInvariants !== true });
-  const shown: ScheduledEvent[] = [];
-  while (!world.isOver && (world.schedule.nextTimeUs ?? 0) <= untilMs * 1_000) {
-    world.stepEvent();
-    if (world.lastEvent !== undefined) shown.push(world.lastEvent);
-    if (!trace && shown.length > shownEvents) shown.shift();
+function printTrace({ parts, broken }: Trace): number {
+  for (const { title, events } of parts) {
+    const lines = title === undefined ? events : [title, ...events.map((event) => `  ${event}`)];
+    for (const line of lines) process.stdout.write(`${line}\n`);
   }
-  for (const event of shown) process.stdout.write(`${traceLine(world, event)}\n`);
-  for (const line of stateLines(world)) process.stdout.write(`${line}\n`);
-  return printBroken(world.broken);
-}
-
-function printBroken(broken: StepTrace["broken"]): number {
   if (broken === undefined) return exitCodes.passed;
   process.stdout.write(`broken: ${broken.rule}: ${broken.text}\n`);
   return exitCodes.failed;

@@ -2,6 +2,7 @@
  * Runs the campaign that `faultline sim` has chosen: known failures first, then the seeds, then a guided search. Writes
  * its reports and the result file of a shard.
  */
+
 import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { exitCodes } from "../../reports/exit-code.ts";
@@ -20,6 +21,7 @@ import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { GuidedSearch } from "../campaign/search/guided-search.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
+import { scopes } from "../scopes.ts";
 import type { Campaign } from "./choose-campaign.ts";
 import { commitOf } from "./commit.ts";
 import { Tally } from "./tally.ts";
@@ -106,7 +108,7 @@ class CampaignRunner {
       if (ended.has(task.scope)) continue;
       this.#count(finished);
       await this.#tally.add(result, task.scope === scope ? "planned" : "accompanying");
-      if (result.verdict !== "holds" && task.scope !== "cluster") ended.add(task.scope);
+      if (result.verdict !== "holds" && scopes[task.scope].isSmall) ended.add(task.scope);
       if (ended.has(scope)) return;
     }
   }

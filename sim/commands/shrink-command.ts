@@ -1,18 +1,20 @@
 /*
- * `faultline shrink` searches, within a time limit, for the smallest plan that still violates the same check by the
+ * `faultline shrink` looks, within a time limit, for the smallest plan that still violates the same check by the
  * same rule. It writes the plan next to the run.
  */
+
 import { statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
+import { causeOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { failureOf, runAnyPlan, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { readPlan } from "../campaign/read-plan.ts";
-import { sizeOf } from "../cluster/shrink.ts";
+import { shrinkFailure } from "../campaign/shrink-failure.ts";
+import { scopeOf } from "../scopes.ts";
 
 interface Flags {
   readonly budgetS: number;
@@ -23,7 +25,7 @@ export function run(argv: readonly string[]): Promise<number> {
   return runVerb("faultline shrink", argv, (program, setExit) => {
     program
       .description(
-        "Searches for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan.",
+        "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan.",
       )
       .argument("<path>", "the directory of a failed run, or a plan file")
       .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
@@ -34,8 +36,9 @@ export function run(argv: readonly string[]): Promise<number> {
 
 async function shrink(path: string, flags: Flags): Promise<number> {
   const plan = readPlan(path);
-  const failed = runAnyPlan(plan);
-  const failure = failureOf(failed);
+  const { run, sizeOf } = scopeOf(plan);
+  const failed = run(plan);
+  const failure = causeOf(failed);
   if (failure === undefined)
     throw new UsageError(`the plan in ${path} does not fail: shrinking needs a plan that violates a check`);
   const progress = new Progress();
@@ -47,7 +50,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   progress.clear();
   const file = join(statSync(path).isDirectory() ? path : dirname(path), "shrunk.json");
   writeFileSync(file, serialisePlan(smallest));
-  const result = runAnyPlan(smallest);
+  const result = run(smallest);
   if (flags.json) process.stdout.write(`${JSON.stringify(reportOf(failed, smallest, { file, failure, tries }))}\n`);
   process.stderr.write(
     `${[
@@ -65,6 +68,7 @@ function reportOf(
   smallest: AnyPlan,
   found: { readonly file: string; readonly failure: string; readonly tries: number },
 ): { readonly [field: string]: unknown } {
+  const { sizeOf } = scopeOf(plan);
   return {
     scenario,
     seed,

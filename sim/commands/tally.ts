@@ -10,7 +10,7 @@ import type { CampaignRun } from "../../reports/files/campaign.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { RunMode } from "../campaign/shrink-failure.ts";
+import type { RunMode } from "../scope.ts";
 import { replayLine, writeRun } from "./write-run-command.ts";
 
 export interface TallyOptions {

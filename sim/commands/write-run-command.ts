@@ -2,6 +2,7 @@
  * Writes the directory of a simulated run. A failure of a small scope is shrunk and tried in a whole cluster first,
  * because both take only seconds.
  */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ClusterTrial, clusterTrialText } from "../../reports/explain/cluster-trial.ts";
@@ -12,8 +13,10 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type RunMode, shrinkFailure } from "../campaign/shrink-failure.ts";
-import { clusterAttempts, traceOf, tryInCluster } from "../campaign/try-in-cluster.ts";
+import { shrinkFailure } from "../campaign/shrink-failure.ts";
+import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
+import { defaultMode, type RunMode } from "../scope.ts";
+import { scopeOf } from "../scopes.ts";
 
 export const defaultOut = join("reports", "out");
 
@@ -32,7 +35,7 @@ export async function writeRun(path: string, result: RunResult<AnyPlan>): Promis
   }
   createStepDirectory(path, plan);
   if (result.verdict !== "holds") return explainFailure(path, { ...result, plan });
-  writeStepVerdict(path, summaryOf(result), { plan, trace: traceOf(plan) });
+  writeStepVerdict(path, summaryOf(result), { plan, trace: scopeOf(plan).trace(plan, defaultMode) });
   return [];
 }
 
@@ -48,7 +51,7 @@ async function explainFailure(path: string, result: RunResult<StepPlan>): Promis
   const shrunk = join(path, "shrunk.json");
   writeFileSync(shrunk, serialisePlan(plan));
   const cluster = writeClusterTrial(join(path, "cluster"), plan);
-  writeStepVerdict(path, summaryOf(result), { plan, trace: traceOf(plan), cluster });
+  writeStepVerdict(path, summaryOf(result), { plan, trace: scopeOf(plan).trace(plan, defaultMode), cluster });
   return [
     `  shrunk   to ${plan.steps.length} steps: faultline replay ${shellWord(shrunk)} --trace`,
     `  cluster  ${clusterTrialText(cluster)}`,
@@ -58,7 +61,8 @@ async function explainFailure(path: string, result: RunResult<StepPlan>): Promis
 /** Writes the directory only if a cluster fails. */
 function writeClusterTrial(path: string, plan: StepPlan): ClusterTrial {
   const counts = { attempts: clusterAttempts.similar, randomAttempts: clusterAttempts.random };
-  const failure = tryInCluster(plan);
+  const { toCluster } = scopeOf(plan);
+  const failure = toCluster && tryInCluster((attempt) => toCluster(plan, attempt));
   const [check] = worstFirst(failure?.result.checks ?? []);
   if (failure === undefined || check === undefined) return counts;
   const { result, isRandom } = failure;

@@ -2,7 +2,7 @@
  * The two ways in which a run ends early: a member breaks a rule, or the faults exceed what core tolerates.
  */
 
-import { BrokenRule } from "../steps/small-scope.ts";
+import { RuleError } from "../steps/small-scope.ts";
 
 export interface Named {
   readonly name: string;
@@ -10,7 +10,7 @@ export interface Named {
 
 /** @param text continues a sentence that begins with the member's name */
 export function fail(rule: string, member: Named, text: string): never {
-  throw new BrokenRule(rule, `${member.name} ${text}`);
+  throw new RuleError(rule, `${member.name} ${text}`);
 }
 
 /** The run has reached a documented limit of recovery, so no rule applies to the rest of it. */

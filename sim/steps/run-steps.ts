@@ -1,10 +1,13 @@
 /*
  * Runs a small scope, either from a seed, which produces a plan, or from such a plan.
  */
+
 import { InvariantViolation } from "../../core/index.ts";
+import type { BrokenRule } from "../../scenarios/check/verdict.ts";
 import { type StepPlan, stepPlanFormat, stepPlanVersion } from "../../scenarios/plan/step-plan.ts";
 import { SimRandom } from "../random.ts";
-import { BrokenRule, type SmallScope, type StepWorld, type WorldStart } from "./small-scope.ts";
+import type { Variation } from "../scope.ts";
+import { RuleError, type SmallScope, type StepWorld, type WorldStart } from "./small-scope.ts";
 
 export interface StepRun<Setup = unknown, Step = unknown> {
   /** Ends with the step that broke a rule, if one did. */
@@ -15,13 +18,7 @@ export interface StepRun<Setup = unknown, Step = unknown> {
   readonly limit: string | undefined;
   /** See {@link StepWorld.lossUndone}. */
   readonly lossUndone: boolean;
-  readonly broken: { readonly rule: string; readonly text: string } | undefined;
-}
-
-/** After `at` steps, or milliseconds in a cluster, the run continues with the faults of another seed. */
-export interface Variation {
-  readonly at: number;
-  readonly seed: number;
+  readonly broken: BrokenRule | undefined;
 }
 
 export interface StepObserver {
@@ -65,7 +62,7 @@ function run<Setup, Step>(
 ): StepRun<Setup, Step> {
   const steps: Step[] = [];
   let world: StepWorld<Step> | undefined;
-  let broken: StepRun["broken"];
+  let broken: BrokenRule | undefined;
   try {
     world = scope.start({ setup, seed, trace });
     drive(world, (step) => {
@@ -90,8 +87,8 @@ function run<Setup, Step>(
 }
 
 /** Any error fails the run, as it would end a real member. */
-function brokenRuleOf(error: unknown): StepRun["broken"] {
-  if (error instanceof BrokenRule) return { rule: error.rule, text: error.message };
+function brokenRuleOf(error: unknown): BrokenRule {
+  if (error instanceof RuleError) return { rule: error.rule, text: error.message };
   if (error instanceof InvariantViolation) return { rule: "assertion", text: error.message };
   return { rule: "exception", text: (error instanceof Error && error.stack) || String(error) };
 }

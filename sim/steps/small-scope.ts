@@ -1,5 +1,5 @@
 /*
- * The interface of a small scope. Searching, shrinking, replaying and reporting use nothing else of a scope.
+ * What a small scope defines: its setup, its steps and its world. `step-scope.ts` derives the rest of a scope from it.
  */
 import type { Random } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -42,14 +42,15 @@ export interface StepWorld<Step> {
   /**
    * Ignores a step that is impossible in the current state, or that breaks an assumption of core.
    *
-   * @throws BrokenRule
+   * @throws RuleError
    */
   perform(step: Step): void;
-  /** Runs the checks that follow the last step. @throws BrokenRule */
+  /** Runs the checks that follow the last step. @throws RuleError */
   finish(): void;
 }
 
-export class BrokenRule extends Error {
+/** Ends the run of a small scope at a broken rule. */
+export class RuleError extends Error {
   /** Constant name, for example "voted-twice". */
   readonly rule: string;
 

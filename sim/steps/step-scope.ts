@@ -1,19 +1,61 @@
 /*
- * Gives the run of a small scope the form of a cluster's result, so that campaigns and reports treat both alike.
+ * Makes an ordinary scope of a small one. Its results have the same form as those of a cluster.
  */
-import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { type BrokenRule, type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { runSteps, type StepRun } from "./run-steps.ts";
-import { smallScopes } from "../scopes.ts";
+import type { RunResult, Trace } from "../../scenarios/run.ts";
+import { listOf } from "../../scenarios/shape.ts";
+import { defaultMode, type RunMode, type Scope, type ShrinkOptions, type Variation } from "../scope.ts";
+import { shrinkList } from "../shrink-items.ts";
+import { runSeed, runSteps, type StepRun } from "./run-steps.ts";
+import type { SmallScope } from "./small-scope.ts";
 
-/** @param verify also replays the plan, and compares both runs */
-export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<StepPlan> {
+/** A seed with its variations. The run generates the steps. */
+interface StepDraft {
+  readonly seed: number;
+  readonly variations: readonly Variation[];
+}
+
+export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
+  return {
+    name: small.name,
+    isSmall: true,
+    variedScenario: small.name,
+    generate: ({ seed }) => ({ seed, variations: [] }),
+    vary: ({ seed, variations }, variation) => ({ seed, variations: [...variations, variation] }),
+    run: (plan, mode = defaultMode) => resultOf(small, plan, mode),
+    simulate: (plan, mode, onClock) => {
+      const result = resultOf(small, plan, mode, onClock);
+      return { hasFailed: result.verdict !== "holds", check: () => result };
+    },
+    sizeOf: ({ steps }) => steps.length,
+    shrink: shrinkSteps,
+    trace: (plan) => traceOf(small, plan),
+    issueOf: ({ setup, steps }) =>
+      small.setupShape(setup, "plan.setup") ?? listOf(small.stepShape)(steps, "plan.steps"),
+    toCluster: small.toCluster,
+  };
+}
+
+function resultOf(
+  small: SmallScope,
+  given: StepPlan | StepDraft,
+  { verify }: RunMode,
+  onClock?: (now: () => number) => void,
+): RunResult<StepPlan> {
   const startedMs = performance.now();
-  const first = run();
+  let step = 0;
+  onClock?.(() => step);
+  const onStep = (number = 0): void => {
+    step = number;
+  };
+  const first =
+    "steps" in given
+      ? runSteps(small, given, { onStep })
+      : runSeed(small, given.seed, { variations: given.variations, onStep });
   const { plan, events, digest, limit, lossUndone, broken } = first;
   const checks = [checkOf("rules", events, broken, "no rule was broken")];
-  if (verify) checks.push(checkOf("repeatable", events, differenceOf(first), "two runs of the plan agree"));
+  if (verify) checks.push(checkOf("repeatable", events, differenceOf(small, first), "two runs of the plan agree"));
   return {
     scope: plan.scope,
     scenario: plan.scope,
@@ -33,7 +75,7 @@ export function stepResultOf(run: () => StepRun, verify: boolean): RunResult<Ste
   };
 }
 
-function checkOf(name: string, judged: number, broken: StepRun["broken"], success: string): CheckResult {
+function checkOf(name: string, judged: number, broken: BrokenRule | undefined, success: string): CheckResult {
   if (broken === undefined) return { name, judged, verdict: "holds", detail: success, violations: [] };
   return {
     name,
@@ -44,9 +86,27 @@ function checkOf(name: string, judged: number, broken: StepRun["broken"], succes
   };
 }
 
-function differenceOf(first: StepRun): StepRun["broken"] {
-  const [one, other] = [first, runSteps(smallScopes[first.plan.scope], first.plan)].map(
+function differenceOf(small: SmallScope, first: StepRun): BrokenRule | undefined {
+  const [one, other] = [first, runSteps(small, first.plan)].map(
     ({ events, digest, broken }) => `${events} events, digest ${digest.toString(16)}, ${broken?.rule ?? "holds"}`,
   );
   return one === other ? undefined : { rule: "runs-differ", text: `two runs of the plan differ: ${one}; ${other}` };
+}
+
+/** Removing a step can make others removable, so it repeats until nothing changes. */
+async function shrinkSteps(plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
+  const smaller = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
+  return smaller === plan ? plan : shrinkSteps(smaller, options);
+}
+
+function traceOf(small: SmallScope, plan: StepPlan): Trace {
+  const parts: { title: string; events: string[] }[] = [{ title: "start", events: [] }];
+  const { broken } = runSteps(small, plan, {
+    trace: (line) => parts.at(-1)?.events.push(line),
+    onStep: (number) => {
+      const title = number === undefined ? "final checks" : `${number}. ${JSON.stringify(plan.steps[number - 1])}`;
+      parts.push({ title, events: [] });
+    },
+  });
+  return { parts, broken };
 }

@@ -27,13 +27,14 @@ import {
   startMember,
   streamIdOf,
 } from "../../core/index.ts";
+import type { BrokenRule } from "../../scenarios/check/verdict.ts";
 import { roundTrip } from "../../sim/cluster/codec-round-trip.ts";
 import { kindOrders, kinds } from "../../sim/cluster/event-kinds.ts";
 import type { HostWorld, PasswordWork } from "../../sim/cluster/machine/host-world.ts";
 import { MemberHost } from "../../sim/cluster/machine/member-host.ts";
 import { SimNetwork } from "../../sim/cluster/network.ts";
 import { Schedule } from "../../sim/cluster/schedule.ts";
-import { type BrokenInvariant, Invariants } from "../../sim/invariants.ts";
+import { Invariants } from "../../sim/invariants.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { type Caller, type OpenStream, type Outcome, okStatus, type PendingCall, type Target } from "./target.ts";
 
@@ -187,7 +188,7 @@ class SimCluster implements HostWorld<MemberHost> {
       if (event.kind !== kinds.peerMessage) host.handle(event);
       else this.#deliver(host, event.payload as PeerMessage);
     }
-    const broken: BrokenInvariant | undefined = this.#invariants.broken;
+    const broken: BrokenRule | undefined = this.#invariants.broken;
     const failed = this.#failed ?? (broken === undefined ? undefined : `${broken.rule}: ${broken.text}`);
     if (failed !== undefined) throw new Error(`the simulated cluster failed: ${failed}`);
   }

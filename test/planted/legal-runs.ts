@@ -5,18 +5,16 @@
 import { jsonOfRun } from "../../reports/explain/verdict.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { smallScopes } from "../../sim/scopes.ts";
-import { stepResultOf } from "../../sim/steps/step-scope.ts";
 import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
-import { runSeed } from "../../sim/steps/run-steps.ts";
+import { scopes } from "../../sim/scopes.ts";
 
 /** The first scenario runs at its full length, because some changes act only after seconds. */
 export function* runsOf([own = "", common = ""]: readonly string[]): Generator<RunResult<unknown>> {
   yield runPlan(planOf(builtInScenario(common), 1));
   yield runPlan(planOf({ ...builtInScenario(own), shortRun: undefined }, 2));
-  for (const scope of Object.values(smallScopes)) {
-    for (let seed = 1; seed <= 10; seed++) yield stepResultOf(() => runSeed(scope, seed), false);
+  for (const scope of [scopes.raft, scopes.store]) {
+    for (let seed = 1; seed <= 10; seed++) yield scope.run(scope.generate({ scenario: scope.name, seed }));
   }
 }
 

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { compileScenario } from "../../reports/files/scenario-file/compile.ts";
-import { defaultMode } from "../../sim/campaign/shrink-failure.ts";
 import { clusterBatches } from "../../sim/campaign/seed-batches.ts";
 import { type RunTask, runBatch } from "../../sim/campaign/worker.ts";
+import { defaultMode } from "../../sim/scope.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { failingScenario } from "./scenario-texts.ts";
 

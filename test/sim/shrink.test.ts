@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { defaultMode, shrinkFailure } from "../../sim/campaign/shrink-failure.ts";
+import { shrinkFailure } from "../../sim/campaign/shrink-failure.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { shrinkPlan, sizeOf } from "../../sim/cluster/shrink.ts";
+import { defaultMode } from "../../sim/scope.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 function planFor(name: string, seed: number): Plan {

@@ -1,11 +1,12 @@
 /*
  * Searches for one planted bug, in a process of its own: with random seeds, or exhaustively in a small scenario.
  */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { causeOf } from "../../../scenarios/check/verdict.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { sizeOf } from "../../cluster/shrink.ts";
-import { failureOf, runAnyPlan } from "../shrink-failure.ts";
+import { scopes } from "../../scopes.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
@@ -46,14 +47,14 @@ export async function searchSeeds(
   const check = failure?.checks.find(({ verdict }) => verdict === "violated");
   if (failure === undefined || check === undefined) return cost;
   const { scope, plan } = failure;
-  if (failureOf(runAnyPlan(plan, order.mode)) === failureOf(failure)) {
+  if (causeOf(scopes[scope].run(plan, order.mode)) === causeOf(failure)) {
     const folder = join(checkout, "reports", "out", `without-${bug.name}`);
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, "plan.json"), serialisePlan(plan));
     throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
   }
   const rule = check.violations[0]?.rule ?? null;
-  return { ...cost, scope, check: check.name, rule, detail: check.detail, planSize: sizeOf(plan) };
+  return { ...cost, scope, check: check.name, rule, detail: check.detail, planSize: scopes[scope].sizeOf(plan) };
 }
 
 /** @throws Error when the search crashes */

@@ -1,7 +1,9 @@
 /*
  * The results of `faultline bugs` as a Markdown table, headed by what a reader needs to repeat and compare them.
  */
+
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
+import { scopes } from "../../scopes.ts";
 
 export interface BugReport {
   readonly bug: string;
@@ -75,7 +77,7 @@ const secondsOf = (ms: number | null = null): string => (ms === null ? "–" : (
 
 function rowOfBug(report: BugReport): string {
   const { bug, isHeldOut, scope, check, rule, seeds, cpuMs, planSize } = report;
-  const failure = scope === "cluster" ? `${check}: ${rule}` : rule;
+  const failure = scope !== null && scopes[scope].isSmall ? rule : `${check}: ${rule}`;
   return rowOf([
     `\`${bug}\`${isHeldOut ? " \\*" : ""}`,
     scope,

@@ -6,9 +6,10 @@
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { type RunMode, shrinkFailure } from "../shrink-failure.ts";
+import type { RunMode } from "../../scope.ts";
 import { Pool } from "../pool.ts";
 import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";
+import { shrinkFailure } from "../shrink-failure.ts";
 
 export interface SearchOrder {
   readonly search: SearchOptions;

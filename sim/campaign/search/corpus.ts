@@ -5,7 +5,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
-import type { Variation } from "../../steps/run-steps.ts";
+import type { Variation } from "../../scope.ts";
 import { pointNames, type ReachedPoints } from "./points.ts";
 
 /** Generates a plan: the plan of a seed, changed by each variation in turn. */

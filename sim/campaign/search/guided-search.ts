@@ -2,12 +2,13 @@
  * Chooses the runs of a search: new seeds of all scopes in turn, and variations of interesting runs. The choice depends
  * only on the options and on earlier results, never on time, so a search repeats exactly.
  */
+
 import type { Random } from "../../../core/index.ts";
 import { simulatedScenarios } from "../../../scenarios/catalog/index.ts";
-import mixedEverything from "../../../scenarios/catalog/mixed-everything.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import { SimRandom } from "../../random.ts";
+import { scopes } from "../../scopes.ts";
 import { Corpus, type Recipe } from "./corpus.ts";
 import type { ReachedPoints } from "./points.ts";
 
@@ -47,9 +48,6 @@ const inheritedPercent = 30;
 /** Of the new seeds of clusters, this share runs a scenario other than `mixed-everything`. */
 const otherScenarioPercent = 10;
 
-/** The scenario whose runs can be varied. */
-const variedScenarioOf = (scope: ScopeName): string => (scope === "cluster" ? mixedEverything.name : scope);
-
 interface ScopeState {
   readonly scope: ScopeName;
   readonly random: Random;
@@ -82,20 +80,20 @@ export class GuidedSearch {
   *batches(): Generator<readonly ScenarioRecipe[]> {
     for (let round = 0; ; round++) {
       for (const state of this.#states) {
-        if (state.scope === "cluster" && round < roundsWithoutCluster) continue;
+        if (!scopes[state.scope].isSmall && round < roundsWithoutCluster) continue;
         yield Array.from({ length: shares[state.scope].runs }, () => this.#next(state, round));
       }
     }
   }
 
   learn({ scope, scenario, seed, variations }: ScenarioRecipe, reached: ReachedPoints): void {
-    if (scenario !== variedScenarioOf(scope)) return;
+    if (scenario !== scopes[scope].variedScenario) return;
     this.#states.find((state) => state.scope === scope)?.corpus.add({ scope, seed, variations }, reached);
   }
 
   #next(state: ScopeState, round: number): ScenarioRecipe {
     const recipe = this.#options.isGuided ? this.#guided(state, round) : undefined;
-    return recipe === undefined ? this.#newSeed(state) : { ...recipe, scenario: variedScenarioOf(state.scope) };
+    return recipe === undefined ? this.#newSeed(state) : { ...recipe, scenario: scopes[state.scope].variedScenario };
   }
 
   #guided({ scope, random, corpus, inherited }: ScopeState, round: number): Recipe | undefined {
@@ -109,8 +107,8 @@ export class GuidedSearch {
   #newSeed(state: ScopeState): ScenarioRecipe {
     const { scope, random } = state;
     const seed = this.#options.firstSeed + state.newSeeds++ * this.#options.seedStep;
-    const isOther = scope === "cluster" && withProbability(random, otherScenarioPercent);
+    const isOther = !scopes[scope].isSmall && withProbability(random, otherScenarioPercent);
     const other = isOther ? simulatedScenarios[this.#otherScenarios++ % simulatedScenarios.length] : undefined;
-    return { scope, scenario: other?.name ?? variedScenarioOf(scope), seed, variations: [] };
+    return { scope, scenario: other?.name ?? scopes[scope].variedScenario, seed, variations: [] };
   }
 }

@@ -2,8 +2,9 @@
  * Checks the parts of a member above Raft: replicated state other than keys, messages and replies, and the tasks of a
  * leader. Clients see a bug in these parts only after further faults, or only as a delay. ../invariants.ts checks Raft.
  */
+
 import type { Input, Output } from "../../../core/index.ts";
-import type { BrokenInvariant } from "../../invariants.ts";
+import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import type { MemberHost } from "../machine/member-host.ts";
 import { HeldWrites } from "./held-writes.ts";
 import { LeaderDuties } from "./leader-duties.ts";
@@ -22,7 +23,7 @@ interface ProcessRules {
 
 export class ClusterRules {
   /** The first broken rule. */
-  broken: BrokenInvariant | undefined;
+  broken: BrokenRule | undefined;
   /** By slot: the rules of the newest process. */
   readonly #rules: ProcessRules[] = [];
   readonly #states: StatesByIndex = new Map();

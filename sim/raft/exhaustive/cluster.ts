@@ -6,14 +6,16 @@
  * Two kinds of choices are omitted because they reach no additional state. A delivery without effect is equal to the
  * loss of the message. A message that can never have an effect again is removed from the messages in flight.
  */
+
 import type { SmallScenario } from "../../../scenarios/catalog/small/small-scenario.ts";
+import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import { CanonicalForm, renamings } from "./canonical-form.ts";
 import { type Code, Codebook, codeAt, codeOfCopy, codeOfDelivery, type Step, used } from "./choices.ts";
 import { Fingerprint } from "./fingerprint.ts";
 import { InFlightMessages, type Row } from "./in-flight-messages.ts";
 import { isObsolete, type SmallMemberState, SmallMemberStates, type Transition } from "./member-states.ts";
 import { Messages } from "./messages.ts";
-import { type Broken, PathHistories } from "./path-history.ts";
+import { PathHistories } from "./path-history.ts";
 import { Rules } from "./rules.ts";
 import { configOf } from "./small-member.ts";
 
@@ -34,7 +36,7 @@ export class SmallCluster {
   /** The state after the last step; the next step overwrites it. */
   readonly next: Row = { cells: new Int32Array(cellsMax), length: 0 };
   /** The rule that the last step broke. */
-  broken: Broken | undefined;
+  broken: BrokenRule | undefined;
   readonly #codebook: Codebook;
   readonly #inFlight: InFlightMessages;
   readonly #rules: Rules;
@@ -183,7 +185,7 @@ export class SmallCluster {
    *
    * @returns the broken rule, if any
    */
-  #check(next: Row, step: Step, from: SmallMemberState, transition: Transition): Broken | undefined {
+  #check(next: Row, step: Step, from: SmallMemberState, transition: Transition): BrokenRule | undefined {
     const { to } = transition;
     if (to.log !== from.log) {
       const unmatched = this.#rules.unmatched(next, step.slot);

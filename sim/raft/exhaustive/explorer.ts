@@ -5,12 +5,13 @@
  * An expanded state is kept as a hash, its predecessor and the step between them. Only the states of the current and
  * the next depth are kept completely.
  */
+
 import type { SmallScenario } from "../../../scenarios/catalog/small/small-scenario.ts";
+import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import type { Code } from "./choices.ts";
 import { SmallCluster } from "./cluster.ts";
 import { doubled } from "./hash64-list.ts";
 import type { Row } from "./in-flight-messages.ts";
-import type { Broken } from "./path-history.ts";
 import { collisionProbability, Visited } from "./visited.ts";
 
 export interface Bounds {
@@ -23,7 +24,7 @@ export interface Bounds {
 /** "exhausted": all states within the scenario's budgets were explored. "states" and "depth": a limit was reached. */
 export type Ending = "exhausted" | "violated" | "states" | "depth";
 
-export interface Violation extends Broken {
+export interface Violation extends BrokenRule {
   /** The steps from the start; the last one broke the rule. */
   readonly path: readonly Code[];
 }

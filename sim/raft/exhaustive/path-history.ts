@@ -4,6 +4,7 @@
  * Source: Raft paper figure 3. For reads: the log orders all operations, so a read is linearizable when it shows
  * everything that a client had observed before the read was requested.
  */
+import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import { hashText, type Renaming } from "./canonical-form.ts";
 import { Hash64List } from "./hash64-list.ts";
 import type { SmallMemberState, SmallMemberStates, Transition } from "./member-states.ts";
@@ -30,15 +31,10 @@ interface PathHistory {
   readonly reads: readonly OpenRead[];
 }
 
-export interface Broken {
-  readonly rule: string;
-  readonly text: string;
-}
-
 /** The history after a step, or the rule that the step broke. */
 interface After {
   readonly number: number;
-  readonly broken: Broken | undefined;
+  readonly broken: BrokenRule | undefined;
 }
 
 export class PathHistories {
@@ -137,7 +133,7 @@ export class PathHistories {
   }
 
   /** Checks that a leader has all entries that were committed in earlier terms. */
-  incomplete(number: number, local: SmallMemberState): Broken | undefined {
+  incomplete(number: number, local: SmallMemberState): BrokenRule | undefined {
     if (local.role !== "leader") return undefined;
     const log = this.#memberStates.logAt(local.log);
     const { committed } = this.#at(number);

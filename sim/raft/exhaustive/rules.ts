@@ -3,9 +3,10 @@
  * the disks of a majority. They are checked when a step may have broken them.
  */
 
+import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import type { Row } from "./in-flight-messages.ts";
 import type { SmallMemberState, SmallMemberStates } from "./member-states.ts";
-import type { Broken, PathHistories } from "./path-history.ts";
+import type { PathHistories } from "./path-history.ts";
 
 export class Rules {
   readonly #memberStates: SmallMemberStates;
@@ -25,7 +26,7 @@ export class Rules {
   }
 
   /** Checks log matching after the log of the member at `slot` changed. */
-  unmatched(state: Row, slot: number): Broken | undefined {
+  unmatched(state: Row, slot: number): BrokenRule | undefined {
     const one = this.#localAt(state, slot);
     for (let other = 0; other < this.#members; other++) {
       const peer = this.#localAt(state, other);
@@ -42,7 +43,7 @@ export class Rules {
   }
 
   /** Checks leader completeness after an entry was committed or a leader was elected. */
-  incomplete(state: Row, history: number): Broken | undefined {
+  incomplete(state: Row, history: number): BrokenRule | undefined {
     for (let slot = 0; slot < this.#members; slot++) {
       const broken = this.#histories.incomplete(history, this.#localAt(state, slot));
       if (broken !== undefined) return broken;
@@ -51,7 +52,7 @@ export class Rules {
   }
 
   /** Checks that the entries committed by the last step are on the disks of a majority. */
-  undurable(state: Row, history: { readonly before: number; readonly after: number }): Broken | undefined {
+  undurable(state: Row, history: { readonly before: number; readonly after: number }): BrokenRule | undefined {
     const committed = this.#histories.committedIndex(history.after);
     for (let index = this.#histories.committedIndex(history.before) + 1; index <= committed; index++) {
       const entry = this.#histories.entryAt(history.after, index);

@@ -2,7 +2,7 @@
  * Waits until a cluster without new faults works again.
  */
 
-import { BrokenRule } from "../../steps/small-scope.ts";
+import { RuleError } from "../../steps/small-scope.ts";
 import { isListed } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import { checkRecoveryIsPossible } from "../rules/limits.ts";
@@ -50,7 +50,7 @@ export function runUntilWorking(cluster: Cluster, cutOff: readonly Member[] = []
       ? []
       : `${name} is ${raft.recoveryStatus === "normal" ? raft.role : raft.recoveryStatus} at index ${raft.appliedIndex}`,
   );
-  throw new BrokenRule(
+  throw new RuleError(
     "no-progress",
     `no write has reached all members in ${roundsMax} ticks without a fault: ${states.join(", ")}`,
   );

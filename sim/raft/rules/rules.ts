@@ -4,7 +4,7 @@
  */
 
 import type { MemberId, RaftMessage, Ready } from "../../../core/raft-only.ts";
-import { BrokenRule } from "../../steps/small-scope.ts";
+import { RuleError } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
 import type { ProcessObserver } from "../member/observer.ts";
 import { DivergenceRules } from "./divergence.ts";
@@ -144,7 +144,7 @@ export class Rules implements ProcessObserver {
     }
     history.invariants.afterStep(member.slot, this.#watched);
     const { broken } = history.invariants;
-    if (broken !== undefined) throw new BrokenRule(broken.rule, broken.text);
+    if (broken !== undefined) throw new RuleError(broken.rule, broken.text);
     if (raft.divergence !== undefined)
       fail("correct-member-ended", member, `takes its history for diverged from that of n${raft.divergence.from}`);
     if (raft.laterIncarnation > 0 && !member.incarnations.includes(raft.laterIncarnation)) {

@@ -2,7 +2,7 @@
  * Drives a cluster without new faults: in each round every member ticks once, and then all messages and writes finish.
  */
 
-import { BrokenRule } from "../../steps/small-scope.ts";
+import { RuleError } from "../../steps/small-scope.ts";
 import type { Cluster } from "./cluster.ts";
 
 const exchangesMax = 100_000;
@@ -23,7 +23,7 @@ export function settle(cluster: Cluster): void {
   const eventsMax = cluster.events + exchangesMax;
   while (exchange(cluster)) {
     if (cluster.events > eventsMax)
-      throw new BrokenRule("messages-never-end", `the members have handled ${exchangesMax} events without a tick`);
+      throw new RuleError("messages-never-end", `the members have handled ${exchangesMax} events without a tick`);
   }
 }
 

@@ -2,7 +2,7 @@
  * Names the rules, compares a result of core with that of the model, and describes the first difference.
  */
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
-import { BrokenRule } from "../../steps/small-scope.ts";
+import { RuleError } from "../../steps/small-scope.ts";
 import type { MemberView } from "../context.ts";
 
 /** README.md explains each rule. */
@@ -24,7 +24,7 @@ export type Rule =
   | "work-never-ends";
 
 export function fail({ name, machine }: MemberView, rule: Rule, text: string): never {
-  throw new BrokenRule(rule, `${name} at index ${machine.appliedIndex}: ${text}`);
+  throw new RuleError(rule, `${name} at index ${machine.appliedIndex}: ${text}`);
 }
 
 interface Comparison {

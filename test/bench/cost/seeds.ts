@@ -2,9 +2,10 @@
  * Runs consecutive seeds of a small scope or a scenario with all checks, in batches as a long campaign does.
  * bundled-seeds.ts loads this file.
  */
-import { defaultMode } from "../../../sim/campaign/shrink-failure.ts";
+
 import { clusterBatchRunsMax } from "../../../sim/campaign/seed-batches.ts";
 import { type RunTask, runBatch } from "../../../sim/campaign/worker.ts";
+import { defaultMode } from "../../../sim/scope.ts";
 
 /** @returns the number of events */
 export function runSeeds(name: string, seeds: { readonly after: number; readonly runs: number }): number {

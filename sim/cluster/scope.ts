@@ -1,0 +1,53 @@
+/*
+ * The cluster scope: whole members with their clients, network, disks and clocks.
+ */
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
+import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { SimRandom } from "../random.ts";
+import { defaultMode, type RunMode, type Scope, type SimulatedRun } from "../scope.ts";
+import { verifyPlan } from "./replay.ts";
+import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth, worldOf } from "./runner.ts";
+import { shrinkPlan, sizeOf } from "./shrink.ts";
+import { traceOf } from "./trace.ts";
+import type { World } from "./world.ts";
+
+export const clusterScope: Scope<Plan, Plan> = {
+  name: "cluster",
+  isSmall: false,
+  variedScenario: mixedEverything.name,
+  generate: ({ scenario: name, seed }) => {
+    const scenario = scenarioNamed(name);
+    if (scenario === undefined) throw new Error(`no scenario is named ${name}`);
+    return planOf(scenario, seed);
+  },
+  vary: (plan, { at, seed }) => varyPlan(mixedEverything, plan, { atMs: at, random: new SimRandom(seed) }),
+  run: (plan, mode = defaultMode) => simulate(plan, mode).check(),
+  simulate,
+  sizeOf,
+  shrink: shrinkPlan,
+  trace: (plan, options) => traceOf(worldOf(plan, options), options),
+};
+
+function simulate(plan: Plan, { verify, invariants }: RunMode, onClock?: (now: () => number) => void) {
+  const startedMs = performance.now();
+  const newWorld = (): World => {
+    const world = worldOf(plan, verify ? { recodeEvery: 1, invariants } : { invariants });
+    onClock?.(() => {
+      const nextMs = Math.floor(world.timeUs / 1_000) + 1;
+      return nextMs < plan.phases.safetyMs ? nextMs : 0;
+    });
+    return world;
+  };
+  if (verify)
+    return simulatedRunOf({ result: resultOfBoth(verifyPlan(plan, newWorld), { startedMs }), needsChecks: false });
+  const world = newWorld();
+  world.run();
+  return simulatedRunOf(endedRunOf(world, { startedMs }));
+}
+
+const simulatedRunOf = (ended: EndedRun): SimulatedRun<Plan> => ({
+  hasFailed: ended.result.verdict !== "holds",
+  check: () => checkHistory(ended),
+});

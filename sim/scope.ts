@@ -1,0 +1,77 @@
+import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
+import type { Plan } from "../scenarios/plan/plan.ts";
+import type { ScopeName } from "../scenarios/plan/step-plan.ts";
+import type { RunResult, Trace } from "../scenarios/run.ts";
+import type { ValidationIssue } from "../scenarios/shape.ts";
+
+/**
+ * `Kind` is the type of its plans. `Draft` is a plan that need not be written out yet: a small scope chooses each step
+ * from the state of its members, so its plan is complete only after a run.
+ */
+export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> {
+  readonly name: ScopeName;
+  /** A small scope has no clients, no scenarios and no timeline. One of its runs takes about a millisecond. */
+  readonly isSmall: boolean;
+  /** The scenario whose runs {@link vary} accepts. A small scope uses its own name. */
+  readonly variedScenario: string;
+  /** @throws Error if no built-in scenario has this name */
+  generate(origin: { readonly scenario: string; readonly seed: number }): Draft;
+  /** Returns a draft whose run is the same up to the variation, and then meets other faults. */
+  vary(draft: Draft, variation: Variation): Draft;
+  /** Simulates the plan and checks the run. */
+  run(plan: Kind | Draft, mode?: RunMode): RunResult<Kind>;
+  /**
+   * The first half of {@link run}, for callers that simulate many plans before they check any.
+   *
+   * @param onClock receives a function that returns the current moment (see {@link Variation}), or 0 after the faults
+   */
+  simulate(plan: Kind | Draft, mode: RunMode, onClock?: (now: () => number) => void): SimulatedRun<Kind>;
+  /** The number of parts that {@link shrink} can remove. */
+  sizeOf(plan: Kind): number;
+  /** Returns the smallest plan found that still fails; the given plan if nothing can be removed. */
+  shrink(plan: Kind, options: ShrinkOptions<Kind>): Promise<Kind>;
+  /** Runs the plan and describes each of its events. */
+  trace(plan: Kind, options: TraceOptions): Trace;
+  /** The first mistake in a plan file that `parseAnyPlan` cannot find, because only the scope knows its steps. */
+  issueOf?(plan: Kind): ValidationIssue | undefined;
+  /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
+  toCluster?(plan: Kind, attempt: number): Plan;
+}
+
+/** After `at` steps, or milliseconds in a cluster, the run continues with the faults of another seed. */
+export interface Variation {
+  readonly at: number;
+  readonly seed: number;
+}
+
+export interface RunMode {
+  /** Run the plan twice and compare the runs. A cluster also encodes and decodes every message. */
+  readonly verify: boolean;
+  /** Check the internal state of members as well. Small scopes always do. */
+  readonly invariants: boolean;
+}
+export const defaultMode: RunMode = { verify: false, invariants: true };
+
+/** A run that has ended. It holds no reference to its world. */
+export interface SimulatedRun<Kind> {
+  /** True if the run has failed before any check of its history. */
+  readonly hasFailed: boolean;
+  check(): RunResult<Kind>;
+}
+
+export interface ShrinkOptions<Kind> {
+  /** True when the plan still fails in the same way. */
+  readonly fails: (plan: Kind) => boolean | Promise<boolean>;
+  /** False ends the shrinking. */
+  readonly mayGoOn: () => boolean;
+  readonly onSmaller?: (plan: Kind) => void;
+}
+
+/** A small scope has no times and always checks its rules, so it ignores these options. */
+export interface TraceOptions {
+  readonly invariants: boolean;
+  /** The simulated time at which the run stops. */
+  readonly untilMs?: number | undefined;
+  /** Only so many events are described: the last ones. */
+  readonly eventsMax?: number | undefined;
+}
