@@ -13,7 +13,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/text-file.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
-import { noSeeds, searchExhaustively, searchSeeds } from "../campaign/bugs/bug-search.ts";
+import { exploreExhaustively, noSeeds, searchSeeds } from "../campaign/bugs/bug-search.ts";
 import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
@@ -193,7 +193,7 @@ async function searchOne(bug: PlantedBug, flags: Flags, progress: Progress): Pro
   const bySeeds = flags.by === "exhaustive" ? noSeeds : await searchSeeds(bug, orderOf(flags), onRuns);
   const explores = flags.by !== "seeds" && smallScenario !== undefined;
   if (explores) progress.show(`${name}: exhaustive search of ${smallScenario}`, true);
-  const exhaustive = explores ? await searchExhaustively(bug, smallScenario, flags.budgetS) : null;
+  const exhaustive = explores ? await exploreExhaustively(bug, smallScenario, flags.budgetS) : null;
   return { bug: name, found: bySeeds.check !== null || exhaustive?.found === true, isHeldOut, ...bySeeds, exhaustive };
 }
 

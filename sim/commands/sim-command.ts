@@ -88,14 +88,14 @@ export function run(argv: readonly string[]): Promise<number> {
         "after",
         () =>
           `\nSmall scenarios, for --exhaustive:\n${smallScenarioHelp()}` +
-          "A search that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
+          "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
           "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
           "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
       )
       .action(async (names: readonly string[], flags: Flags) => {
         if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
-        const search = flags.exhaustive ? exhaustive : campaign;
-        setExit(await search(names, flags));
+        const command = flags.exhaustive ? exhaustive : campaign;
+        setExit(await command(names, flags));
       });
   });
 }

@@ -12,7 +12,7 @@ import { type RaftSetup, setupShape } from "./plan/setup.ts";
 import { type RaftStep, stepShape } from "./plan/step.ts";
 import { UndetectedLoss } from "./rules/limits.ts";
 import { toCluster } from "./to-cluster.ts";
-import { Cluster } from "./world/cluster.ts";
+import { RaftCluster } from "./world/cluster.ts";
 import { DiskFaults } from "./world/disk-faults.ts";
 import { performStep } from "./world/perform.ts";
 
@@ -26,13 +26,13 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
 };
 
 class RaftWorld implements StepWorld<RaftStep> {
-  readonly #cluster: Cluster;
+  readonly #cluster: RaftCluster;
   readonly #disks: DiskFaults;
   limit: string | undefined;
   lossUndone = false;
 
   constructor(options: WorldStart<RaftSetup>) {
-    this.#cluster = new Cluster(options);
+    this.#cluster = new RaftCluster(options);
     this.#disks = new DiskFaults(this.#cluster);
   }
 

@@ -5,7 +5,7 @@
 import { assert, ByteSlab, type Entry, emptyBytes, indexOf, memberIdOf, termOf } from "../../core/index.ts";
 import { encodeCommand, type Identity, memberItself } from "../../core/store-only.ts";
 import { ObservedState } from "../../scenarios/session/observed-state.ts";
-import { applyCommand, isDataCommand, type ModelState, type Outcome } from "./model/state.ts";
+import { applyCommand, type CommandEffect, isDataCommand, type ModelState } from "./model/state.ts";
 import type { Command } from "./operations.ts";
 import { commandRequestOf } from "./requests.ts";
 
@@ -14,7 +14,7 @@ export interface Committed {
   /** undefined in the first entry of a term. */
   readonly command: Command | undefined;
   readonly caller: Identity;
-  readonly outcome: Outcome;
+  readonly outcome: CommandEffect;
 }
 
 const origin = memberIdOf(1n);

@@ -30,7 +30,7 @@ export class Run {
 }
 
 /** What clients know about a cluster. It survives crashes, and a restore replaces it. */
-export class Cluster {
+export class ClientKnowledge {
   readonly log: CommittedLog;
   /** The first hash that any member reported for each subject. */
   readonly hashes = new Map<string, number>();
@@ -54,5 +54,5 @@ export interface MemberView {
   /** The model after the last entry that the member has applied. */
   readonly state: ModelState;
   readonly run: Run;
-  readonly cluster: Cluster;
+  readonly cluster: ClientKnowledge;
 }

@@ -5,7 +5,7 @@
 import type { Entry, MemberConfig } from "../../core/index.ts";
 import { type Applied, Applier, StateMachine } from "../../core/store-only.ts";
 import type { SimBackend } from "../backend/backend.ts";
-import type { Cluster, MemberView, Run } from "./context.ts";
+import type { ClientKnowledge, MemberView, Run } from "./context.ts";
 import type { ModelState } from "./model/state.ts";
 import type { MemberName, Pace } from "./plan.ts";
 import { initialRecords } from "./requests.ts";
@@ -34,7 +34,7 @@ export class StoreMember implements MemberView {
   readonly config: MemberConfig;
   readonly host: Host;
   readonly run: Run;
-  readonly cluster: Cluster;
+  readonly cluster: ClientKnowledge;
   readonly machine: StateMachine;
   readonly streams: WatchStreams;
   readonly reads: Reads;
@@ -48,7 +48,7 @@ export class StoreMember implements MemberView {
   #leadsTerm: number | undefined;
   #receivedIndex: number;
 
-  constructor(host: Host, run: Run, cluster: Cluster) {
+  constructor(host: Host, run: Run, cluster: ClientKnowledge) {
     const { name, config, backend, durableIndex } = host;
     this.name = name;
     this.config = config;

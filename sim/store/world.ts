@@ -13,7 +13,7 @@ import {
 import { SimBackend } from "../backend/backend.ts";
 import type { StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { call, mayWatch } from "./calls.ts";
-import { Cluster, Run } from "./context.ts";
+import { ClientKnowledge, Run } from "./context.ts";
 import { generateSteps } from "./generate/steps.ts";
 import { StoreMember } from "./member.ts";
 import { initialState } from "./model/state.ts";
@@ -30,7 +30,7 @@ const baseConfig: MemberConfig = { ...defaultMemberConfig, ...baseSettings };
 export class StoreWorld implements StepWorld<StoreStep> {
   readonly #setup: StoreSetup;
   readonly #run: Run;
-  #cluster = new Cluster({ index: 0, state: initialState });
+  #cluster = new ClientKnowledge({ index: 0, state: initialState });
   #members: StoreMember[] = [];
 
   constructor({ setup, trace }: WorldStart<StoreSetup>) {
@@ -122,7 +122,7 @@ export class StoreWorld implements StepWorld<StoreStep> {
         break;
       case "restore": {
         const restored = restoreFrom(member, step);
-        this.#cluster = new Cluster(restored);
+        this.#cluster = new ClientKnowledge(restored);
         this.#startCluster(restored.backendFor);
         break;
       }

@@ -58,7 +58,7 @@ export async function searchSeeds(
 }
 
 /** @throws Error when the search crashes */
-export async function searchExhaustively(
+export async function exploreExhaustively(
   bug: PlantedBug,
   scenario: string,
   budgetS: number,

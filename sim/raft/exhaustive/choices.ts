@@ -41,7 +41,7 @@ export const codeOfDelivery = (message: number): Code => deliverBase + message;
 /** Delivers the message and leaves a copy in flight. */
 export const codeOfCopy = (message: number): Code => copyBase + message;
 
-export interface Step {
+export interface Move {
   readonly kind: LocalKind | "deliver" | "copy";
   /** Position of the member that makes the step. */
   readonly slot: number;
@@ -57,13 +57,13 @@ export interface Step {
 /** Decodes choices. */
 export class Codebook {
   readonly #messages: Messages;
-  readonly #steps = new Map<Code, Step>();
+  readonly #steps = new Map<Code, Move>();
 
   constructor(messages: Messages) {
     this.#messages = messages;
   }
 
-  stepOf(code: Code): Step {
+  stepOf(code: Code): Move {
     const known = this.#steps.get(code);
     if (known !== undefined) return known;
     const step = code >= deliverBase ? this.#arrival(code) : atMember(code);
@@ -71,7 +71,7 @@ export class Codebook {
     return step;
   }
 
-  #arrival(code: Code): Step {
+  #arrival(code: Code): Move {
     const isCopy = code >= copyBase;
     const message = code - (isCopy ? copyBase : deliverBase);
     return {
@@ -85,7 +85,7 @@ export class Codebook {
   }
 }
 
-function atMember(code: Code): Step {
+function atMember(code: Code): Move {
   const kind = kinds[code >> 8] ?? "timeout";
   const slot = (code >> 4) & 15;
   const argument = code & 15;

@@ -10,7 +10,7 @@
 import type { SmallScenario } from "../../../scenarios/catalog/small/small-scenario.ts";
 import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import { CanonicalForm, renamings } from "./canonical-form.ts";
-import { type Code, Codebook, codeAt, codeOfCopy, codeOfDelivery, type Step, used } from "./choices.ts";
+import { type Code, Codebook, codeAt, codeOfCopy, codeOfDelivery, type Move, used } from "./choices.ts";
 import { Fingerprint } from "./fingerprint.ts";
 import { InFlightMessages, type Row } from "./in-flight-messages.ts";
 import { isObsolete, type SmallMemberState, SmallMemberStates, type Transition } from "./member-states.ts";
@@ -121,7 +121,7 @@ export class SmallCluster {
     return this.memberStates.at(state.cells[slot] as number);
   }
 
-  stepOf(code: Code): Step {
+  stepOf(code: Code): Move {
     return this.#codebook.stepOf(code);
   }
 
@@ -185,7 +185,7 @@ export class SmallCluster {
    *
    * @returns the broken rule, if any
    */
-  #check(next: Row, step: Step, from: SmallMemberState, transition: Transition): BrokenRule | undefined {
+  #check(next: Row, step: Move, from: SmallMemberState, transition: Transition): BrokenRule | undefined {
     const { to } = transition;
     if (to.log !== from.log) {
       const unmatched = this.#rules.unmatched(next, step.slot);
@@ -204,7 +204,7 @@ export class SmallCluster {
   }
 
   /** Updates the messages in flight, without obsolete ones. */
-  #updateMessages(state: Row, step: Step, sent: readonly number[]): void {
+  #updateMessages(state: Row, step: Move, sent: readonly number[]): void {
     const { next } = this;
     const { slot, message } = step;
     const local = next.cells[slot] as number;

@@ -18,10 +18,10 @@ import {
 } from "../../../core/index.ts";
 import type { SmallScenario } from "../../../scenarios/catalog/small/small-scenario.ts";
 import { type CanonicalForm, hashText, type Renaming } from "./canonical-form.ts";
-import type { Step } from "./choices.ts";
+import type { Move } from "./choices.ts";
 import { Hash64List } from "./hash64-list.ts";
 import type { Messages } from "./messages.ts";
-import { type Choice, endsIncarnation, type Outcome, SmallMember } from "./small-member.ts";
+import { type Choice, type ChoiceEffects, endsIncarnation, SmallMember } from "./small-member.ts";
 
 /** Properties of a member's state. */
 export interface SmallMemberState {
@@ -51,7 +51,7 @@ export interface Transition {
   /** Numbers of the sent messages, in order. */
   readonly sent: readonly number[];
   /** Results for clients; undefined when there are none. */
-  readonly heard: Outcome | undefined;
+  readonly heard: ChoiceEffects | undefined;
   /** Whether the step changes the history of a path. */
   readonly changesHistory: boolean;
   /** Set when the member broke a rule that concerns it alone, or when an assertion of core failed. */
@@ -116,7 +116,7 @@ export class SmallMemberStates {
     return this.#intern(slot, member, undefined, undefined).local;
   }
 
-  step(from: SmallMemberState, step: Step): Transition {
+  step(from: SmallMemberState, step: Move): Transition {
     const known = this.#known(from.number);
     const before = known.transitions.get(step.effect);
     if (before !== undefined) return before;
@@ -155,7 +155,7 @@ export class SmallMemberStates {
     this.computed += 1;
     const { local } = from;
     const member = this.#rebuild(from);
-    let outcome: Outcome;
+    let outcome: ChoiceEffects;
     try {
       outcome = member.choose(choice);
     } catch (error) {

@@ -3,7 +3,7 @@
  * all other output.
  */
 import { describeMessage, unreachable } from "../../../core/index.ts";
-import type { Code, Step } from "./choices.ts";
+import type { Code, Move } from "./choices.ts";
 import type { SmallCluster } from "./cluster.ts";
 import type { Row } from "./in-flight-messages.ts";
 import type { SmallMemberState } from "./member-states.ts";
@@ -39,7 +39,7 @@ export function describePath(cluster: SmallCluster, path: readonly Code[]): read
 
 const copyOf = ({ cells, length }: Row): Row => ({ cells: cells.slice(0, length), length });
 
-function textOf({ kind, slot, choice }: Step): string {
+function textOf({ kind, slot, choice }: Move): string {
   const member = `member ${slot + 1}`;
   switch (choice.type) {
     case "timeout":

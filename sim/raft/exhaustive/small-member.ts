@@ -41,7 +41,7 @@ export type Choice =
 export const endsIncarnation = ({ type }: Choice): boolean => type === "crash" || type === "wipe";
 
 /** The result of a choice. */
-export interface Outcome {
+export interface ChoiceEffects {
   readonly sent: RaftMessage[];
   /** Acknowledged writes, with their log index. */
   readonly acknowledged: { readonly write: number; readonly index: LogIndex }[];
@@ -119,8 +119,8 @@ export class SmallMember {
   }
 
   /** @throws InvariantViolation when an assertion of core fails */
-  choose(choice: Choice): Outcome {
-    const outcome: Outcome = { sent: [], acknowledged: [], served: [], abandoned: [] };
+  choose(choice: Choice): ChoiceEffects {
+    const outcome: ChoiceEffects = { sent: [], acknowledged: [], served: [], abandoned: [] };
     switch (choice.type) {
       case "timeout":
         for (let tick = 0; tick < this.#config.electionTicks; tick++) this.raft.tick();
@@ -187,7 +187,7 @@ export class SmallMember {
     this.raft = this.#begin(this.#scenario.asksOthers ? "checking" : "normal");
   }
 
-  #carryOut(ready: Ready, outcome: Outcome): void {
+  #carryOut(ready: Ready, outcome: ChoiceEffects): void {
     outcome.sent.push(...ready.messages);
     this.#write(ready, outcome);
     let applied = this.raft.appliedIndex;
@@ -209,7 +209,7 @@ export class SmallMember {
     for (const { read } of due) outcome.served.push({ read, index: applied });
   }
 
-  #write(ready: Ready, outcome: Outcome): void {
+  #write(ready: Ready, outcome: ChoiceEffects): void {
     const { hardState, entries, messagesAfterPersist } = ready;
     if (ready.mustSync) {
       const write = { hardState: hardState ?? this.#unwritten, entries, messages: messagesAfterPersist.slice() };
@@ -222,7 +222,7 @@ export class SmallMember {
     (this.#pending.at(-1)?.messages ?? outcome.sent).push(...messagesAfterPersist);
   }
 
-  #finishWrite(outcome: Outcome): void {
+  #finishWrite(outcome: ChoiceEffects): void {
     const write = this.#pending.shift();
     assert(write !== undefined, "a write is done that was not begun", this.id);
     const { entries, messages } = write;

@@ -10,14 +10,14 @@ import { SimRandom } from "../../random.ts";
 import { fail } from "../failure.ts";
 import { isListed, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
-import type { Cluster } from "../world/cluster.ts";
+import type { RaftCluster } from "../world/cluster.ts";
 import { partition } from "../world/perform.ts";
 import { exchange, runRounds, settle, tickAll } from "../world/rounds.ts";
 import { runUntilWorking } from "./progress.ts";
 
 /** A cluster that works, with at least three voters. */
 interface Working {
-  readonly cluster: Cluster;
+  readonly cluster: RaftCluster;
   readonly leader: Member;
   /** The other voters, and a random one of them. */
   readonly followers: readonly Member[];
@@ -33,7 +33,7 @@ const checks = {
   removal: checkRemoval,
 };
 
-export function runFinalCheck(cluster: Cluster): void {
+export function runFinalCheck(cluster: RaftCluster): void {
   const {
     members,
     setup: { finalCheck },
@@ -64,17 +64,17 @@ export function runFinalCheck(cluster: Cluster): void {
     checks[finalCheck]({ cluster, leader, followers, follower, random });
 }
 
-function stopMinority(cluster: Cluster, voters: readonly Member[], random: Random): void {
+function stopMinority(cluster: RaftCluster, voters: readonly Member[], random: Random): void {
   for (const member of someOf(random, voters, (voters.length - 1) >> 1)) stop(cluster, member);
 }
 
-function stop(cluster: Cluster, member: Member): void {
+function stop(cluster: RaftCluster, member: Member): void {
   member.isStopped = true;
   cluster.crash(member, 0);
 }
 
 /** Every member answers its reads, and each write is committed or refused. */
-function checkRequests(cluster: Cluster, leader: Member): void {
+function checkRequests(cluster: RaftCluster, leader: Member): void {
   const { history } = cluster;
 
   const members = cluster.members.filter(({ id }) => isListed(leader.state.configuration, id));

@@ -6,7 +6,7 @@ import { RuleError } from "../../steps/small-scope.ts";
 import { isListed } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import { checkRecoveryIsPossible } from "../rules/limits.ts";
-import type { Cluster } from "../world/cluster.ts";
+import type { RaftCluster } from "../world/cluster.ts";
 import { runRounds, settle } from "../world/rounds.ts";
 
 /** Elections with equal timeouts may fail many times in a row. */
@@ -18,7 +18,7 @@ const roundsMax = 600;
  * @param cutOff members that need not take part
  * @returns the leader
  */
-export function runUntilWorking(cluster: Cluster, cutOff: readonly Member[] = []): Member {
+export function runUntilWorking(cluster: RaftCluster, cutOff: readonly Member[] = []): Member {
   const { members, history } = cluster;
   const commandsBefore = history.committedCommands.size;
   for (let round = 0; round < roundsMax; round++) {
@@ -63,7 +63,7 @@ const follows = ({ raft, ownHistory }: Member, leader: Member): boolean =>
   raft.appliedIndex === leader.raft?.lastIndex;
 
 /** Members with an outdated configuration learn of the others through their connections. */
-function reconnect(cluster: Cluster): void {
+function reconnect(cluster: RaftCluster): void {
   for (const member of cluster.members) {
     if (member.raft?.recoveryStatus === "normal" && member.ownHistory === undefined) continue;
     for (const other of cluster.members) {

@@ -8,16 +8,16 @@ import { slotOfName } from "../member/configuration.ts";
 import { possibleChanges } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
 import type { MessageStep, RaftStep } from "../plan/step.ts";
-import type { Cluster } from "../world/cluster.ts";
+import type { RaftCluster } from "../world/cluster.ts";
 
 export class Choices {
-  readonly cluster: Cluster;
+  readonly cluster: RaftCluster;
   readonly random: Random;
   /** Each link delivers its messages in order. */
   readonly #isOrdered: boolean;
   readonly #commandBytesMax: number;
 
-  constructor(cluster: Cluster, random: Random) {
+  constructor(cluster: RaftCluster, random: Random) {
     this.cluster = cluster;
     this.random = random;
     this.#isOrdered = withProbability(random, 35);

@@ -5,7 +5,7 @@
 import type { Random } from "../../../core/raft-only.ts";
 import { oneOf, withProbability } from "../../../scenarios/random-values.ts";
 import type { RaftStep } from "../plan/step.ts";
-import type { Cluster } from "../world/cluster.ts";
+import type { RaftCluster } from "../world/cluster.ts";
 import { Choices } from "./choices.ts";
 import { reactTo } from "./critical-moments.ts";
 import {
@@ -22,7 +22,7 @@ import {
 import { generateActions, itemAt, type Weighted } from "./mix.ts";
 import { disturbSnapshot } from "./snapshot-episode.ts";
 
-export function* generateSteps(cluster: Cluster, random: Random, hasEnded: () => boolean): Iterable<RaftStep> {
+export function* generateSteps(cluster: RaftCluster, random: Random, hasEnded: () => boolean): Iterable<RaftStep> {
   const { setup, history } = cluster;
   const choose = new Choices(cluster, random);
   const actions = generateActions(choose);

@@ -14,7 +14,7 @@ import type { ProcessObserver } from "./observer.ts";
 import { Process } from "./process.ts";
 
 /** What all members of a run share. */
-export interface Environment {
+export interface SharedState {
   readonly setup: RaftSetup;
   readonly config: MemberConfig;
   readonly seed: number;
@@ -53,10 +53,10 @@ export class Member {
   isUnaware = false;
   /** Present from the restore of a disk on which it is the sole voter until it has recovered. */
   ownHistory: OwnHistory | undefined;
-  readonly #environment: Environment;
+  readonly #environment: SharedState;
   readonly #random: Random;
 
-  constructor(slot: number, environment: Environment) {
+  constructor(slot: number, environment: SharedState) {
     this.id = idOfSlot(slot);
     this.slot = slot;
     this.name = `n${slot + 1}`;

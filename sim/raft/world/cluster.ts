@@ -16,7 +16,7 @@ import { fail } from "../failure.ts";
 import type { StateBackend } from "../member/backend.ts";
 import { isListed } from "../member/configuration.ts";
 import { encodeNumber, initialState, type MachineState } from "../member/machine.ts";
-import { type Environment, Member } from "../member/member.ts";
+import { Member, type SharedState } from "../member/member.ts";
 import type { ProcessObserver } from "../member/observer.ts";
 import type { ProcessOutput } from "../member/outputs.ts";
 import type { Process, Request } from "../member/process.ts";
@@ -27,7 +27,7 @@ import { Clocks } from "./clocks.ts";
 import { type Envelope, Network } from "./network.ts";
 import { Tracer } from "./trace.ts";
 
-export class Cluster implements Environment {
+export class RaftCluster implements SharedState {
   readonly setup: RaftSetup;
   readonly config: MemberConfig;
   readonly seed: number;

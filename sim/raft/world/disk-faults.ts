@@ -8,18 +8,18 @@ import { hasQuorum, isListed, isSoleVoter } from "../member/configuration.ts";
 import { Disk } from "../member/disk.ts";
 import { applyEntry } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
-import type { Cluster } from "./cluster.ts";
+import type { RaftCluster } from "./cluster.ts";
 
 /** Recovery tolerates that one other member loses its registration. */
 const losersMax = 2;
 
 export class DiskFaults {
-  readonly #cluster: Cluster;
+  readonly #cluster: RaftCluster;
   readonly #copies: { readonly member: Member; readonly disk: Disk }[] = [];
   /** For a member that is unaware of a loss: its disk from before that loss. */
   readonly #originals = new Map<Member, Disk>();
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: RaftCluster) {
     this.#cluster = cluster;
   }
 

@@ -6,11 +6,11 @@ import { type Append, type Entry, indexOf, type MemberId, noTerm, type Raft } fr
 import { idOfSlot, isListed, isSoleVoter, slotOfName } from "../member/configuration.ts";
 import { firstWallClockMs, type Member } from "../member/member.ts";
 import type { MemberChange, MemberStep, RaftStep } from "../plan/step.ts";
-import type { Cluster } from "./cluster.ts";
+import type { RaftCluster } from "./cluster.ts";
 import type { DiskFaults } from "./disk-faults.ts";
 import { runRounds, settle } from "./rounds.ts";
 
-export function performStep(cluster: Cluster, disks: DiskFaults, step: RaftStep): void {
+export function performStep(cluster: RaftCluster, disks: DiskFaults, step: RaftStep): void {
   const { network, members } = cluster;
   switch (step.step) {
     case "deliver":
@@ -47,14 +47,14 @@ export function performStep(cluster: Cluster, disks: DiskFaults, step: RaftStep)
 }
 
 /** Cuts the links between the group and all other members. */
-export function partition({ members, network, tracer }: Cluster, group: readonly Member[]): void {
+export function partition({ members, network, tracer }: RaftCluster, group: readonly Member[]): void {
   tracer?.line(`the links between {${group.map(({ name }) => name).join(", ")}} and the other members are cut`);
   for (const from of members) {
     for (const to of members) if (group.includes(from) !== group.includes(to)) network.cut(from, to);
   }
 }
 
-function performAtMember(cluster: Cluster, disks: DiskFaults, member: Member, step: MemberStep): void {
+function performAtMember(cluster: RaftCluster, disks: DiskFaults, member: Member, step: MemberStep): void {
   switch (step.step) {
     case "tick":
       for (let count = 0; count < step.ticks; count++) cluster.tick(member);
@@ -116,7 +116,7 @@ function performAtMember(cluster: Cluster, disks: DiskFaults, member: Member, st
   }
 }
 
-function performOnLink(cluster: Cluster, member: Member, step: Extract<MemberStep, { to: string }>): void {
+function performOnLink(cluster: RaftCluster, member: Member, step: Extract<MemberStep, { to: string }>): void {
   const to = cluster.members[slotOfName(step.to)];
   if (to === undefined || to === member) return;
   if (step.step === "cut") {
@@ -157,7 +157,7 @@ function appendOf(raft: Raft, to: MemberId, range: { readonly back: number; read
 }
 
 /** While two histories exist, the cluster keeps its members. The sole voter may add and remove learners that never run. */
-function mayChange({ members, history }: Cluster, proposer: Member, changes: readonly MemberChange[]): boolean {
+function mayChange({ members, history }: RaftCluster, proposer: Member, changes: readonly MemberChange[]): boolean {
   if (changes.length === 0 || changes.some(({ member }) => slotOfName(member) >= members.length)) return false;
   if (proposer.ownHistory === undefined) return members.every(({ ownHistory }) => ownHistory === undefined);
   const isHarmless = ({ change, member }: MemberChange): boolean =>

@@ -3,23 +3,23 @@
  */
 
 import { RuleError } from "../../steps/small-scope.ts";
-import type { Cluster } from "./cluster.ts";
+import type { RaftCluster } from "./cluster.ts";
 
 const exchangesMax = 100_000;
 
-export function runRounds(cluster: Cluster, rounds: number): void {
+export function runRounds(cluster: RaftCluster, rounds: number): void {
   for (let round = 0; round < rounds; round++) {
     tickAll(cluster);
     settle(cluster);
   }
 }
 
-export function tickAll(cluster: Cluster): void {
+export function tickAll(cluster: RaftCluster): void {
   for (const member of cluster.members) cluster.tick(cluster.setup.clocks ? cluster.clocks.next : member);
 }
 
 /** Delivers all messages and finishes all writes, until nothing is left to do. */
-export function settle(cluster: Cluster): void {
+export function settle(cluster: RaftCluster): void {
   const eventsMax = cluster.events + exchangesMax;
   while (exchange(cluster)) {
     if (cluster.events > eventsMax)
@@ -28,7 +28,7 @@ export function settle(cluster: Cluster): void {
 }
 
 /** Delivers the messages in flight, then finishes the writes. Returns false if there was nothing to do. */
-export function exchange(cluster: Cluster): boolean {
+export function exchange(cluster: RaftCluster): boolean {
   const { network, events } = cluster;
   const envelopes = network.inFlight;
   if (envelopes.length > 0) network.inFlight = [];

@@ -35,14 +35,14 @@ export const initialState: ModelState = {
   cluster: initialCluster,
 };
 
-export interface Outcome {
+export interface CommandEffect {
   readonly state: ModelState;
   readonly refusal?: RefusalName;
   /** Only for commands on keys and leases. */
   readonly answer?: OperationAnswer;
 }
 
-export function applyCommand(state: ModelState, caller: Identity, command: Command): Outcome {
+export function applyCommand(state: ModelState, caller: Identity, command: Command): CommandEffect {
   const outcome = refusalOfAlarms(state, command) ?? refusalOfAccess(state, caller, command) ?? execute(state, command);
   return typeof outcome === "string" ? { state, refusal: outcome } : outcome;
 }
@@ -65,7 +65,7 @@ export function quotaBytesOf(command: Command | KvOperation): number {
   return Math.max(sum(command.success), sum(command.failure));
 }
 
-function execute(state: ModelState, command: Command): Outcome | RefusalName {
+function execute(state: ModelState, command: Command): CommandEffect | RefusalName {
   if (isDataCommand(command)) return changeData(state, command);
   switch (command.op) {
     case "checkpoint": {
@@ -97,7 +97,7 @@ function execute(state: ModelState, command: Command): Outcome | RefusalName {
   }
 }
 
-function changeData(state: ModelState, command: DataCommand): Outcome | RefusalName {
+function changeData(state: ModelState, command: DataCommand): CommandEffect | RefusalName {
   const result = applyKv(state.kv, command);
   if (!result.ok) return result.refusal;
   let { leases } = state;
