@@ -11,7 +11,6 @@ import { runTool } from "./etcdctl/arguments.ts";
 import { addCheckVerbs } from "./etcdctl/checks.ts";
 import type { CommandContext } from "./etcdctl/command-context.ts";
 import { addEndpointVerbs, addMaintenanceVerbs, addSnapshotVerb } from "./etcdctl/endpoints.ts";
-import { CtlError, ctlExit } from "./etcdctl/failure.ts";
 import { addGlobalFlags, transportOf, variablesText } from "./etcdctl/global-flags.ts";
 import { addKeyVerbs } from "./etcdctl/keys.ts";
 import { addLeaseVerbs } from "./etcdctl/leases.ts";
@@ -23,6 +22,7 @@ import { endpointsFrom } from "./etcdctl/srv-endpoints.ts";
 import { addTxnVerb } from "./etcdctl/txn.ts";
 import { addWatchVerb } from "./etcdctl/watch.ts";
 import { arrangeHelp } from "./etcdctl-help.ts";
+import { CtlError, ctlExit } from "./failure.ts";
 import { originalArguments } from "./raw-text.ts";
 
 const examples = `

@@ -22,14 +22,14 @@ import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
 import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
-import type { ConvertFlags } from "./convert.ts";
 import { runTool } from "./etcdctl/arguments.ts";
-import { CtlError, ctlExit } from "./etcdctl/failure.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { tableText } from "./etcdctl/print.ts";
+import { CtlError, ctlExit } from "./failure.ts";
 import { addInspectVerbs } from "./inspect/verbs.ts";
 import { restore } from "./restore.ts";
 import { SnapshotError, SnapshotFile, type SnapshotStatus } from "./snapshot-file.ts";
+import type { ConvertFlags } from "./stock/convert.ts";
 
 const exitError = 1;
 const formats = ["simple", "json", "fields", "table"] as const;
@@ -279,7 +279,7 @@ function addConvert(program: Command, done: Done): void {
     .option("--initial-cluster <list>", "all members of the converted cluster (default: etcd's voters)")
     .action((flags: ConvertFlags) =>
       done(async () => {
-        const { convert } = await import("./convert.ts");
+        const { convert } = await import("./stock/convert.ts");
         process.stdout.write(await convert(flags));
       }),
     );

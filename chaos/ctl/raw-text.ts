@@ -4,7 +4,7 @@
  * U+DCNN, which valid UTF-8 never contains.
  */
 import { readFileSync } from "node:fs";
-import { badArguments } from "./etcdctl/failure.ts";
+import { badArguments } from "./failure.ts";
 
 export function rawText(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -5,9 +5,9 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import { type Permission, Permission_Type as PermissionType } from "../../../core/wire/gen/authpb/auth_pb.ts";
 import { Auth, type AuthRoleGetResponse, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { badArguments, CtlError } from "../failure.ts";
 import { rawText } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { badArguments, CtlError } from "./failure.ts";
 import { readPassword } from "./input.ts";
 import { afterPrefix, type RangeFlags, rangeOf } from "./operands.ts";
 import { fieldLine, goQuote, headerFields, print, write } from "./print.ts";

@@ -4,7 +4,7 @@
  * too. Source: etcd v3 contract, etcdctl, global rules.
  */
 import { type Command, CommanderError, type Option } from "commander";
-import { CtlError, ctlExit } from "./failure.ts";
+import { CtlError, ctlExit } from "../failure.ts";
 
 export interface NormalizedArguments {
   readonly argv: readonly string[];

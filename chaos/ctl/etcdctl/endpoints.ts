@@ -15,9 +15,9 @@ import {
   SnapshotResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { sizeText } from "../../client/size-text.ts";
+import { CtlError, ctlExit } from "../failure.ts";
 import { plain } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { CtlError, ctlExit } from "./failure.ts";
 import { countFrom } from "./operands.ts";
 import { fieldLine, goJson, headerFields, idText, jsonOfValue, print, tableText, unsupported, write } from "./print.ts";
 import { type Answered, type Session, streamErrorText } from "./session.ts";

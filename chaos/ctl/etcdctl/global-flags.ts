@@ -6,8 +6,8 @@ import { type Command, Option } from "commander";
 import { Transport, TransportError } from "../../client/transport.ts";
 import { durationMs } from "../../member/flags/durations.ts";
 import { listOf } from "../../member/flags/urls.ts";
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { switchOf } from "./arguments.ts";
-import { badArguments, CtlError, ctlExit } from "./failure.ts";
 import { type Format, formats, type GlobalFlags } from "./session.ts";
 
 export function addGlobalFlags(program: Command): void {

@@ -6,7 +6,7 @@
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { textOfFile } from "../../client/text-file.ts";
-import { badArguments, CtlError, ctlExit } from "./failure.ts";
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 
 const lineFeed = 10;
 

@@ -15,10 +15,10 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { type DecodeFlags, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { badArguments, CtlError, ctlExit } from "./failure.ts";
 import { readInput } from "./input.ts";
 import { countFrom, leaseIdFrom, type RangeFlags, rangeOf } from "./operands.ts";
 import { bytesLine, fieldLine, goJson, goQuote, headerFields, keyValueFields, keyValueLines, print } from "./print.ts";

@@ -9,9 +9,9 @@ import {
   type LeaseKeepAliveResponse,
   LeaseKeepAliveResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { CtlError, ctlExit } from "../failure.ts";
 import { rawText } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { CtlError, ctlExit } from "./failure.ts";
 import { countFrom, leaseIdFrom } from "./operands.ts";
 import { fieldLine, flatHeaderJson, goQuote, headerFields, leaseText, print } from "./print.ts";
 import { type Session, streamErrorText } from "./session.ts";

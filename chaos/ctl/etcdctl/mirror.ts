@@ -13,9 +13,9 @@ import {
   WatchResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Event, Event_EventType as EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, rawText } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { CtlError, ctlExit } from "./failure.ts";
 import { newTransport } from "./global-flags.ts";
 import { countFrom, rangeOf } from "./operands.ts";
 import { write } from "./print.ts";

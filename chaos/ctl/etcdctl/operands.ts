@@ -3,8 +3,8 @@
  * etcdctl.
  */
 
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, rawText } from "../raw-text.ts";
-import { badArguments, CtlError, ctlExit } from "./failure.ts";
 
 export interface RangeFlags {
   readonly prefix?: boolean;

@@ -8,8 +8,8 @@ import { type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";
 import { unreachable } from "../../../core/index.ts";
 import type { ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, characterBytes } from "../raw-text.ts";
-import { CtlError, ctlExit } from "./failure.ts";
 import type { Answered, Format } from "./session.ts";
 
 /** The text of one answer in each format. An absent format is printed generically, or refused. */

@@ -24,8 +24,8 @@ import { unreachable } from "../../../core/index.ts";
 import { Auth, Cluster, KV } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type BytesResult, type CallSettings, EtcdClient } from "../../client/client.ts";
 import { type Transport, TransportError } from "../../client/transport.ts";
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { plain } from "../raw-text.ts";
-import { badArguments, CtlError, ctlExit } from "./failure.ts";
 import { readPassword } from "./input.ts";
 import type { Put } from "./load.ts";
 

@@ -3,8 +3,8 @@
  * etcdctl, global rules; etcd configuration, §10.
  */
 import { systemDns } from "../../member/bootstrap/srv-discovery.ts";
+import { badArguments, CtlError } from "../failure.ts";
 import { switchOf } from "./arguments.ts";
-import { badArguments, CtlError } from "./failure.ts";
 
 interface DiscoveryFlags {
   readonly endpoints: readonly string[];

@@ -15,9 +15,9 @@ import {
   Compare_CompareTarget as Target,
   type TxnResponse,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { CtlError, ctlExit } from "./failure.ts";
 import { InputLines } from "./input.ts";
 import {
   deleteFields,

@@ -16,10 +16,10 @@ import {
   WatchResponseSchema,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Event, EventSchema, Event_EventType as EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { type DecodeFlags, type Decoder, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { plain } from "../raw-text.ts";
 import type { CommandContext } from "./command-context.ts";
-import { badArguments, CtlError, ctlExit } from "./failure.ts";
 import { InputLines } from "./input.ts";
 import { countFrom, type RangeFlags, rangeOf, wordsOf } from "./operands.ts";
 import {

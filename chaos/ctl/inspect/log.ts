@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { decodeCommand, type Entry, hexOf, readLog } from "../../../core/index.ts";
 import { readSegments } from "../../member/disk.ts";
 import { SnapshotError } from "../snapshot-file.ts";
-import { readStockLog, type StockEntry } from "../stock-log.ts";
+import { readStockLog, type StockEntry } from "../stock/log.ts";
 import type { KeyQuery } from "./contents.ts";
 import type { Emit } from "./rows.ts";
 import { locate } from "./source.ts";

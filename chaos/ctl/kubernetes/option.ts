@@ -2,7 +2,7 @@
  * The flag --decode. The decoder and its schema are loaded only if the flag is set.
  */
 import { Option } from "commander";
-import { badArguments } from "../etcdctl/failure.ts";
+import { badArguments } from "../failure.ts";
 
 export interface DecodeFlags {
   readonly decode?: "k8s";

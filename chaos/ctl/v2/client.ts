@@ -5,7 +5,7 @@
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";
 import { shellLine } from "../../member/v2/equivalents.ts";
-import { CtlError } from "../etcdctl/failure.ts";
+import { CtlError } from "../failure.ts";
 
 export const v2Exit = { badArguments: 1, serverError: 4, notHealthy: 5 } as const;
 

@@ -9,7 +9,7 @@ import { KeyError } from "../../member/v2/errors.ts";
 import { keyRequestOf } from "../../member/v2/key-request.ts";
 import { reservedPrefix } from "../../member/v2/nodes.ts";
 import { normalizeArguments } from "../etcdctl/arguments.ts";
-import { CtlError } from "../etcdctl/failure.ts";
+import { CtlError } from "../failure.ts";
 import { addKeyVerbs, type KeyCommand } from "./key-verbs.ts";
 
 const renamedFlags = new Map(

@@ -4,9 +4,9 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { crc32c } from "../../core/index.ts";
-import { ProtoFields } from "./proto-fields.ts";
-import { SnapshotError } from "./snapshot-file.ts";
+import { crc32c } from "../../../core/index.ts";
+import { ProtoFields } from "../proto-fields.ts";
+import { SnapshotError } from "../snapshot-file.ts";
 
 export interface StockEntry {
   readonly index: number;

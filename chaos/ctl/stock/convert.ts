@@ -17,14 +17,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { hasIdentity } from "../member/bootstrap/identity.ts";
-import { tryLockFile } from "../member/bootstrap/lock.ts";
-import { originalName, stagingName, stockBackendOf } from "../member/bootstrap/stock-directory.ts";
-import { syncDirectory } from "../member/disk/sync.ts";
-import { type MemberFlags, readFlags } from "../member/flags/flags.ts";
-import { restore } from "./restore.ts";
-import { SnapshotError, SnapshotFile } from "./snapshot-file.ts";
-import { readStockState, type StockState } from "./stock-state.ts";
+import { hasIdentity } from "../../member/bootstrap/identity.ts";
+import { tryLockFile } from "../../member/bootstrap/lock.ts";
+import { originalName, stagingName, stockBackendOf } from "../../member/bootstrap/stock-directory.ts";
+import { syncDirectory } from "../../member/disk/sync.ts";
+import { type MemberFlags, readFlags } from "../../member/flags/flags.ts";
+import { restore } from "../restore.ts";
+import { SnapshotError, SnapshotFile } from "../snapshot-file.ts";
+import { readStockState, type StockState } from "./state.ts";
 
 export interface ConvertFlags {
   readonly dataDir: string;

@@ -7,12 +7,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { hashSync } from "@node-rs/bcrypt";
-import { type LoggedRequest, type Request, utf8Decode } from "../../core/index.ts";
-import { unaryCalls } from "../../core/wire/calls.ts";
-import type { BboltFile } from "../member/backend/bbolt/reader.ts";
-import { ProtoFields } from "./proto-fields.ts";
-import { SnapshotError } from "./snapshot-file.ts";
-import { readStockLog } from "./stock-log.ts";
+import { type LoggedRequest, type Request, utf8Decode } from "../../../core/index.ts";
+import { unaryCalls } from "../../../core/wire/calls.ts";
+import type { BboltFile } from "../../member/backend/bbolt/reader.ts";
+import { ProtoFields } from "../proto-fields.ts";
+import { SnapshotError } from "../snapshot-file.ts";
+import { readStockLog } from "./log.ts";
 
 export interface StockState {
   /** Name of the member that wrote the files. */
