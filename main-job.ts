@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
-import { probeMachine } from "./chaos/drill/machine/probe-machine.ts";
+import { probeMachine } from "./chaos/drill/probe-machine.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
 import { Progress, runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { exitCodes } from "./reports/exit-code.ts";

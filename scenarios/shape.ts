@@ -1,7 +1,7 @@
 /*
  * A small validator for JSON values. A shape is a function that returns what is wrong with a value, where, and how to
  * fix it, or undefined if the value is valid. Unknown fields are errors, so that a misspelled field is not silently
- * ignored.
+ * ignored. `ValueOf` gives the type of the values that a shape accepts, so a format is written only once.
  */
 import { didYouMean } from "./similar-names.ts";
 
@@ -14,7 +14,16 @@ export interface ValidationIssue {
 }
 
 /** Validates one value. Returns undefined if it is valid. */
-export type Shape = (value: unknown, place: string) => ValidationIssue | undefined;
+export interface Shape<Value = unknown> {
+  (value: unknown, place: string): ValidationIssue | undefined;
+  /** Never set: it only carries the type. */
+  readonly valid?: Value;
+}
+
+/** The type of the values that a shape accepts. */
+export type ValueOf<Of> = Of extends Shape<infer Value> ? Value : never;
+/** The type of an object with these fields. */
+export type ValuesOf<Of> = { readonly [Field in keyof Of]: ValueOf<Of[Field]> } & {};
 
 export const issueText = ({ place, problem, remedy }: ValidationIssue): string => `${place}: ${problem}; ${remedy}`;
 
@@ -35,7 +44,7 @@ export function describeValue(value: unknown): string {
 }
 
 export const wholeNumber =
-  ({ min, max }: { readonly min: number; readonly max: number }): Shape =>
+  ({ min, max }: { readonly min: number; readonly max: number }): Shape<number> =>
   (value, place) =>
     typeof value === "number" && Number.isInteger(value) && value >= min && value <= max
       ? undefined
@@ -45,7 +54,7 @@ export const wholeNumber =
           remedy: "write an integer in this range",
         };
 
-export const trueOrFalse: Shape = (value, place) =>
+export const trueOrFalse: Shape<boolean> = (value, place) =>
   typeof value === "boolean"
     ? undefined
     : { place, problem: `${describeValue(value)} is neither true nor false`, remedy: "write true or false" };
@@ -56,13 +65,13 @@ export const aFunction: Shape = (value, place) =>
     : { place, problem: `${describeValue(value)} is not a function`, remedy: "write a function" };
 
 /** A string that is not empty. */
-export const name: Shape = (value, place) =>
+export const name: Shape<string> = (value, place) =>
   typeof value === "string" && value.length > 0
     ? undefined
     : { place, problem: `${describeValue(value)} is not a name`, remedy: "write a string of at least one character" };
 
 /** Bytes as a string with one character for each byte. */
-export const bytes: Shape = (value, place) => {
+export const bytes: Shape<string> = (value, place) => {
   if (typeof value !== "string") {
     return {
       place,
@@ -84,14 +93,14 @@ export const bytes: Shape = (value, place) => {
 };
 
 export const oneOfTexts =
-  (texts: readonly string[]): Shape =>
+  <Text extends string>(texts: readonly Text[]): Shape<Text> =>
   (value, place) =>
-    typeof value === "string" && texts.includes(value)
+    typeof value === "string" && texts.some((text) => text === value)
       ? undefined
       : { place, problem: `${describeValue(value)} is not one of ${texts.join(", ")}`, remedy: "write one of these" };
 
 export const listOf =
-  (item: Shape): Shape =>
+  <Item>(item: Shape<Item>): Shape<readonly Item[]> =>
   (value, place) => {
     if (!Array.isArray(value))
       return { place, problem: `${describeValue(value)} is not a list`, remedy: "write [ … ]" };
@@ -105,6 +114,11 @@ export const listOf =
 export type Fields = { readonly [field: string]: Shape };
 
 /** An object with exactly these fields: all of `needed`, any of `optional`. */
+export function objectOf<Needed extends Fields>(needed: Needed): Shape<ValuesOf<Needed>>;
+export function objectOf<Needed extends Fields, Optional extends Fields>(
+  needed: Needed,
+  optional: Optional,
+): Shape<ValuesOf<Needed> & Partial<ValuesOf<Optional>>>;
 export function objectOf(needed: Fields, optional: Fields = {}): Shape {
   const fields = Object.entries({ ...needed, ...optional });
   return (value, place) => {
@@ -132,7 +146,7 @@ export function objectOf(needed: Fields, optional: Fields = {}): Shape {
 
 /** An object whose shape depends on the string in one of its fields. */
 export const byTag =
-  (tag: string, shapes: { readonly [text: string]: Shape }): Shape =>
+  <Shapes extends Fields>(tag: string, shapes: Shapes): Shape<ValueOf<Shapes[keyof Shapes]>> =>
   (value, place) => {
     if (!isRecord(value)) return { place, problem: `${describeValue(value)} is not an object`, remedy: "write { … }" };
     const text = value[tag];
@@ -146,13 +160,16 @@ export const byTag =
 
 /** Validates with the shape that `pick` selects. */
 export const either =
-  (shapes: { readonly yes: Shape; readonly no: Shape }, pick: (value: unknown) => boolean): Shape =>
+  <Yes, No>(
+    shapes: { readonly yes: Shape<Yes>; readonly no: Shape<No> },
+    pick: (value: unknown) => boolean,
+  ): Shape<Yes | No> =>
   (value, place) =>
     (pick(value) ? shapes.yes : shapes.no)(value, place);
 
 /** A shape that is defined later, for shapes that contain themselves. */
 export const later =
-  (shape: () => Shape): Shape =>
+  <Value>(shape: () => Shape<Value>): Shape<Value> =>
   (value, place) =>
     shape()(value, place);
 

@@ -25,8 +25,8 @@ import {
 } from "./drill-plan-command.ts";
 import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
-import { probeMachine } from "./machine/probe-machine.ts";
 import { planOnNodes } from "./nodes/node-plan.ts";
+import { probeMachine } from "./probe-machine.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
 
 interface DrillFlags {

@@ -6,7 +6,7 @@ import type { Random } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
+import { abilitiesOf, type Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
@@ -18,7 +18,7 @@ import { AlarmObserver } from "./alarm-observer.ts";
 import { Cluster } from "./cluster.ts";
 import { makeFault } from "./faults/faults.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
-import { abilityOf, type NetworkKind } from "./machine/capabilities.ts";
+import type { NetworkKind } from "./machine/capabilities.ts";
 import { withoutOtherWriters } from "./nodes/other-writers.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
 import { RoleObserver } from "./roles.ts";
@@ -259,7 +259,7 @@ class DrillRun {
 
 /** The abilities that the plan needs. */
 function needsOf(plan: Plan): ReadonlySet<Ability> {
-  const needs = new Set(plan.faults.flatMap(({ fault }) => abilityOf(fault) ?? []));
+  const needs = new Set(plan.faults.flatMap(({ fault }) => abilitiesOf(fault)));
   if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
   return needs;
 }

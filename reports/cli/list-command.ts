@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
-import { drilledOn, type FaultName, faultMeanings } from "../../scenarios/plan/faults.ts";
+import { drilledOn, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import { UsageError } from "../exit-code.ts";
 import { runVerb } from "./command.ts";
 
@@ -30,10 +30,10 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
       },
     })),
   faults: () =>
-    (Object.keys(faultMeanings) as FaultName[]).map((name) => ({
+    faultNames.map((name) => ({
       name,
-      meaning: faultMeanings[name],
-      more: { drilledOn: drilledOn[name] },
+      meaning: faultTable[name].meaning,
+      more: { drilledOn: drilledOn(name) },
     })),
   checks: () => allChecks().map(({ name, meaning }) => ({ name, meaning })),
   bugs: plantedBugs,

@@ -8,7 +8,7 @@ import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
-import { type FaultName, faultMeanings } from "../../scenarios/plan/faults.ts";
+import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { operationText, returnText, watchText } from "../explain/describe.ts";
 import { figuresOf, longestWriteGap } from "../explain/summary.ts";
@@ -296,7 +296,7 @@ function faultSection(run: RunResult): string {
   /** Faults explained so far: only the first of each kind has its meaning beside it. */
   const explained = new Set<string>();
   const rows = faults.slice(0, faultsShownMax).map(({ atMs, fault, member, result, detail }) => {
-    const meaning = explained.has(fault) ? undefined : faultMeanings[fault as FaultName];
+    const meaning = isFaultName(fault) && !explained.has(fault) ? faultTable[fault].meaning : undefined;
     explained.add(fault);
     return [
       secondsText(atMs),

@@ -8,7 +8,7 @@
  * hide another (Groce et al., "Swarm testing", 2012).
  */
 import type { Random } from "../../core/index.ts";
-import type { Fault } from "../plan/faults.ts";
+import { type Fault, faultTable } from "../plan/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 
 export const clientFaultNames = ["cutOff", "disconnect", "loseReply"] as const;
@@ -36,20 +36,12 @@ export interface ProgramFault {
 export const isMemberFault = (fault: ProgramFault["fault"]): fault is Fault =>
   !("client" in fault) && fault.fault !== "compact";
 
-/** The repair of each fault of members that may have a duration. It repairs all members. */
-export const repairs: { readonly [name: string]: Fault } = {
-  kill: { fault: "restart", target: "all" },
-  killAll: { fault: "restart", target: "all" },
-  pause: { fault: "resume", target: "all" },
-  isolate: { fault: "healNetwork" },
-  cutOneWay: { fault: "healNetwork" },
-  partition: { fault: "healNetwork" },
-  clogLinks: { fault: "healNetwork" },
-  linkLaw: { fault: "healNetwork" },
-};
-
-export const mayHaveDuration = ({ fault }: ProgramFault["fault"]): boolean =>
-  Object.hasOwn(repairs, fault) || fault === "cutOff" || fault === "disconnect";
+/** Whether the fault ends by a repair that needs no target: a role may have moved to another member by then. */
+export function mayHaveDuration(fault: ProgramFault["fault"]): boolean {
+  if (!isMemberFault(fault)) return fault.fault === "cutOff" || fault.fault === "disconnect";
+  const { repair } = faultTable[fault.fault];
+  return repair !== undefined && repair !== "mendDisk";
+}
 
 export const programFaultKinds = ["partitions", "crashes", "pauses", "lostReplies", "compactions"] as const;
 export type ProgramFaultKind = (typeof programFaultKinds)[number];

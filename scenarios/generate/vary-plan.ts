@@ -3,7 +3,7 @@
  * faults change. The new ones keep the assumptions under which the checks hold, so the result can be varied again.
  */
 import { assert, defaultMemberConfig, type Random } from "../../core/index.ts";
-import { type Fault, type FaultName, mayStopMember, type PlannedFault } from "../plan/faults.ts";
+import { type Fault, type FaultName, isRepair, mayStopMember, type PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { GenerationContext, Scenario } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
@@ -64,7 +64,6 @@ const lasting: readonly FaultName[] = [
   "changeRelease",
   "enableDowngrade",
 ];
-const repairs: readonly FaultName[] = ["restart", "resume", "healNetwork", "mendDisk", "disarmAlarms"];
 
 /** Keeps the past, the lasting faults, and the first repair of each kind, which ends what is broken at `atMs`. */
 function keptFaults(faults: readonly PlannedFault[], atMs: number): readonly PlannedFault[] {
@@ -74,7 +73,7 @@ function keptFaults(faults: readonly PlannedFault[], atMs: number): readonly Pla
     const text = JSON.stringify(fault);
     if (repaired.has(text)) return false;
     repaired.add(text);
-    return repairs.includes(fault.fault) || (fault.fault === "slowDisk" && fault.byMs === 0);
+    return isRepair(fault) && fault.fault !== "healAll" && fault.fault !== "healCore";
   });
 }
 

@@ -5,7 +5,8 @@
 
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import { checkNames } from "./checks.ts";
-import type { Fault, LinkParameters } from "./faults.ts";
+import type { AcceptedNames } from "./fault-fields.ts";
+import { type Fault, faultTable, type LinkParameters } from "./faults.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
@@ -162,53 +163,32 @@ function faultsIssue(plan: Plan): ValidationIssue | undefined {
   return undefined;
 }
 
+/** Checks the names in each field that names members. */
 function targetIssue(plan: Plan, fault: Fault, place: string): ValidationIssue | undefined {
-  switch (fault.fault) {
-    case "restart":
-    case "resume":
-      return fault.target === "all" ? undefined : memberIssue(plan, fault.target, `${place}.target`, roles);
-    case "interrupt":
-      return memberIssue(plan, fault.target, `${place}.target`, [...roles, "self"]);
-    case "addMember":
-      return joinerIssue(plan, fault.target, `${place}.target`);
-    case "changeMembers":
-      return (
-        firstOf(fault.add, (name, at) => joinerIssue(plan, name, `${place}.add[${at}]`)) ??
-        firstOf(fault.addLearners, (name, at) => joinerIssue(plan, name, `${place}.addLearners[${at}]`)) ??
-        firstOf(fault.remove, (name, at) => memberIssue(plan, name, `${place}.remove[${at}]`, roles)) ??
-        firstOf(fault.promote, (name, at) => memberIssue(plan, name, `${place}.promote[${at}]`, [])) ??
-        firstOf(fault.demote, (name, at) => memberIssue(plan, name, `${place}.demote[${at}]`, roles))
-      );
-    case "promoteMember":
-      return memberIssue(plan, fault.target, `${place}.target`, []);
-    case "cutOneWay":
-      return memberIssue(plan, fault.from, `${place}.from`, roles) ?? memberIssue(plan, fault.to, `${place}.to`, roles);
-    case "partition":
-      return groupsIssue(plan, fault.groups, `${place}.groups`);
-    case "healCore":
-      return namesIssue(plan, fault.members, `${place}.members`);
-    default:
-      // All other faults have one member as their target, or none.
-      return "target" in fault ? memberIssue(plan, fault.target, `${place}.target`, roles) : undefined;
-  }
-}
-
-function firstOf(
-  names: readonly string[],
-  look: (name: string, at: number) => ValidationIssue | undefined,
-): ValidationIssue | undefined {
-  for (const [position, name] of names.entries()) {
-    const issue = look(name, position);
+  const { fields } = faultTable[fault.fault];
+  const values: { readonly [field: string]: unknown } = fault;
+  for (const [field, { accepts }] of Object.entries(fields)) {
+    const issue = accepts && fieldIssue(plan, values[field], `${place}.${field}`, accepts);
     if (issue !== undefined) return issue;
   }
-  return undefined;
+  return fault.fault === "partition" ? groupsIssue(fault.groups, `${place}.groups`) : undefined;
 }
 
-function groupsIssue(plan: Plan, groups: readonly (readonly string[])[], place: string): ValidationIssue | undefined {
+/** @param value a name, or a list of such values */
+function fieldIssue(plan: Plan, value: unknown, place: string, accepts: AcceptedNames): ValidationIssue | undefined {
+  if (Array.isArray(value)) {
+    return value.map((item, at) => fieldIssue(plan, item, `${place}[${at}]`, accepts)).find(Boolean);
+  }
+  const name = String(value);
+  if (accepts === "joiner") return joinerIssue(plan, name, place);
+  if (accepts === "target or all" && name === "all") return undefined;
+  const others = accepts === "member" ? [] : accepts === "target or self" ? [...roles, "self"] : roles;
+  return memberIssue(plan, name, place, others);
+}
+
+function groupsIssue(groups: readonly (readonly string[])[], place: string): ValidationIssue | undefined {
   const seen = new Set<string>();
   for (const [position, group] of groups.entries()) {
-    const issue = namesIssue(plan, group, `${place}[${position}]`);
-    if (issue !== undefined) return issue;
     for (const [turn, name] of group.entries()) {
       if (seen.has(name)) {
         const problem = `${describeValue(name)} is already in a group`;
@@ -216,14 +196,6 @@ function groupsIssue(plan: Plan, groups: readonly (readonly string[])[], place: 
       }
       seen.add(name);
     }
-  }
-  return undefined;
-}
-
-function namesIssue(plan: Plan, names: readonly string[], place: string): ValidationIssue | undefined {
-  for (const [position, name] of names.entries()) {
-    const issue = memberIssue(plan, name, `${place}[${position}]`, []);
-    if (issue !== undefined) return issue;
   }
   return undefined;
 }
@@ -282,7 +254,7 @@ function coreIssue(plan: Plan): ValidationIssue | undefined {
   const added = new Set(plan.faults.flatMap(({ fault }) => addedBy(fault)));
   const belonging = plan.members.filter(({ name, joins }) => joins !== true || added.has(name));
   const quorum = Math.floor(belonging.length / 2) + 1;
-  const issue = namesIssue(plan, core, place);
+  const issue = fieldIssue(plan, core, place, "member");
   if (issue !== undefined) return issue;
   if (new Set(core).size >= quorum) return undefined;
   const problem = `names ${new Set(core).size} members, fewer than a quorum`;

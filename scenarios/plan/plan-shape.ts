@@ -19,13 +19,10 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
-import { criticalMoments, faultMeanings, interruptKinds } from "./faults.ts";
+import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
+import { faultShape } from "./faults.ts";
 import { planFormat, planVersion } from "./plan.ts";
 
-/** At most one day; a longer run is a mistake. */
-const milliseconds = wholeNumber({ min: 0, max: 86_400_000 });
-const anyMs = wholeNumber({ min: -86_400_000_000, max: 86_400_000_000 });
-const partsPerMillion = wholeNumber({ min: 0, max: 1_000_000 });
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const number = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
@@ -110,7 +107,7 @@ const kvShapes: { readonly [op: string]: Shape } = {
   deleteRange: objectOf({ op, key: bytes }, { rangeEnd: bytes, prevKv: trueOrFalse }),
   txn: objectOf({ op, compares: listOf(compare), success: branch, failure: branch }),
 };
-const kvOperation = byTag("op", kvShapes);
+const kvOperation: Shape = byTag("op", kvShapes);
 
 const change = oneOfTexts([
   "enable",
@@ -151,77 +148,6 @@ export const operationShapes: Fields = {
 };
 const operation = byTag("op", operationShapes);
 
-// ---- faults ----------------------------------------------------------------------------------------------------
-
-const linkLaw = objectOf({
-  minDelayMs: milliseconds,
-  maxDelayMs: milliseconds,
-  lossPpm: partsPerMillion,
-  duplicatePpm: partsPerMillion,
-  reorderPpm: partsPerMillion,
-});
-
-const version: Shape = (value, place) =>
-  typeof value === "string" && /^[1-9]\d{0,3}(\.(0|[1-9]\d{0,3})){2}$/.test(value)
-    ? undefined
-    : { place, problem: `${describeValue(value)} is not a version`, remedy: 'write three numbers, such as "3.6.0"' };
-
-const faultFields: { readonly [Name in keyof typeof faultMeanings]: Fields } = {
-  kill: { target: name, powerLoss: trueOrFalse },
-  killAll: { powerLoss: trueOrFalse },
-  restart: { target: name },
-  pause: { target: name },
-  resume: { target: name },
-  isolate: { target: name },
-  cutOneWay: { from: name, to: name },
-  partition: { groups: listOf(listOf(name)) },
-  healNetwork: {},
-  linkLaw: { law: linkLaw },
-  copyDisk: { target: name, label: name },
-  restoreDisk: { label: name },
-  wipeDisk: { target: name },
-  clockJump: { target: name, byMs: anyMs },
-  clockDrift: { target: name, ppm: wholeNumber({ min: -999_999, max: 1_000_000 }) },
-  slowDisk: { target: name, byMs: milliseconds },
-  fillDisk: { target: name },
-  defragment: { target: name },
-  disarmAlarms: {},
-  failSync: { target: name, persistent: trueOrFalse },
-  damageLog: { target: name },
-  flipValue: { target: name },
-  mendDisk: { target: name },
-  clogLinks: { target: name },
-  addMember: { target: name, learner: trueOrFalse },
-  removeMember: { target: name },
-  promoteMember: { target: name },
-  changeMembers: {
-    add: listOf(name),
-    addLearners: listOf(name),
-    remove: listOf(name),
-    promote: listOf(name),
-    demote: listOf(name),
-  },
-  transferLeader: { target: name },
-  interrupt: {
-    after: oneOfTexts(Object.keys(criticalMoments)),
-    count: number,
-    by: oneOfTexts(interruptKinds),
-    target: name,
-    delayMs: milliseconds,
-    forMs: milliseconds,
-  },
-  changeRelease: { target: name, version },
-  enableDowngrade: { version },
-  healCore: { members: listOf(name) },
-  healAll: {},
-};
-const faultName = oneOfTexts(Object.keys(faultMeanings));
-/** By the name of the fault. */
-export const faultShapes: Fields = Object.fromEntries(
-  Object.entries(faultFields).map(([key, own]) => [key, objectOf({ fault: faultName, ...own })]),
-);
-const fault = byTag("fault", faultShapes);
-
 // ---- members, clients, the whole -------------------------------------------------------------------------------
 
 const config = objectOf(
@@ -238,8 +164,8 @@ const member = objectOf(
   {
     name,
     config,
-    clockOffsetMs: anyMs,
-    clockDriftPpm: wholeNumber({ min: -999_999, max: 1_000_000 }),
+    clockOffsetMs: signedMs,
+    clockDriftPpm: driftPpm,
   },
   { joins: trueOrFalse },
 );
@@ -280,9 +206,9 @@ export const planShape = objectOf(
     scenario: name,
     seed: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     members: listOf(member),
-    link: linkLaw,
+    link: linkParameters,
     syncMs: objectOf({ min: milliseconds, max: milliseconds }),
-    faults: listOf(objectOf({ atMs: milliseconds, fault })),
+    faults: listOf(objectOf({ atMs: milliseconds, fault: faultShape })),
     clients: listOf(client),
     watches: listOf(watch),
     phases: objectOf(

@@ -3,7 +3,8 @@
  * and in real time.
  */
 
-import { type ClientFault, type ProgramFault, repairs } from "../../scenarios/generate/program-faults.ts";
+import type { ClientFault, ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import { repairOf } from "../../scenarios/plan/faults.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Clients } from "./client/clients.ts";
 import { MisuseError } from "./errors.ts";
@@ -61,7 +62,7 @@ export class FaultDriver {
       this.#operator.compact().catch(this.#fail);
     } else {
       this.#cluster.makeFault(fault, atMs);
-      const repair = repairs[fault.fault];
+      const repair = repairOf(fault);
       if (repair !== undefined) this.#after(forMs, () => this.#cluster.makeFault(repair, atMs));
     }
   }

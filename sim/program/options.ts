@@ -12,9 +12,9 @@ import {
   programFaultKinds,
 } from "../../scenarios/generate/program-faults.ts";
 import { standardChecks } from "../../scenarios/plan/checks.ts";
+import { faultShapes } from "../../scenarios/plan/faults.ts";
 import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { faultShapes } from "../../scenarios/plan/plan-shape.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
 import { oneOf } from "../../scenarios/random-values.ts";

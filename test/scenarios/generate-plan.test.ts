@@ -3,7 +3,7 @@ import { checkMemberConfig, defaultMemberConfig, memberConfigFields } from "../.
 import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { type Operation, statusTopics } from "../../scenarios/history/history.ts";
-import { faultMeanings } from "../../scenarios/plan/faults.ts";
+import { faultNames } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { checkPlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario, World } from "../../scenarios/plan/scenario.ts";
@@ -108,7 +108,7 @@ describe("over some seeds mixed-everything", () => {
     const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault as string)));
     // Healing only a quorum belongs to the end of a run and is not a planned fault.
     const never = ["flipValue", "healCore"];
-    expect(Object.keys(faultMeanings).filter((name) => !made.has(name))).toEqual(never);
+    expect(faultNames.filter((name) => !made.has(name))).toEqual(never);
   });
 
   test("contains every kind of operation and every status query", () => {

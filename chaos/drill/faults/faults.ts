@@ -7,7 +7,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Capabilities } from "../machine/abilities.ts";
-import { abilityOf, whyNot } from "../machine/capabilities.ts";
+import { whyNot, whyNotPossible } from "../machine/capabilities.ts";
 import { makeDiskFault } from "./disk-faults.ts";
 import { type FaultContext, type FaultResult, namesIn, roleNote, skipped, withMember } from "./fault-targets.ts";
 import { makeLinkFault } from "./link-faults.ts";
@@ -44,7 +44,7 @@ export async function makeFault(fault: Fault, options: FaultOptions): Promise<vo
 async function makeOrSkip(fault: Fault, cluster: Cluster, capabilities: Capabilities): Promise<FaultResult> {
   const { processes, nodes } = cluster;
   if (nodes !== undefined) return makeNodeFault(fault, cluster, nodes);
-  const reason = whyNot(capabilities[processes === undefined ? "processes" : (abilityOf(fault) ?? "processes")]);
+  const reason = whyNotPossible(fault, capabilities);
   if (processes !== undefined && reason === undefined) return make(fault, { cluster, processes }, capabilities);
   return skipped(reason ?? "the drill did not start these members", "target" in fault ? namesIn(fault.target) : []);
 }
@@ -107,7 +107,7 @@ async function make(fault: Fault, context: FaultContext, capabilities: Capabilit
     case "enableDowngrade":
       return skipped("only the simulator can make this fault");
     case "defragment":
-      return skipped("the members of a drill are far from their quota", namesIn(fault.target));
+      return withMember(fault.target, cluster, (name) => defragment(name, cluster));
     case "disarmAlarms":
       cluster.disarm();
       return { members: cluster.names, detail: "NOSPACE alarms are disarmed for some seconds" };
@@ -126,6 +126,15 @@ async function make(fault: Fault, context: FaultContext, capabilities: Capabilit
     default:
       return unreachable(fault);
   }
+}
+
+/** Returns when the member has finished, so that the next fault of the plan follows the defragmentation directly. */
+async function defragment(name: string, cluster: Cluster): Promise<FaultResult> {
+  if (cluster.stateOf(name) !== "running") return skipped("it is down or paused", [name]);
+  const client = cluster.clients[cluster.names.indexOf(name)];
+  const call = client?.callBytes("/etcdserverpb.Maintenance/Defragment", new Uint8Array(), { timeoutMs: 3_000 });
+  const result = await call?.result;
+  return result?.type === "bytes" ? { members: [name], detail: "defragmented" } : skipped("it did not answer", [name]);
 }
 
 /** Ends the processes. Returns how, as a phrase. */

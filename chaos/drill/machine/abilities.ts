@@ -1,25 +1,14 @@
 /*
- * The abilities of a machine and its members that faults need. capabilities.ts tests which of them exist.
+ * What a machine and a target can do, as one answer for each ability. capabilities.ts finds the answers.
  */
+import { type Ability, abilityNames } from "../../../scenarios/plan/abilities.ts";
 
-/** What faults need. */
-export type Ability =
-  | "processes"
-  | "cut"
-  | "loss"
-  | "delay"
-  | "clog"
-  | "clockJump"
-  | "clockDrift"
-  | "powerLoss"
-  | "oldDisk"
-  | "fullDisk"
-  | "failingSync"
-  | "slowSync"
-  | "logDamage"
-  | "valueFlip"
-  | "manyChanges";
+export type { Ability };
 
 /** `how`: the method. `whyNot`: the reason why it is not possible, with the remedy if there is one. */
 export type Answer = { readonly how: string } | { readonly whyNot: string };
 export type Capabilities = { readonly [Name in Ability]: Answer };
+
+/** Builds the answers from a function. */
+export const capabilitiesFrom = (answerOf: (ability: Ability) => Answer): Capabilities =>
+  Object.fromEntries(abilityNames.map((ability) => [ability, answerOf(ability)])) as Capabilities;

@@ -5,116 +5,48 @@
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { abilities, abilityNames } from "../../../scenarios/plan/abilities.ts";
+import { abilitiesOf, type Fault } from "../../../scenarios/plan/faults.ts";
 import { whySendersAreUnknown } from "../../cluster/link/connection-owner.ts";
-import { abilityOnNodes, notOnNodes } from "../nodes/node-plan.ts";
-import type { NodesFile } from "../nodes/nodes-file.ts";
-import type { Target } from "../target.ts";
-import type { Ability, Answer, Capabilities } from "./abilities.ts";
+import type { MemberProgram } from "../../cluster/programs.ts";
+import { type Answer, type Capabilities, capabilitiesFrom } from "./abilities.ts";
 import { problemOf, runTool } from "./tools.ts";
 import { probeWallClock } from "./wall-clock.ts";
 
 export type NetworkKind = "proxy" | "netns";
 
-/** The ability that a fault needs; undefined: it needs only a cluster. */
-export function abilityOf(fault: Fault): Ability | undefined {
-  switch (fault.fault) {
-    case "kill":
-    case "killAll":
-    case "restart":
-    case "pause":
-    case "resume":
-    case "addMember":
-    case "healCore":
-    case "healAll":
-      return "processes";
-    case "isolate":
-    case "cutOneWay":
-    case "partition":
-      return "cut";
-    case "linkLaw":
-      return fault.law.lossPpm > 0 ? "loss" : fault.law.maxDelayMs > 0 ? "delay" : undefined;
-    case "copyDisk":
-    case "restoreDisk":
-    case "wipeDisk":
-      return "oldDisk";
-    case "clockJump":
-      return "clockJump";
-    case "clockDrift":
-      return "clockDrift";
-    case "slowDisk":
-      return "slowSync";
-    case "fillDisk":
-      return "fullDisk";
-    case "failSync":
-      return "failingSync";
-    case "flipValue":
-      return "valueFlip";
-    case "damageLog":
-      return "logDamage";
-    case "clogLinks":
-      return "clog";
-    case "changeMembers":
-      return "manyChanges";
-    case "healNetwork":
-    case "interrupt":
-    case "changeRelease":
-    case "enableDowngrade":
-    case "defragment":
-    case "disarmAlarms":
-    case "mendDisk":
-    case "removeMember":
-    case "promoteMember":
-    case "transferLeader":
-      return undefined;
-    default:
-      return unreachable(fault);
-  }
-}
-
 /**
- * Tests all abilities. For `netns` it must run inside the drill's namespaces.
+ * Tests all abilities for members that the drill starts. For `netns` it must run inside the drill's namespaces.
  *
  * @param scratch an empty directory that the drill created
  */
 export async function probeCapabilities(options: {
-  readonly target: Target;
+  readonly target: MemberProgram;
   readonly network: NetworkKind;
   readonly scratch: string;
 }): Promise<Capabilities> {
   const { target, network, scratch } = options;
-  if (target.kind === "endpoints") return target.nodes === undefined ? allAre(notControlled) : onNodes(target.nodes);
   const isOurs = target.kind === "faultline";
-  const points = (how: string): Answer =>
-    isOurs ? { how } : { whyNot: "only Faultline's own member has fault points in its disk code" };
-  return {
+  const faultPoint = { how: "a fault point of the member" };
+  const found: Partial<Capabilities> = {
     processes: { how: "signals" },
     ...(network === "netns" ? await probeNamespaces() : proxyAnswers()),
-    clockJump: await probeWallClock(target, scratch),
-    clockDrift: isOurs
-      ? { how: "a fault point of the member" }
-      : { whyNot: "only Faultline's own member has a fault point for its clock" },
-    powerLoss: isOurs
-      ? { how: "the member records what it synced; the rest is deleted after the kill" }
-      : {
-          whyNot:
-            "only Faultline's own member records what it synced; after a kill, the page cache keeps all that others wrote",
-        },
+    ...(isOurs ? { clockJump: await probeWallClock(target, scratch) } : {}),
+    clockDrift: faultPoint,
+    powerLoss: { how: "the member records what it synced; the rest is deleted after the kill" },
     oldDisk: { how: "the data directory is replaced while the member is down" },
     fullDisk: network === "netns" ? await probeSmallDisk(scratch) : fullWithoutMounts(isOurs),
-    failingSync: points("a fault point of the member"),
-    slowSync: points("a fault point of the member"),
-    logDamage: isOurs
-      ? { how: "a bit of its log file is flipped while the member is down" }
-      : { whyNot: "the drill knows only the log format of Faultline's own member" },
-    valueFlip: isOurs
-      ? { how: "the drill writes to the member's backend" }
-      : { whyNot: "etcd locks its backend file while it runs" },
-    manyChanges: isOurs
-      ? { how: "an API call that only Faultline has" }
-      : { whyNot: "etcd changes one member at a time" },
+    failingSync: faultPoint,
+    slowSync: faultPoint,
+    logDamage: { how: "a bit of its log file is flipped while the member is down" },
+    valueFlip: { how: "the drill writes to the member's backend" },
+    manyChanges: { how: "an API call that only Faultline has" },
   };
+  return capabilitiesFrom((ability) => {
+    const row = abilities[ability];
+    if (row.on === "none" || (row.on === "own" && !isOurs)) return { whyNot: row.because };
+    return found[ability] ?? { whyNot: "the drill has no test for it" };
+  });
 }
 
 const fullWithoutMounts = (isOurs: boolean): Answer =>
@@ -178,60 +110,20 @@ async function probeSmallDisk(scratch: string): Promise<Answer> {
   return problem === undefined ? { how: "a small tmpfs for each member" } : { whyNot: problem };
 }
 
-const notControlled: Answer = {
-  whyNot: "the cluster was running before the drill, which does not control its processes, disks and links",
-};
-const allAre = (answer: Answer): Capabilities => ({
-  processes: answer,
-  cut: answer,
-  loss: answer,
-  delay: answer,
-  clog: answer,
-  clockJump: answer,
-  clockDrift: answer,
-  powerLoss: answer,
-  oldDisk: answer,
-  fullDisk: answer,
-  failingSync: answer,
-  slowSync: answer,
-  logDamage: answer,
-  valueFlip: answer,
-  manyChanges: answer,
-});
-
-function onNodes(file: NodesFile): Capabilities {
-  const both = [abilityOnNodes(file, "kill"), abilityOnNodes(file, "pause")];
-  const text = both.map((answer) => ("how" in answer ? answer.how : answer.whyNot)).join("; ");
-  const processes = both.some((answer) => "how" in answer) ? { how: text } : { whyNot: text };
-  return { ...allAre({ whyNot: notOnNodes }), processes, cut: abilityOnNodes(file, "cut") };
-}
-
 /** The reason why it is not possible; undefined if it is. */
 export const whyNot = (answer: Answer): string | undefined => ("whyNot" in answer ? answer.whyNot : undefined);
 
-const names: { readonly [Name in Ability]: string } = {
-  processes: "kill, pause",
-  cut: "cut links",
-  loss: "lose packets",
-  delay: "delay",
-  clog: "clog",
-  clockJump: "clock jump",
-  clockDrift: "clock drift",
-  powerLoss: "power loss",
-  oldDisk: "old disk",
-  fullDisk: "full disk",
-  failingSync: "failing sync",
-  slowSync: "slow sync",
-  logDamage: "log damage",
-  valueFlip: "value flip",
-  manyChanges: "joint change",
-};
+/** The reason why a drill would skip the fault; undefined if it can make it. */
+export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string | undefined =>
+  abilitiesOf(fault)
+    .map((ability) => whyNot(capabilities[ability]))
+    .find((reason) => reason !== undefined);
 
 /** One line of text for each ability. */
 export function capabilityLines(capabilities: Capabilities): string[] {
-  return (Object.keys(names) as Ability[]).map((ability) => {
+  return abilityNames.map((ability) => {
     const answer = capabilities[ability];
     const said = "how" in answer ? `yes  ${answer.how}` : `no   ${answer.whyNot}`;
-    return `  ${names[ability].padEnd(12)}  ${said}`;
+    return `  ${abilities[ability].title.padEnd(12)}  ${said}`;
   });
 }

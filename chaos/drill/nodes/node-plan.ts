@@ -3,7 +3,7 @@
  * drill's own keys.
  */
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { Answer } from "../machine/abilities.ts";
+import { type Answer, type Capabilities, capabilitiesFrom } from "../machine/abilities.ts";
 import { type Damage, type NodesFile, repairOf } from "./nodes-file.ts";
 
 export const notOnNodes = "on your own nodes a drill only kills, pauses and cuts links";
@@ -15,6 +15,14 @@ export function abilityOnNodes({ nodes, path }: NodesFile, damage: Damage): Answ
   return lacking.length === 0
     ? { how: `the ${commands} over ssh` }
     : { whyNot: `${path} has no ${commands} for ${lacking.join(", ")}` };
+}
+
+/** What a drill can do with the commands of the file. */
+export function capabilitiesOnNodes(file: NodesFile): Capabilities {
+  const both = [abilityOnNodes(file, "kill"), abilityOnNodes(file, "pause")];
+  const text = both.map((answer) => ("how" in answer ? answer.how : answer.whyNot)).join("; ");
+  const processes = both.some((answer) => "how" in answer) ? { how: text } : { whyNot: text };
+  return { ...capabilitiesFrom(() => ({ whyNot: notOnNodes })), processes, cut: abilityOnNodes(file, "cut") };
 }
 
 /** Checks that need users, automatic compaction or damaged data. */

@@ -10,7 +10,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { seededRandom } from "../../member/random.ts";
-import { probeMachine } from "../machine/probe-machine.ts";
+import { probeMachine } from "../probe-machine.ts";
 import { parseTarget } from "../target.ts";
 import { type DrillStage, runDrill } from "../world.ts";
 import { grpcTransport } from "./grpc-transport.ts";

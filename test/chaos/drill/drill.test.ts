@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
-import { probeMachine } from "../../../chaos/drill/machine/probe-machine.ts";
+import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
 import { overTls, parseTarget, type Target } from "../../../chaos/drill/target.ts";
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";

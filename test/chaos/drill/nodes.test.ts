@@ -10,10 +10,10 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { run as drillCommand } from "../../../chaos/drill/drill-command.ts";
-import { probeMachine } from "../../../chaos/drill/machine/probe-machine.ts";
 import { KeyScope } from "../../../chaos/drill/nodes/key-scope.ts";
 import { planOnNodes } from "../../../chaos/drill/nodes/node-plan.ts";
 import { readNodesFile } from "../../../chaos/drill/nodes/nodes-file.ts";
+import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
 import { parseTarget } from "../../../chaos/drill/target.ts";
 import { type DrillOptions, runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { NamespaceLinks } from "../../../../chaos/drill/link/namespace-links.ts";
 import { peerPort } from "../../../../chaos/drill/link/packet-rules.ts";
-import { probeMachine } from "../../../../chaos/drill/machine/probe-machine.ts";
+import { probeMachine } from "../../../../chaos/drill/probe-machine.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
 
 /**

@@ -1,0 +1,35 @@
+/*
+ * Tests which faults this machine supports, in a temporary directory.
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Machine } from "./cluster-options.ts";
+import { capabilitiesFrom } from "./machine/abilities.ts";
+import { type NetworkKind, probeCapabilities } from "./machine/capabilities.ts";
+import { capabilitiesOnNodes } from "./nodes/node-plan.ts";
+import type { Target } from "./target.ts";
+
+const notControlled = {
+  whyNot: "the cluster was running before the drill, which does not control its processes, disks and links",
+};
+
+/** For `netns` it must run inside the drill's namespaces. */
+export async function probeMachine(
+  target: Target,
+  network: NetworkKind,
+): Promise<Pick<Machine, "network" | "capabilities">> {
+  if (target.kind === "endpoints") {
+    const { nodes } = target;
+    return {
+      network,
+      capabilities: nodes === undefined ? capabilitiesFrom(() => notControlled) : capabilitiesOnNodes(nodes),
+    };
+  }
+  const scratch = mkdtempSync(join(tmpdir(), "faultline-probe-"));
+  try {
+    return { network, capabilities: await probeCapabilities({ target, network, scratch }) };
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
