@@ -1,6 +1,5 @@
 /*
- * Counters of one incarnation of a member, for the metrics of its world. The core never reads them. Source: etcd v3
- * HTTP surface, §5 metrics.
+ * Counters of one incarnation of a member, for the metrics of its world. The core never reads them.
  */
 import type { MemberId } from "./ids.ts";
 

@@ -1,6 +1,6 @@
 /*
  * Connects clients to endpoints, in plain text or over TLS. The scheme of the endpoint decides. Without a scheme, TLS
- * is used if any TLS flag is set. Source: etcdctl, §1 global rules.
+ * is used if any TLS flag is set.
  */
 import { readFileSync } from "node:fs";
 import { request as requestPlain } from "node:http";

@@ -1,6 +1,6 @@
 /*
  * Generates the scripts with which shells complete the commands and flags of etcdctl and etcdutl, from the command
- * tree. The scripts never contact a cluster. Source: etcd v3 contract, etcdctl, completion.
+ * tree. The scripts never contact a cluster.
  */
 
 import type { Command } from "commander";

@@ -1,7 +1,6 @@
 /*
  * `faultline etcdctl`: the command-line client of etcd 3.7 with the same commands, flags, environment variables, texts
- * and exit codes. This file parses the global flags and selects the command; the commands are in `etcdctl/`. Source:
- * etcd v3 contract, etcdctl.
+ * and exit codes. This file parses the global flags and selects the command; the commands are in `etcdctl/`.
  */
 import { newCommand } from "../../reports/cli/command.ts";
 import { etcdVersion } from "../member/version.ts";

@@ -1,7 +1,6 @@
 /*
  * `faultline etcdutl`: works on files while no server runs. It shows and restores snapshot files of Faultline and etcd,
- * and defragments data directories of Faultline. Flags, texts and exit codes are etcdutl's. Source: etcd v3 contract,
- * etcdutl.
+ * and defragments data directories of Faultline. Flags, texts and exit codes are etcdutl's.
  */
 
 import { existsSync } from "node:fs";

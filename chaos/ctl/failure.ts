@@ -1,5 +1,5 @@
 /*
- * Errors of etcdctl: one line of text and an exit code. Source: etcd v3 contract, etcdctl, global rules.
+ * Errors of etcdctl: one line of text and an exit code.
  */
 
 /** etcdctl's exit codes. */

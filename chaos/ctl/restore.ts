@@ -1,6 +1,6 @@
 /*
  * Creates a data directory of a Faultline member from a snapshot file of Faultline or etcd. It has the keys, leases,
- * users and alarms of the file, in a new cluster with new ids. Source: etcd v3 contract, snapshot files and restore.
+ * users and alarms of the file, in a new cluster with new ids.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

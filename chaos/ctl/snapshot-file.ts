@@ -1,6 +1,5 @@
 /*
- * Reads a snapshot file: an etcd backend as one bbolt file, followed by its SHA-256 hash if a server wrote it. Source:
- * etcd v3 contract, snapshot files; etcdutl snapshot status.
+ * Reads a snapshot file: an etcd backend as one bbolt file, followed by its SHA-256 hash if a server wrote it.
  */
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";

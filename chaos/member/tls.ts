@@ -1,7 +1,7 @@
 /*
  * Prepares TLS before the member starts: reads all files once, so that a missing file is reported immediately, and
  * creates self-signed certificates if required. Returns the settings for incoming connections and the dialler for
- * outgoing ones. Source: etcd configuration, §7 TLS.
+ * outgoing ones.
  */
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";

@@ -6,8 +6,6 @@
  *
  * undecided ──all members known──▶ lowest ──all members upgraded──▶ higher
  *                                      └──downgrade enabled, all at target or one above──▶ target ──all at target──▶ done
- *
- * Source: etcd lifecycle, Cluster and storage version; API, Downgrade.
  */
 
 import { assert } from "../assert.ts";

@@ -395,7 +395,7 @@ export class WatchHub {
   }
 
   /**
-   * @param seekers receives the watches that found no events and are still behind
+   * @param searching receives the watches that found no events and are still behind
    * @returns the position reached before the limit of sent bytes
    */
   #serveEach(round: readonly Watcher<WatchStream>[], from: number, searching: Watcher<WatchStream>[]): number {

@@ -1,7 +1,6 @@
 /*
  * Refusals as clients see them. Go's client recognizes errors by their text and decides by the code whether to retry.
  * The table is repeated here, because no other test would notice a changed letter or code of a rare error.
- * Source: etcd v3 API, client-visible errors, §2 and §3.
  */
 import { expect, test } from "vitest";
 import { type RefusalName, type RpcCode, refusals } from "../../core/errors.ts";

@@ -1,6 +1,5 @@
 /*
  * The commands auth, user and role. Passwords come from a flag, from standard input, or from the terminal without echo.
- * Source: etcd v3 contract, etcdctl, auth, user, role.
  */
 import type { DescMessage } from "@bufbuild/protobuf";
 import { type Permission, Permission_Type as PermissionType } from "../../../core/wire/gen/authpb/auth_pb.ts";

@@ -1,7 +1,7 @@
 /*
  * Translates arguments from the syntax of Go's flag library into commander's: commands can be abbreviated, and boolean
  * flags can have a value. It also translates commander's errors into etcdctl's texts and exit codes. etcdutl uses it
- * too. Source: etcd v3 contract, etcdctl, global rules.
+ * too.
  */
 import { type Command, CommanderError, type Option } from "commander";
 import { CtlError, ctlExit } from "../failure.ts";

@@ -1,7 +1,7 @@
 /*
  * The commands `check perf` (is the cluster fast enough for a load?) and `check datascale` (how much memory does a
  * number of keys need?). Both write below a prefix that must be empty, and delete their keys afterwards, also when
- * interrupted. Source: etcd v3 contract, etcdctl, check.
+ * interrupted.
  */
 import { randomBytes } from "node:crypto";
 import type { Command } from "commander";

@@ -1,6 +1,5 @@
 /*
- * Commands for single endpoints: health, status, hash, defragmentation, alarms, downgrades and snapshots. Source: etcd
- * v3 contract, etcdctl, endpoint, alarm, defrag, downgrade, snapshot.
+ * Commands for single endpoints: health, status, hash, defragmentation, alarms, downgrades and snapshots.
  */
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from "node:fs";
 import { fromBinary } from "@bufbuild/protobuf";

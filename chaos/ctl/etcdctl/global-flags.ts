@@ -1,6 +1,6 @@
 /*
  * The flags that all commands of etcdctl share, on the command line or as `ETCDCTL_` variables: endpoints, time limits,
- * user, output format and TLS. Source: etcd v3 contract, etcdctl, global rules.
+ * user, output format and TLS.
  */
 import { type Command, Option } from "commander";
 import { Transport, TransportError } from "../../client/transport.ts";

@@ -1,5 +1,5 @@
 /*
- * The commands get, put, del and compaction. Source: etcd v3 contract, etcdctl, key commands.
+ * The commands get, put, del and compaction.
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";

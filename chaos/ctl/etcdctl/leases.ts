@@ -1,5 +1,5 @@
 /*
- * The lease commands. Ids are hexadecimal, times to live are in seconds. Source: etcd v3 contract, etcdctl, lease.
+ * The lease commands. Ids are hexadecimal, times to live are in seconds.
  */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";

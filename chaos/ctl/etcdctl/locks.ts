@@ -1,7 +1,6 @@
 /*
  * The commands lock and elect. Each holds its place in the queue with a lease of its own, which it keeps alive. The
- * server's Lock and Election services decide the order. A signal releases the place. Source: etcd v3 contract, etcdctl,
- * lock and elect.
+ * server's Lock and Election services decide the order. A signal releases the place.
  */
 import { spawn } from "node:child_process";
 import { fromBinary } from "@bufbuild/protobuf";

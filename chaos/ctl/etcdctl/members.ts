@@ -1,5 +1,5 @@
 /*
- * The member commands and move-leader. Ids are hexadecimal. Source: etcd v3 contract, etcdctl, member.
+ * The member commands and move-leader. Ids are hexadecimal.
  */
 import type { DescMessage } from "@bufbuild/protobuf";
 import { Cluster, Maintenance, type Member, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";

@@ -1,6 +1,6 @@
 /*
  * The command make-mirror. It copies the keys of one cluster to another, then follows the changes. All changes of one
- * revision are written in one transaction, up to --max-txn-ops. Source: etcd v3 contract, etcdctl, make-mirror.
+ * revision are written in one transaction, up to --max-txn-ops.
  */
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";

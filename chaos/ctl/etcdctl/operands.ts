@@ -1,6 +1,5 @@
 /*
- * Converts operands into request fields: ranges, lease ids, member ids, and quoted words. Source: etcd v3 contract,
- * etcdctl.
+ * Converts operands into request fields: ranges, lease ids, member ids, and quoted words.
  */
 
 import { badArguments, CtlError, ctlExit } from "../failure.ts";

@@ -1,6 +1,5 @@
 /*
- * The output formats of etcdctl: Go's JSON of a message, "fields" lines, tables, and raw keys and values. Source: etcd
- * v3 contract, etcdctl, formats.
+ * The output formats of etcdctl: Go's JSON of a message, "fields" lines, tables, and raw keys and values.
  */
 
 import type { DescField, DescMessage, Message, MessageShape } from "@bufbuild/protobuf";

@@ -2,7 +2,7 @@
  * The session that all commands of etcdctl share: endpoints, authentication and calls, which return an answer or throw
  * a CtlError. A call goes to the first endpoint that accepts it. A call that was not sent is tried at the next
  * endpoint. A call that was sent is not repeated, because it may have taken effect. Messages are those of the wire
- * protocol, because the output formats print them unchanged. Source: etcd v3 contract, etcdctl, global rules.
+ * protocol, because the output formats print them unchanged.
  */
 
 import {

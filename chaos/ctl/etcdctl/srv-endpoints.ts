@@ -1,6 +1,5 @@
 /*
- * Reads endpoints from the SRV records of a domain: first those with TLS, then those without. Source: etcd v3 contract,
- * etcdctl, global rules; etcd configuration, §10.
+ * Reads endpoints from the SRV records of a domain: first those with TLS, then those without.
  */
 import { systemDns } from "../../member/bootstrap/srv-discovery.ts";
 import { badArguments, CtlError } from "../failure.ts";

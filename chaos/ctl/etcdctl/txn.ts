@@ -1,6 +1,6 @@
 /*
  * The command txn. It reads three parts, each ended by an empty line: comparisons, operations if all of them hold, and
- * operations if not. Source: etcd v3 contract, etcdctl, txn.
+ * operations if not.
  */
 
 import type { MessageInitShape } from "@bufbuild/protobuf";

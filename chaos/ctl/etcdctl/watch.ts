@@ -1,6 +1,5 @@
 /*
  * The command watch: one watch from the command line, or several from standard input. Each event can run a command.
- * Source: etcd v3 contract, etcdctl, watch.
  */
 
 import { spawn } from "node:child_process";

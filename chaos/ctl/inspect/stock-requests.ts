@@ -1,5 +1,5 @@
 /*
- * Decodes the entries of a stock etcd's log for display. Source: etcd v3 contract, InternalRaftRequest and raftpb.
+ * Decodes the entries of a stock etcd's log for display.
  */
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { ProtoFields } from "../proto-fields.ts";

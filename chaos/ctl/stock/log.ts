@@ -1,6 +1,6 @@
 /*
  * Reads the write-ahead log of a stock etcd. Each record has a length of 8 bytes, and a checksum that continues the one
- * of the record before it. Source: etcd's member life cycle, WAL files.
+ * of the record before it.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

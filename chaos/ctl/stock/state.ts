@@ -1,7 +1,7 @@
 /*
  * Reads from the files of a stock etcd what a conversion needs in addition to the backend's content: the members, and
  * the requests that are only in the log. etcd commits its backend every 100 ms, so after a crash these include
- * acknowledged writes. Source: etcd v3 contract, InternalRaftRequest; etcd's member life cycle, backend contents.
+ * acknowledged writes.
  */
 
 import { existsSync } from "node:fs";

@@ -1,6 +1,6 @@
 /*
  * Sends the HTTP requests of the etcdctl for API v2. It tries the next endpoint only if a request cannot have had an
- * effect. Source: etcd v3 contract, v2 etcdctl.
+ * effect.
  */
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest, type RequestOptions } from "node:https";

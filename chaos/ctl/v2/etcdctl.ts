@@ -1,6 +1,6 @@
 /*
  * etcdctl with ETCDCTL_API=2. A command line that only API v3 understands still runs with API v3, because the variable
- * is often set for a whole shell. Source: etcd v3 contract, v2 etcdctl.
+ * is often set for a whole shell.
  */
 import { readFileSync } from "node:fs";
 import { type Command, Option } from "commander";

@@ -1,6 +1,6 @@
 /*
  * The key commands of the etcdctl for API v2, and the HTTP request that each stands for. The client sends that request,
- * and the hints translate it. Source: etcd v3 contract, v2 etcdctl.
+ * and the hints translate it.
  */
 import { type Command, Option } from "commander";
 import { wholeNumber } from "../../../reports/cli/command.ts";

@@ -1,5 +1,5 @@
 /*
- * Runs a key command of API v2 and prints its answer as the old client does. Source: etcd v3 contract, v2 etcdctl.
+ * Runs a key command of API v2 and prints its answer as the old client does.
  */
 import { spawnSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,5 +1,5 @@
 /*
- * The commands member and cluster-health of API v2. Source: etcd v3 contract, v2 etcdctl.
+ * The commands member and cluster-health of API v2.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";

@@ -1,7 +1,6 @@
 /*
  * The content of the backend in etcd's form: etcd's bucket names and order, plus entries that this member stores
  * elsewhere. Hashes are computed over this form, and snapshots for etcd's tools are written in it.
- * Source: etcd v3 contract, backend contents and snapshot files.
  */
 import {
   type BackendReader,

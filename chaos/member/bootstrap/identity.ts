@@ -1,7 +1,7 @@
 /*
  * Determines and stores the identity of a member. The ids of a new cluster are derived from its member list and token,
  * so that members with the same flags agree without communication. Afterwards the ids are read from the data directory
- * and the flags are ignored. Source: etcd v3 API, "Member ids"; etcd configuration, startup decisions.
+ * and the flags are ignored. Source: etcd v3 API, "Member ids".
  */
 import { createHash } from "node:crypto";
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";

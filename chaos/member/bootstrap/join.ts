@@ -1,6 +1,6 @@
 /*
  * Asks other members during a first start: whether a running cluster already knows this member, and which ids it has if
- * it was added to a running cluster. Source: etcd configuration, startup decisions.
+ * it was added to a running cluster.
  *
  * A joining member replays the log from its start, or receives a snapshot. The log does not contain the initial
  * members, so the joining member asks for them too. With a different initial state its member list would differ from

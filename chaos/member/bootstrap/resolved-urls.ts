@@ -1,6 +1,5 @@
 /*
- * Compares URLs by address: one list may have a host name where the other one has its address. Source: etcd
- * configuration, §5 validation.
+ * Compares URLs by address: one list may have a host name where the other one has its address.
  */
 import { isIP } from "node:net";
 import { bootstrapProblem, type ClusterFlags } from "../flags/initial-cluster.ts";

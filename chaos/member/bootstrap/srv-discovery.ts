@@ -1,6 +1,6 @@
 /*
  * Finds the members of a new cluster in DNS: the SRV records of a domain contain their peer URLs. A member recognizes
- * its own record by the address. Used only for a first start. Source: etcd configuration, §10 discovery and DNS.
+ * its own record by the address. Used only for a first start.
  */
 import { lookup, resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";

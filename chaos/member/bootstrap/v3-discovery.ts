@@ -2,7 +2,7 @@
  * Finds the members of a new cluster through a registry in another etcd (v3 discovery). An operator stores the cluster
  * size there. Each member registers itself and waits until the cluster is complete. If more members register, the first
  * ones form the cluster and the others are refused. A member that crashed before the cluster was complete may register
- * again. Source: etcd configuration, §10 discovery and DNS.
+ * again.
  *
  *     /_etcd/registry/TOKEN/_config/size          3
  *     /_etcd/registry/TOKEN/members/ID            name=http://host:2380

@@ -1,6 +1,6 @@
 /*
  * Health checks for probes: /health, /livez, /readyz and a path for each check. The checks use the member's normal
- * calls, so that they see what a client sees. Source: etcd v3 HTTP surface, health endpoints.
+ * calls, so that they see what a client sees.
  */
 import type { Request } from "../../../core/index.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";

@@ -1,8 +1,7 @@
 /*
  * Signed tokens (JWT), an alternative to simple tokens. Members do not store them; the public key is sufficient to
  * verify them. A token contains the user and the auth revision of its creation. It becomes invalid with any change of
- * users or roles.
- * Source: etcd v3 API, Auth, identity of a call; etcd configuration, auth-token.
+ * users or roles. Source: etcd v3 API, Auth, identity of a call.
  */
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";

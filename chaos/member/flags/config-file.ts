@@ -1,7 +1,6 @@
 /*
  * Reads etcd's configuration file (YAML or JSON) and returns flags as on the command line. Keys are flag names, except
  * for a few sections. An unknown key causes a warning; a value of the wrong type is an error that names key and line.
- * Source: etcd configuration, §3 config file.
  */
 
 import { createRequire } from "node:module";

@@ -1,6 +1,6 @@
 /*
  * Reads the flags for discovery: the members of a new cluster are found in DNS or in another etcd instead of
- * --initial-cluster. At most one source is allowed. Source: etcd configuration, §5 validation, §10 discovery and DNS.
+ * --initial-cluster. At most one source is allowed.
  */
 import type { TransportFlags } from "../../client/transport.ts";
 import { durationMs } from "./durations.ts";

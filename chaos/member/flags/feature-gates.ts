@@ -1,6 +1,5 @@
 /*
- * Reads feature gates: --feature-gates A=true,B=false, and the separate flags that some features had before. Source:
- * etcd configuration, §2.1 feature gates, §5 validation.
+ * Reads feature gates: --feature-gates A=true,B=false, and the separate flags that some features had before.
  */
 import { listOf } from "./urls.ts";
 

@@ -1,6 +1,6 @@
 /*
  * Ends the reading of flags without a start: prints a text or reports an error. Any part of the parser throws it, and
- * flags.ts catches it. Source: etcd configuration, §5 validation.
+ * flags.ts catches it.
  */
 
 export type FlagsEnd =

@@ -1,6 +1,6 @@
 /*
  * Reads flags from the command line and from environment variables, and checks their syntax. flags.ts checks their
- * meaning. Source: etcd configuration, §1 sources.
+ * meaning.
  */
 import { unreachable } from "../../../core/index.ts";
 import { durationMs } from "./durations.ts";

@@ -1,8 +1,7 @@
 /*
- * All flags of etcd and their support by this member. A `used` flag has an effect. An `ignored` flag
- * has none, and another value than its default causes a warning. A `fixed` flag is accepted only with its default value,
- * because a member that ignored it would do something else than the operator asked for. Source: etcd configuration,
- * flags of release 3.6. Removed flags of older releases are unknown here too.
+ * All flags of etcd and their support by this member. A `used` flag has an effect. An `ignored` flag has none, and
+ * another value than its default causes a warning. A `fixed` flag is accepted only with its default value, because a
+ * member that ignored it would do something else than the operator asked for.
  */
 
 export type FlagKind = "text" | "switch" | "whole" | "duration" | "list";

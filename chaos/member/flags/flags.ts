@@ -2,7 +2,6 @@
  * Turns etcd's command line and environment into the settings of a member, or into an error message with an exit code.
  * It accesses neither the network nor the disk, except for a configuration file. Error messages are etcd's, because
  * operators and scripts match them.
- * Source: etcd configuration, §1 sources, §2 flags, §5 validation.
  */
 import { checkMemberConfig, defaultMemberConfig, type MemberConfig } from "../../../core/index.ts";
 import type { LogFormat, LogLevel } from "../log/log.ts";

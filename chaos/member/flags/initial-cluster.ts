@@ -1,6 +1,5 @@
 /*
- * Parses and validates the member list of a new cluster. Source: etcd configuration, §4 startup decisions, §5
- * validation.
+ * Parses and validates the member list of a new cluster.
  */
 import { listOf, urlProblem } from "./urls.ts";
 

@@ -1,6 +1,5 @@
 /*
  * Reads --log-rotation-config-json. Its keys are those of Go's lumberjack, which etcd uses.
- * Source: etcd configuration, §2.4.
  */
 import type { LogRotation } from "../log/log-rotation.ts";
 

@@ -1,6 +1,5 @@
 /*
- * Reads the flags for automatic maintenance: compaction, consistency checks, lease checkpoints. Source: etcd
- * configuration, §9 auto compaction, §5 validation.
+ * Reads the flags for automatic maintenance: compaction, consistency checks, lease checkpoints.
  */
 import type { MemberConfig } from "../../../core/index.ts";
 import { durationMs } from "./durations.ts";

@@ -1,6 +1,6 @@
 /*
  * Reads the TLS flags of the client and peer ports. Both sides have the same flags with different prefixes.
- * tls-material.ts reads the files. Source: etcd configuration, §2.3 security, §5, §7.
+ * tls-material.ts reads the files.
  */
 import { getCiphers } from "node:tls";
 import { refuse } from "./flag-error.ts";

@@ -1,6 +1,5 @@
 /*
  * Reads --auth-token: simple tokens, or signed tokens (JWT) with their method, keys and lifetime.
- * Source: etcd configuration, auth-token.
  */
 import { durationMs } from "./durations.ts";
 

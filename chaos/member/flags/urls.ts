@@ -1,5 +1,5 @@
 /*
- * Parses and validates the URLs of members in flags. Source: etcd configuration, §5 validation.
+ * Parses and validates the URLs of members in flags.
  */
 import { isIP } from "node:net";
 import { refuse } from "./flag-error.ts";

@@ -1,6 +1,6 @@
 /*
  * Serves CPU and memory profiles below /debug/pprof/, with the paths of etcd. The formats are V8's, for the developer
- * tools of a browser. Profiles that only Go has are refused by name. Source: etcd v3 HTTP surface, §4 debug.
+ * tools of a browser. Profiles that only Go has are refused by name.
  */
 import type { ServerResponse } from "node:http";
 import { Session } from "node:inspector/promises";

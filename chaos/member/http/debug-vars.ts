@@ -1,6 +1,5 @@
 /*
- * Values of /debug/vars, with etcd's names. Statistics of Go's allocator are missing. Source: etcd v3 HTTP surface,
- * debug.
+ * Values of /debug/vars, with etcd's names. Statistics of Go's allocator are missing.
  */
 import { hexOf, type Member, type MemberId } from "../../../core/index.ts";
 import { descriptorLimit } from "../ports/file-descriptors.ts";

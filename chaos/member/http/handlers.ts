@@ -1,6 +1,6 @@
 /*
  * Serves HTTP requests. Client port: JSON gateway, health, version, metrics and debugging. Peer port: version and
- * member list. Source: etcd v3 HTTP surface.
+ * member list.
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
 import { TLSSocket } from "node:tls";

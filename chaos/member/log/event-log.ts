@@ -1,7 +1,6 @@
 /*
  * Logs the events of a member with etcd's messages, because operators and their tools search for them. It does not act
- * on events. Some changes are not events of the core; they are detected by comparing state after each tick. Source:
- * etcd configuration, §8 logging; etcd's member life cycle, Raft log texts.
+ * on events. Some changes are not events of the core; they are detected by comparing state after each tick.
  */
 import {
   type ClusterId,

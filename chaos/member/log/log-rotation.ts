@@ -1,6 +1,5 @@
 /*
- * Rotates a log file when it is full: renames it to NAME-TIME.EXT, and removes old files. Source: etcd configuration,
- * §2.4, enable-log-rotation and log-rotation-config-json.
+ * Rotates a log file when it is full: renames it to NAME-TIME.EXT, and removes old files.
  *
  * No package is used because the log must be written synchronously, so that the last line before an exit is not lost.
  * rotating-file-stream loses all lines that were written before process.exit. pino-roll checks the size asynchronously

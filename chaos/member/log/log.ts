@@ -1,7 +1,6 @@
 /*
  * Writes log lines in etcd's format: one JSON object per line with level, ts, logger, caller, msg and fields, or the
- * same separated by tabs. Lines are written synchronously, so that the last line before an exit is not lost. Source:
- * etcd configuration, §8.
+ * same separated by tabs. Lines are written synchronously, so that the last line before an exit is not lost.
  */
 import { openSync } from "node:fs";
 import pino from "pino";

@@ -1,6 +1,6 @@
 /*
  * Metrics of parts of etcd that this member does not have. Dashboards and alerts query them, so they exist with the
- * value 0, as in an etcd that does not use these parts. Source: etcd v3 HTTP surface, §5.2 and §5.4.
+ * value 0, as in an etcd that does not use these parts.
  */
 import { type Family, histogram, labelled, plain, powers, type Sample, Tally } from "./exposition.ts";
 

@@ -1,6 +1,5 @@
 /*
- * Metrics of client calls: those of go-grpc-prometheus, and etcd's own metrics of single methods. Source: etcd v3 HTTP
- * surface, §5.1, §5.3 and §5.5.
+ * Metrics of client calls: those of go-grpc-prometheus, and etcd's own metrics of single methods.
  */
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import type { CallCounts, CallMeter, HandledCall } from "./call-meter.ts";

@@ -1,6 +1,6 @@
 /*
  * All metrics of a member, with etcd's names. Most are read from the member for each scrape; durations are recorded
- * here. prom-client measures the process. Source: etcd v3 HTTP surface, metrics.
+ * here. prom-client measures the process.
  */
 import { readdirSync } from "node:fs";
 import { collectDefaultMetrics, Registry } from "prom-client";

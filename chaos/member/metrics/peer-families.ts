@@ -1,5 +1,5 @@
 /*
- * Metrics of the traffic between this member and each other member. Source: etcd v3 HTTP surface, §5.3.
+ * Metrics of the traffic between this member and each other member.
  */
 import { hexOf, type MemberCounts, type MemberId } from "../../../core/index.ts";
 import { type Family, labelled, powers, type Sample, TallyTable } from "./exposition.ts";

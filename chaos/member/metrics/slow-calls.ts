@@ -1,6 +1,5 @@
 /*
  * Logs slow unary calls, and passes all calls on to the metrics.
- * Source: etcd configuration, warning-unary-request-duration and metrics; etcd v3 HTTP surface, §5.5.
  */
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import type { Log } from "../log/log.ts";

@@ -1,6 +1,5 @@
 /*
- * Metrics that are read from the state of the member: Raft, keys, leases, watches, alarms, users. Source: etcd v3 HTTP
- * surface, §5.1 and §5.4.
+ * Metrics that are read from the state of the member: Raft, keys, leases, watches, alarms, users.
  */
 import { hexOf, type MemberCounts, type MemberRecord, ttlPowerMax } from "../../../core/index.ts";
 import { type Family, labelled, plain, powers, Tally } from "./exposition.ts";

@@ -1,7 +1,6 @@
 /*
  * Opens connections to other members, with or without TLS depending on the scheme of the peer URL. The certificate of
  * the other side must be valid for the host of that URL, even if a drill redirects the connection to a proxy.
- * Source: etcd configuration, §7 TLS.
  */
 import { X509Certificate } from "node:crypto";
 import { request as requestPlain } from "node:http";

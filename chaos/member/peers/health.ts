@@ -1,6 +1,6 @@
 /*
  * Logs repeatedly that another member is unreachable, with etcd's messages, because operators' alerts match them.
- * Source: etcd configuration, §8 logging; the peer prober of etcd's network layer.
+ * Source: the peer prober of etcd's network layer.
  */
 import { hexOf, type MemberId } from "../../../core/index.ts";
 import type { Log } from "../log/log.ts";

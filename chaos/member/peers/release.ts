@@ -1,6 +1,6 @@
 /*
  * Decides which releases may be members of one cluster: at most one minor version apart, so that a cluster can be
- * upgraded member by member. Source: etcd's member life cycle, cluster and storage version.
+ * upgraded member by member.
  */
 import { releaseOf } from "../../../core/index.ts";
 

@@ -1,5 +1,5 @@
 /*
- * Checks the names in a certificate, after TLS has verified its signature. Source: etcd configuration, §7 TLS.
+ * Checks the names in a certificate, after TLS has verified its signature.
  */
 import { X509Certificate } from "node:crypto";
 import { lookup, reverse } from "node:dns/promises";

@@ -1,6 +1,6 @@
 /*
  * Opens and closes the ports of a member: one for peers; one for clients, or two if HTTP and gRPC are separate; and
- * optional ports for metrics and health. Source: etcd v3 HTTP surface, §1 listeners.
+ * optional ports for metrics and health.
  */
 import type { Server as HttpServer } from "node:http";
 import type { MemberFlags } from "../flags/flags.ts";

@@ -1,6 +1,6 @@
 /*
  * Creates a self-signed certificate for --auto-tls. It encrypts connections but does not prove the identity of the
- * member. The certificate is stored in the data directory. Source: etcd configuration, §7 TLS.
+ * member. The certificate is stored in the data directory.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";

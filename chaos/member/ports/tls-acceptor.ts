@@ -1,6 +1,6 @@
 /*
  * Accepts TLS connections: performs the handshake, checks the client certificate, and reloads certificate files when
- * they change. The caller gets a decrypted stream and detects its protocol. Source: etcd configuration, §7 TLS.
+ * they change. The caller gets a decrypted stream and detects its protocol.
  */
 import type { Socket } from "node:net";
 import { Server, type TLSSocket } from "node:tls";

@@ -1,7 +1,7 @@
 /*
  * Reads certificates, keys and revocation lists, and reads them again when a file changes: new connections use a
  * renewed certificate without a restart. If the new files are invalid, the old ones stay in use and the error is logged
- * once. This also covers the moment when only one file of a pair was replaced. Source: etcd configuration, §7 TLS.
+ * once. This also covers the moment when only one file of a pair was replaced.
  */
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";

@@ -1,6 +1,5 @@
 /*
- * The entry point of API v2: identifies the user, selects the route, and turns errors into answers. Source: etcd v3
- * HTTP surface, v2 API.
+ * The entry point of API v2: identifies the user, selects the route, and turns errors into answers.
  */
 import { setMaxListeners } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";

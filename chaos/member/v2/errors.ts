@@ -1,5 +1,5 @@
 /*
- * The errors of API v2. Clients match on the code. Source: etcd v3 HTTP surface, v2 API.
+ * The errors of API v2. Clients match on the code.
  */
 
 const errors = {

@@ -1,5 +1,5 @@
 /*
- * Turns method, key and fields of a request to /v2/keys into one checked value. Source: etcd v3 HTTP surface, v2 API.
+ * Turns method, key and fields of a request to /v2/keys into one checked value.
  */
 import { posix } from "node:path";
 import { switchOf } from "../flags/flag-sources.ts";

@@ -1,5 +1,5 @@
 /*
- * Serves /v2/members with the calls of the Cluster service. Source: etcd v3 HTTP surface, v2 API.
+ * Serves /v2/members with the calls of the Cluster service.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { hexOf, type Member, type MemberRecord, memberIdOf } from "../../../core/index.ts";

@@ -1,5 +1,5 @@
 /*
- * The values of /v2/stats/self, /v2/stats/leader and /v2/stats/store. Source: etcd v3 HTTP surface, v2 API.
+ * The values of /v2/stats/self, /v2/stats/leader and /v2/stats/store.
  */
 import { hexOf, type Member } from "../../../core/index.ts";
 import { stateNames } from "../http/debug-vars.ts";

@@ -1,6 +1,6 @@
 /*
  * Derives the changes of API v2 from a v3 watch. One write of v2 is one revision, which may have many v3 events: new
- * parents, a replaced file, or the content of a removed directory. Source: etcd v3 HTTP surface, v2 API.
+ * parents, a replaced file, or the content of a removed directory.
  */
 import type { KeyRange, WatchEvent } from "../../../core/index.ts";
 import type { OwnClient } from "../services/client.ts";

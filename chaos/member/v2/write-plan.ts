@@ -1,6 +1,6 @@
 /*
  * Translates a write of API v2 into one v3 transaction. A plan reads the tree and checks the rules of v2. Its
- * comparisons hold only while all that it relied on is unchanged. Source: etcd v3 HTTP surface, v2 API.
+ * comparisons hold only while all that it relied on is unchanged.
  */
 import {
   type Compare,

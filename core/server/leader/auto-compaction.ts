@@ -8,7 +8,7 @@
  *    period:   sample ─ sample ─ sample ─ … ─ sample            current time
  *                └── newest sample at least one period old: revisions before it are compacted
  *
- * Samples use this member's own clock and are lost when it stops. Source: etcd configuration, Auto compaction.
+ * Samples use this member's own clock and are lost when it stops.
  */
 import type { MemberConfig } from "../../config.ts";
 import { type Revision, revisionOf } from "../../ids.ts";

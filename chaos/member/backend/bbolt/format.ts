@@ -1,6 +1,6 @@
 /*
  * The file format of bbolt, etcd's backend: pages, elements and meta pages, as far as reading and writing need them.
- * Numbers are little-endian. Source: etcd v3 contract, appendix on the bbolt file format.
+ * Numbers are little-endian.
  *
  *     page    id u64 · flags u16 · count u16 · overflow u32, then `count` elements, then the bytes they point to
  *     leaf    flags u32 (1: bucket) · offset of the key from this element u32 · key length u32 · value length u32

@@ -1,6 +1,6 @@
 /*
  * Serves etcd's API as JSON over HTTP/1.1. A POST to a path below /v3 is translated into the corresponding gRPC call;
- * body and response are its messages in proto3 JSON. Source: etcd v3 HTTP surface, JSON gateway.
+ * body and response are its messages in proto3 JSON.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { JsonValue } from "@bufbuild/protobuf";

@@ -1,6 +1,5 @@
 /*
- * Converts the messages of a call between JSON and protobuf, and reads the call options from HTTP headers. Source: etcd
- * v3 HTTP surface, JSON gateway.
+ * Converts the messages of a call between JSON and protobuf, and reads the call options from HTTP headers.
  */
 import type { IncomingMessage } from "node:http";
 import { fromJson, type JsonValue, toBinary } from "@bufbuild/protobuf";

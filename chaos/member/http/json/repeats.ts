@@ -1,7 +1,7 @@
 /*
  * Refuses JSON objects that contain a field twice, under the same name or under its two names, like the parser of
  * etcd's gateway. JSON.parse silently uses the last value, so the text is scanned. Unknown fields and their content are
- * ignored. Source: etcd v3 HTTP surface, JSON gateway; proto3 JSON in Go.
+ * ignored.
  */
 import type { DescMessage } from "@bufbuild/protobuf";
 

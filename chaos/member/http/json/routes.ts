@@ -1,5 +1,5 @@
 /*
- * Maps the paths of the JSON gateway to gRPC methods. Source: etcd v3 HTTP surface, JSON gateway.
+ * Maps the paths of the JSON gateway to gRPC methods.
  */
 import { type Method, serviceDefinitions } from "../../calls/service-definitions.ts";
 

@@ -1,7 +1,7 @@
 /*
- * Serves the JSON gateway over WebSockets, like etcd: the client's messages form the body of a POST to the same path, one
- * line each. Each line of the response is one message. After the response the member closes the connection without a
- * WebSocket close frame. Source: etcd v3 HTTP surface, JSON gateway; grpc-websocket-proxy.
+ * Serves the JSON gateway over WebSockets, like etcd: the client's messages form the body of a POST to the same path,
+ * one line each. Each line of the response is one message. After the response the member closes the connection without
+ * a WebSocket close frame. The behaviour is that of grpc-websocket-proxy, which etcd uses.
  */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
