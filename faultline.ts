@@ -1,105 +1,160 @@
 #!/usr/bin/env node
 /*
- * The program `faultline`: finds the command and runs it. Each command is loaded only when it is used, so that
+ * The program `faultline`: the table of its commands. Each command is loaded only when it is used, so that
  * `faultline etcd` does not load the simulator.
  */
+import { runWithDescriptors } from "./chaos/member/ports/file-descriptors.ts";
+import { tableLines } from "./core/text.ts";
 import { loadBundled } from "./reports/cli/bundles.ts";
 import { exitCodes, runProgram } from "./reports/exit-code.ts";
 
-interface CommandGroup {
-  readonly title: string;
-  readonly commands: { readonly [command: string]: string };
+interface Command {
+  readonly name: string;
+  readonly group: "Run a member" | "Test" | "Look at results";
+  readonly purpose: string;
+  /** Takes the arguments after the name, and returns the exit code. */
+  readonly run: (argv: readonly string[]) => Promise<number>;
 }
 
-const groups: readonly CommandGroup[] = [
+const simulator = () => loadBundled("sim", () => import("./sim/commands/index.ts"));
+const results = () => loadBundled("reports", () => import("./reports/cli/index.ts"));
+
+const commands: readonly Command[] = [
   {
-    title: "Run a member",
-    commands: {
-      etcd: "run a member or a temporary cluster, which any etcd client can use",
-      etcdctl: "read and write keys and manage a cluster, as etcd's etcdctl does",
-      etcdutl: "work on data directories and snapshots, as etcd's etcdutl does",
-      runbook: "try an operator's procedure on local members, or print it as a page",
-    },
+    name: "etcd",
+    group: "Run a member",
+    purpose: "run a member or a temporary cluster, which any etcd client can use",
+    run: (argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./chaos/member/main.ts")), argv),
   },
   {
-    title: "Test",
-    commands: {
-      all: "simulate every scenario, drill three on real processes, and write one report",
-      sim: "run scenarios in the simulator, where the same seed always gives the same run",
-      drill: "run scenarios on real processes, of Faultline or of a stock etcd",
-      replay: "run the plan of an earlier run again",
-      shrink: "find a smaller plan that fails in the same way",
-      bugs: "plant known bugs and test whether the simulator finds them",
-    },
+    name: "etcdctl",
+    group: "Run a member",
+    purpose: "read and write keys and manage a cluster, as etcd's etcdctl does",
+    run: (argv) =>
+      runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./chaos/ctl/etcdctl.ts")), argv),
   },
   {
-    title: "Look at results",
-    commands: {
-      check: "check a recorded history, for example for linearizability",
-      report: "write the report of a run again",
-      merge: "merge the results of several machines into one report",
-      list: "list scenarios, faults, checks and planted bugs",
-    },
+    name: "etcdutl",
+    group: "Run a member",
+    purpose: "work on data directories and snapshots, as etcd's etcdutl does",
+    run: (argv) =>
+      runWithDescriptors("etcdutl", () => loadBundled("etcdutl", () => import("./chaos/ctl/etcdutl.ts")), argv),
+  },
+  {
+    name: "runbook",
+    group: "Run a member",
+    purpose: "try an operator's procedure on local members, or print it as a page",
+    run: async (argv) => (await import("./chaos/runbook/runbook-command.ts")).run(argv),
+  },
+  {
+    name: "all",
+    group: "Test",
+    purpose: "simulate every scenario, drill three on real processes, and write one report",
+    run: async (argv) => (await import("./main-job.ts")).run(argv),
+  },
+  {
+    name: "sim",
+    group: "Test",
+    purpose: "run scenarios in the simulator, where the same seed always gives the same run",
+    run: async (argv) => (await simulator()).sim(argv),
+  },
+  {
+    name: "drill",
+    group: "Test",
+    purpose: "run scenarios on real processes, of Faultline or of a stock etcd",
+    run: async (argv) => (await loadBundled("drill", () => import("./chaos/drill/drill-command.ts"))).run(argv),
+  },
+  {
+    name: "replay",
+    group: "Test",
+    purpose: "run the plan of an earlier run again",
+    run: async (argv) => (await simulator()).replay(argv),
+  },
+  {
+    name: "shrink",
+    group: "Test",
+    purpose: "find a smaller plan that fails in the same way",
+    run: async (argv) => (await simulator()).shrink(argv),
+  },
+  {
+    name: "bugs",
+    group: "Test",
+    purpose: "plant known bugs and test whether the search finds them",
+    run: async (argv) => (await simulator()).bugs(argv),
+  },
+  {
+    name: "check",
+    group: "Look at results",
+    purpose: "check a recorded history, for example for linearizability",
+    run: async (argv) => (await results()).check(argv),
+  },
+  {
+    name: "report",
+    group: "Look at results",
+    purpose: "write the report of a run again",
+    run: async (argv) => (await results()).report(argv),
+  },
+  {
+    name: "merge",
+    group: "Look at results",
+    purpose: "merge the results of several machines into one report",
+    run: async (argv) => (await results()).merge(argv),
+  },
+  {
+    name: "list",
+    group: "Look at results",
+    purpose: "list scenarios, faults, checks and planted bugs",
+    run: async (argv) => (await results()).list(argv),
   },
 ];
 
+const examples = [
+  ["faultline etcd", "start a member on localhost:2379"],
+  ["faultline etcdctl put greeting hello", "write a key"],
+  ["faultline sim leader-killed --seed 17", "simulate a cluster whose leaders crash"],
+];
+
 function usage(): string {
-  const linesOf = ({ title, commands }: CommandGroup): string[] => [
-    `${title}:`,
-    ...Object.entries(commands).map(([command, purpose]) => `  ${command.padEnd(9)} ${purpose}`),
-    "",
-  ];
+  const lines = tableLines(commands.map(({ name, purpose }) => [name, purpose])).flatMap((line, position) => {
+    const group = commands[position]?.group;
+    return [...(group === commands[position - 1]?.group ? [] : ["", `${group}:`]), `  ${line}`];
+  });
   return [
     "Usage: faultline COMMAND [options]",
     "",
     "Faultline is an etcd-compatible key-value store, built for fault testing.",
+    ...lines,
     "",
-    ...groups.flatMap(linesOf),
     "Examples:",
-    "  faultline etcd                          start a member on localhost:2379",
-    "  faultline etcdctl put greeting hello    write a key",
-    "  faultline sim leader-killed --seed 17   simulate a cluster whose leaders crash",
+    ...tableLines(examples).map((line) => `  ${line}`),
     "",
-    "faultline COMMAND --help shows the options of a command.",
+    "faultline COMMAND --help shows the options of a command, and faultline --version the version.",
     "Exit codes: 0 passed, 1 a check failed, 2 wrong usage, 3 internal error.",
     "",
   ].join("\n");
 }
 
-async function main(argv: readonly string[]): Promise<number> {
-  const [command, ...rest] = argv;
-  switch (command) {
-    case undefined:
-      process.stderr.write(usage());
-      return exitCodes.usage;
-    case "--help":
-    case "-h":
-    case "help":
-      process.stdout.write(usage());
-      return exitCodes.passed;
-    case "all":
-      return (await import("./main-job.ts")).run(rest);
-    case "sim":
-    case "replay":
-    case "shrink":
-    case "bugs":
-      return (await loadBundled("sim", () => import("./sim/cli.ts"))).run(argv);
-    case "drill":
-    case "etcd":
-    case "etcdctl":
-    case "etcdutl":
-      return (await import("./chaos/cli.ts")).run(argv);
-    case "runbook":
-      return (await import("./chaos/runbook/runbook-command.ts")).run(rest);
-    case "check":
-    case "report":
-    case "merge":
-    case "list":
-      return (await loadBundled("reports", () => import("./reports/cli/cli.ts"))).run(argv);
-    default:
-      process.stderr.write(`faultline: unknown command "${command}"; faultline --help lists the commands\n`);
-      return exitCodes.usage;
+async function version(): Promise<string> {
+  const { etcdVersion } = await import("./chaos/member/version.ts");
+  const { readFileSync } = process.getBuiltinModule("node:fs");
+  const manifest: { version: string } = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8"));
+  return `faultline ${manifest.version} (API of etcd ${etcdVersion}, Node ${process.versions.node})\n`;
+}
+
+async function main([name, ...argv]: readonly string[]): Promise<number> {
+  if (name === undefined) {
+    process.stderr.write(usage());
+    return exitCodes.usage;
   }
+  const command = commands.find((other) => other.name === name);
+  if (command !== undefined) return command.run(argv);
+  if (["--help", "-h", "help"].includes(name)) process.stdout.write(usage());
+  else if (["--version", "-V", "-v", "version"].includes(name)) process.stdout.write(await version());
+  else {
+    process.stderr.write(`faultline: unknown command "${name}"; faultline --help lists the commands\n`);
+    return exitCodes.usage;
+  }
+  return exitCodes.passed;
 }
 
 await runProgram(main);

@@ -9,6 +9,7 @@ import { Interruption } from "./chaos/cluster/interruption.ts";
 import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
 import { probeMachine } from "./chaos/drill/probe-machine.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
+import { tableLines } from "./core/text.ts";
 import { Progress, runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { exitCodes } from "./reports/exit-code.ts";
 import { exitCodeOfRuns, linesOfRun } from "./reports/explain/verdict.ts";
@@ -166,16 +167,5 @@ function tableOf(rows: readonly CampaignRun[]): string {
       durationText(sum(({ wallMs }) => wallMs)),
     ];
   });
-  const lines = [["world      scenario", "runs", "hold", "operations", "time"], ...cells];
-  const widths = lines.reduce<number[]>(
-    (most, line) => line.map((text, column) => Math.max(most[column] ?? 0, text.length)),
-    [],
-  );
-  return lines
-    .map((line) =>
-      line
-        .map((text, column) => (column === 0 ? text.padEnd(widths[0] ?? 0) : text.padStart(widths[column] ?? 0)))
-        .join("  "),
-    )
-    .join("\n");
+  return tableLines([["world      scenario", "runs", "hold", "operations", "time"], ...cells], [1, 2, 3, 4]).join("\n");
 }

@@ -2,12 +2,14 @@
  * Connects clients to endpoints, in plain text or over TLS. The scheme of the endpoint decides. Without a scheme, TLS
  * is used if any TLS flag is set.
  */
+
 import { readFileSync } from "node:fs";
 import { request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
+import { messageOf } from "../../core/text.ts";
 import { pemText } from "./text-file.ts";
 
 export interface TransportFlags {
@@ -61,7 +63,7 @@ export class Transport {
       if (Object.keys(material).length > 0) this.#secureContext = createSecureContext(material);
     } catch (error) {
       const files = [cacert, cert, key].filter((path) => path !== undefined).join(", ");
-      throw new TransportError(`${files} cannot be used: ${error instanceof Error ? error.message : String(error)}`);
+      throw new TransportError(`${files} cannot be used: ${messageOf(error)}`);
     }
     this.hasCertificate = cert !== undefined;
     this.#rejectUnauthorized = !insecureSkipTlsVerify;

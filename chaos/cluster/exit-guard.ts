@@ -3,16 +3,14 @@
  * script from a pipe and runs it when the kernel closes that pipe. So a library needs no signal handlers, which would
  * change how the user's program reacts to Ctrl-C.
  */
+
 import { spawn } from "node:child_process";
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
+import { shellWord } from "../../core/text.ts";
 
 /** Each complete line replaces the script. The shell ignores signals that a CI system sends to all processes of a job. */
 const guardScript = `trap '' INT TERM HUP; newline='\n'; while IFS= read -r line; do script=$line; done; eval "$script"`;
-
-/** Quotes one word for a POSIX shell. */
-export const quoted = (word: string): string =>
-  /^[\w/.:@,+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 export class ExitGuard {
   #pipe: Writable | undefined;
@@ -25,7 +23,7 @@ export class ExitGuard {
       return;
     }
     this.#pipe ??= startShell();
-    this.#pipe.write(`eval ${quoted(script).replaceAll("\n", `'"$newline"'`)}\n`);
+    this.#pipe.write(`eval ${shellWord(script).replaceAll("\n", `'"$newline"'`)}\n`);
   }
 }
 

@@ -3,12 +3,14 @@
  * process id. It removes them and its temporary directories on `close`, or else after the end of this process.
  * It knows nothing about clusters.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { resolve as absolute, join } from "node:path";
-import { ExitGuard, quoted } from "./exit-guard.ts";
+import { shellWord } from "../../core/text.ts";
+import { ExitGuard } from "./exit-guard.ts";
 
 export interface ProcessStart {
   readonly name: string;
@@ -199,7 +201,7 @@ export class Supervisor {
   #updateGuard(...moreKills: readonly string[]): void {
     const kills = [...this.#runs.values()].map(({ pid }) => `kill -9 ${pid}`);
     // A process that is being killed can still create a file, which makes the first removal fail.
-    const removals = this.#directories.map(quoted).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
+    const removals = this.#directories.map(shellWord).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
     this.#guard.set([...kills, ...moreKills, ...removals].join("; "));
   }
 }

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import { newCommand, wholeNumber } from "../../reports/cli/command.ts";
 import { sizeText } from "../client/size-text.ts";
 import { BboltError } from "../member/backend/bbolt/reader.ts";
@@ -317,7 +318,7 @@ async function waitForLock(dataDirectory: string, timeoutMs: number): Promise<Di
   const startedMs = performance.now();
   for (;;) {
     const lock = await tryLock(join(dataDirectory, "member")).catch((error: unknown) => {
-      throw new SnapshotError(error instanceof Error ? error.message : String(error));
+      throw new SnapshotError(messageOf(error));
     });
     if (lock !== undefined) return lock;
     if (timeoutMs > 0 && performance.now() - startedMs >= timeoutMs) {

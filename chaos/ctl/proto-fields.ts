@@ -1,7 +1,9 @@
 /*
  * Reads the fields of a protobuf message by number, for messages without generated code.
  */
+
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import { messageOf } from "../../core/text.ts";
 
 /** A varint as an unsigned number, or the bytes of any other field. */
 export type ProtoValue = bigint | Uint8Array;
@@ -26,7 +28,7 @@ export class ProtoFields {
         else values.push(type === WireType.LengthDelimited ? reader.bytes() : reader.skip(type, number));
       }
     } catch (error) {
-      throw new ProtoError(`invalid protobuf: ${error instanceof Error ? error.message : String(error)}`);
+      throw new ProtoError(`invalid protobuf: ${messageOf(error)}`);
     }
   }
 

@@ -1,9 +1,11 @@
 /*
  * Reads a snapshot file: an etcd backend as one bbolt file, followed by its SHA-256 hash if a server wrote it.
  */
+
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { type BackendReader, compareBytes, crc32c, hashOfStoredKeys, refusals, utf8Encode } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import { BboltFile } from "../member/backend/bbolt/reader.ts";
 
 const hashBytes = 32;
@@ -43,7 +45,7 @@ export class SnapshotFile {
     try {
       this.#handle = openSync(path, "r");
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       throw new SnapshotError(`${verb} ${path}: ${/^[A-Z]+: (.*), open /.exec(text)?.[1] ?? text}`);
     }
     this.#sizeBytes = fstatSync(this.#handle).size;

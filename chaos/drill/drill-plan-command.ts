@@ -1,11 +1,12 @@
 /*
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
+
 import { join } from "node:path";
+import { messageOf, shellWord } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
-import { shellWord } from "../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
@@ -94,7 +95,7 @@ export class OutputError extends Error {
   override readonly name = "OutputProblem";
 
   constructor(out: string, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     super(`the run cannot be written below ${out}: ${reason}; free some space, or choose another directory with --out`);
   }
 }

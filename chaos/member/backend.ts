@@ -23,6 +23,7 @@ import {
   textOfBytes,
   type Visit,
 } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import type { BackendRewrite } from "./backend/defragment.ts";
 import {
   closeEnvironment,
@@ -398,7 +399,7 @@ class Install implements BackendInstall {
         }
       });
     } catch (error) {
-      const cause = error instanceof Error ? error.message : String(error);
+      const cause = messageOf(error);
       throw new BackendError(`a copy of the backend could not be written to ${this.#environment.directory}: ${cause}`);
     }
     this.#writes = [];

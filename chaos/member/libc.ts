@@ -3,7 +3,9 @@
  * unix sockets for systemd. Helper programs cannot replace them: minimal container images have none, and systemd accepts
  * messages only from the process that it started.
  */
+
 import { constants } from "node:os";
+import { messageOf } from "../../core/text.ts";
 
 export interface Libc {
   /**
@@ -41,7 +43,7 @@ const sendNoSignal = 0x4000;
 
 async function load(): Promise<Libc> {
   const { default: koffi } = await import("koffi").catch((error: unknown) => {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`the native library of the npm package koffi cannot be loaded: ${reason}; install Faultline again`);
   });
   const library = koffi.load(null);

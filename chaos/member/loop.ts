@@ -12,6 +12,7 @@ import {
   unreachable,
   type WriteId,
 } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import type { LmdbBackend } from "./backend.ts";
 import type { CallBridge } from "./calls/call-bridge.ts";
 import type { Passwords } from "./calls/passwords.ts";
@@ -230,9 +231,7 @@ export class Loop {
       stall(points?.slowSyncMs ?? 0);
     } catch (error) {
       if (!reserve.explains(error)) {
-        throw new CommitFailure(
-          `the backend could not be committed: ${error instanceof Error ? error.message : error}`,
-        );
+        throw new CommitFailure(`the backend could not be committed: ${messageOf(error)}`);
       }
       reserve.noteFull();
       return false;

@@ -2,6 +2,7 @@
  * The command `faultline etcd`: runs one member as a process. Like etcd, it ends by the signal it received, or with a
  * log line that gives the reason.
  */
+import { messageOf } from "../../core/text.ts";
 import { exitCodes } from "./exit-codes.ts";
 import type { Environment } from "./flags/flag-sources.ts";
 import { readFlags } from "./flags/flags.ts";
@@ -49,7 +50,7 @@ async function serve(argv: readonly string[], start: (setup: MemberSetup) => Pro
   try {
     log = openLog({ level, outputs, format, rotation });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     openLog({ level: "info", outputs: ["stderr"] }).error("failed to open log outputs", { error: reason });
     return 1;
   }

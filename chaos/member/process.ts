@@ -2,8 +2,10 @@
  * One running member with everything around it: log disk, backend, peer network, clock, servers. It opens the peer port
  * first, and serves clients only when the member has published itself to the cluster. It stops in the opposite order.
  */
+
 import { join } from "node:path";
 import { ByteSlab, decodePeerMessage, encodePeerMessage, type Member, type MemberEvent } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import { watchHeap } from "./backend/heap-limit.ts";
 import { type StartedCore, startCore } from "./bootstrap/core-start.ts";
 import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
@@ -160,7 +162,7 @@ export class MemberProcess {
       cost: flags.bcryptCost,
       onHashed: (requestId, hash) => this.#loop.step({ type: "passwordHashed", requestId, hash }),
       onChecked: (requestId, matches) => this.#loop.step({ type: "passwordChecked", requestId, matches }),
-      onFailure: (error) => this.#start.log.error("cannot process a password", { error: textOf(error) }),
+      onFailure: (error) => this.#start.log.error("cannot process a password", { error: messageOf(error) }),
     });
   }
 
@@ -322,7 +324,7 @@ export class MemberProcess {
         this.#start.log.info("ready to serve client requests");
         this.#start.serviceManager.ready();
       })
-      .catch((error: unknown) => this.#loop.fail({ kind: "listener", text: `listener failed: ${textOf(error)}` }));
+      .catch((error: unknown) => this.#loop.fail({ kind: "listener", text: `listener failed: ${messageOf(error)}` }));
   }
 
   #note(event: MemberEvent): void {
@@ -370,7 +372,7 @@ export class MemberProcess {
     this.#ending = true;
     this.#start.serviceManager.stopping();
     shutdown().then(this.#end, (error: unknown) => {
-      this.#start.log.fatal("cannot stop in order", { error: textOf(error) });
+      this.#start.log.fatal("cannot stop in order", { error: messageOf(error) });
       this.#end(exitCodes.failed);
     });
   }
@@ -441,7 +443,7 @@ export class MemberProcess {
     } catch (error) {
       exitCode = exitCodes.failed;
       log.error("cannot commit the backend", {
-        error: textOf(error),
+        error: messageOf(error),
       });
     }
     await this.#grpc.stop(graceMs);
@@ -456,7 +458,7 @@ export class MemberProcess {
     this.#callBridge.abandon();
     this.#grpc
       .stop(0)
-      .catch((error: unknown) => this.#start.log.error("cannot close connections", { error: textOf(error) }));
+      .catch((error: unknown) => this.#start.log.error("cannot close connections", { error: messageOf(error) }));
     this.#closeRest();
     this.#end(exitCodeOf[reason.kind]);
   }
@@ -473,8 +475,6 @@ export class MemberProcess {
     this.#start.directory.lock.release();
   }
 }
-
-const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Go's names of signals. */
 const signalNames: { readonly [signal: string]: string } = { SIGTERM: "terminated", SIGINT: "interrupt" };

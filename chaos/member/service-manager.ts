@@ -3,6 +3,7 @@
  * etcd's own, is stopped without this message.
  * Source: sd_notify(3), sd_watchdog_enabled(3); etcd's server/etcdmain/main.go, notifySystemd.
  */
+import { messageOf } from "../../core/text.ts";
 import { type Libc, loadLibc } from "./libc.ts";
 import type { Log } from "./log/log.ts";
 
@@ -26,7 +27,7 @@ export async function openServiceManager(
   const fail = (error: unknown): void =>
     log.error("failed to notify systemd for readiness", {
       socket,
-      error: error instanceof Error ? error.message : String(error),
+      error: messageOf(error),
     });
   let libc: Libc;
   try {

@@ -2,9 +2,11 @@
  * The background process of `faultline runbook`. It owns the members, the proxies and the history, so that they outlive
  * a command that stops at an unexpected answer. It writes the report and all texts that the user sees.
  */
+
 import { join, resolve } from "node:path";
+import { shellWord } from "../../core/text.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { exitCodeOfVerdict, jsonOfRun, linesOfRun, shellWord } from "../../reports/explain/verdict.ts";
+import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";

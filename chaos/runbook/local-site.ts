@@ -2,13 +2,14 @@
  * The machines of a runbook on this computer: each is a directory, loopback ports and at most one process. A supervisor
  * takes the place of systemd, and the proxies of a drill take the place of the firewall.
  */
+
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type Random, unreachable } from "../../core/index.ts";
+import { shellWord } from "../../core/text.ts";
 import { keysFrom } from "../../scenarios/generate/workload/source.ts";
 import type { Launch, LocalAction } from "../../scenarios/runbooks/runbook.ts";
 import { type Machine, machinesOf, type Site } from "../../scenarios/runbooks/site.ts";
-import { quoted } from "../cluster/exit-guard.ts";
 import { linksBetween, type MemberEndpoints } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import { type ProcessEnd, Supervisor } from "../cluster/supervisor.ts";
@@ -75,7 +76,7 @@ export class LocalSite {
       settingsFile: `${name}/settings`,
       unitFile: `${name}/member.service`,
       manifestFile: `${name}/pod.yaml`,
-      logCommand: `cat ${quoted(this.#options.logFileOf(name))}`,
+      logCommand: `cat ${shellWord(this.#options.logFileOf(name))}`,
     };
   }
 

@@ -2,10 +2,12 @@
  * `faultline runbook`: lists the runbooks, prints one as a page, or runs one. For a run it starts itself again as a
  * background process, and shows that process's output.
  */
+
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
+import { tableLines } from "../../core/text.ts";
 import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { runbookNamed, runbooks } from "../../scenarios/runbooks/index.ts";
@@ -118,11 +120,18 @@ async function act(name: string | undefined, flags: RunbookFlags, argv: readonly
 
 function list({ print, json }: RunbookFlags): number {
   if (print === true) throw new UsageError("--print needs the name of a runbook; faultline runbook lists them");
-  const width = Math.max(...runbooks.map(({ name }) => name.length));
-  for (const { name, purpose, roles, ownMembersWhy } of runbooks) {
-    const text = `${name.padEnd(width)}  ${purpose}${ownMembersWhy === undefined ? "" : " (Faultline only)"}`;
-    process.stdout.write(`${json === true ? JSON.stringify({ name, purpose, roles, ownMembersWhy }) : text}\n`);
-  }
+  const lines =
+    json === true
+      ? runbooks.map(({ name, purpose, roles, ownMembersWhy }) =>
+          JSON.stringify({ name, purpose, roles, ownMembersWhy }),
+        )
+      : tableLines(
+          runbooks.map(({ name, purpose, ownMembersWhy }) => [
+            name,
+            `${purpose}${ownMembersWhy === undefined ? "" : " (Faultline only)"}`,
+          ]),
+        );
+  process.stdout.write(`${lines.join("\n")}\n`);
   return exitCodes.passed;
 }
 

@@ -2,11 +2,12 @@
  * Runs the commands of a runbook with bash. They find the programs of the run under the names that the page uses, and
  * inherit no `ETCDCTL_` variable or proxy that could direct them to another cluster.
  */
+
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { $ } from "zx/core";
+import { shellWord } from "../../core/text.ts";
 import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
-import { quoted } from "../cluster/exit-guard.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { faultlineCommand, type MemberProgram, memberEnvironment, programNamed } from "../cluster/programs.ts";
 
@@ -26,7 +27,7 @@ export class Shell {
     this.#path = [bin, process.env["PATH"]].join(delimiter);
     mkdirSync(bin);
     for (const [name, { command, args }] of commandsOf(programs)) {
-      writeFileSync(join(bin, name), `#!/bin/sh\nexec ${[command, ...args].map(quoted).join(" ")} "$@"\n`, {
+      writeFileSync(join(bin, name), `#!/bin/sh\nexec ${[command, ...args].map(shellWord).join(" ")} "$@"\n`, {
         mode: 0o755,
       });
     }
@@ -59,9 +60,9 @@ export class Shell {
   writeProfile(variables: Variables): string {
     const file = join(this.#directory, "profile.sh");
     const exports = Object.entries({ PATH: this.#path, ...variables }).map(
-      ([name, value]) => `export ${name}=${quoted(value)}\n`,
+      ([name, value]) => `export ${name}=${shellWord(value)}\n`,
     );
-    writeFileSync(file, `cd ${quoted(this.#directory)}\n${exports.join("")}`);
+    writeFileSync(file, `cd ${shellWord(this.#directory)}\n${exports.join("")}`);
     return file;
   }
 }

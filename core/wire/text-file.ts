@@ -3,7 +3,9 @@
  * possibly compressed with gzip. Invalid bytes are reported with their place. They are never replaced, because a plan,
  * a key or a password would silently become another one.
  */
+
 import { codePointOf, textOfBytes, utf8Length } from "../bytes/bytes.ts";
+import { messageOf } from "../text.ts";
 
 export type DecodedText =
   | { readonly ok: true; readonly text: string }
@@ -25,7 +27,7 @@ export function decodeText(file: string, bytes: Uint8Array, gunzip: (bytes: Uint
     try {
       plain = gunzip(bytes);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       return { ok: false, error: `${file}: cannot be decompressed: ${reason}; copy the whole file again` };
     }
   }

@@ -15,9 +15,9 @@ export const bundledModules = {
   etcdctl: "chaos/ctl/etcdctl.js",
   etcdutl: "chaos/ctl/etcdutl.js",
   drill: "chaos/drill/drill-command.js",
-  sim: "sim/cli.js",
+  sim: "sim/commands/index.js",
   simWorker: "sim/campaign/worker.js",
-  reports: "reports/cli/cli.js",
+  reports: "reports/cli/index.js",
 } as const;
 export type BundleName = keyof typeof bundledModules;
 

@@ -1,9 +1,11 @@
 /*
  * faultline list: the names of all scenarios, faults, checks and planted bugs, with one sentence each.
  */
+
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { tableLines } from "../../core/text.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { drilledOn, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
@@ -97,11 +99,10 @@ function print(kind: string, rows: readonly Row[], json: boolean, titled: boolea
     }
     return;
   }
-  const width = Math.max(0, ...rows.map(({ name }) => name.length));
   if (titled) process.stdout.write(`${kind}\n`);
-  for (const { name, meaning, more } of rows) {
+  const cells = rows.map(({ name, meaning, more }) => {
     const brackets = bracketsOf(more);
-    const shown = brackets === undefined ? "" : ` [${brackets}]`;
-    process.stdout.write(`${titled ? "  " : ""}${name.padEnd(width)}  ${meaning}${shown}\n`);
-  }
+    return [name, brackets === undefined ? meaning : `${meaning} [${brackets}]`];
+  });
+  for (const line of tableLines(cells)) process.stdout.write(`${titled ? "  " : ""}${line}\n`);
 }

@@ -1,9 +1,10 @@
 /*
  * Finds the test or script that is running, and the command that runs only it.
  */
+
 import { basename, relative } from "node:path";
+import { shellWord } from "../../core/text.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { shellWord } from "./verdict.ts";
 
 export interface CurrentTest {
   readonly name: string;

@@ -1,6 +1,7 @@
 /*
  * The result of a run as lines for a terminal, as a JSON object and as an exit code, and the command that repeats it.
  */
+import { shellWord } from "../../core/text.ts";
 import { type CheckResult, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -27,10 +28,6 @@ export function repeatLine(
   const network = run.network === undefined ? "" : ` --network ${run.network}`;
   return `faultline drill ${run.scenario} --target ${shellWord(run.target)} --seed ${run.seed}${network}`;
 }
-
-/** Quotes a path for a shell if necessary. */
-export const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 /** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
 export function findingOf({

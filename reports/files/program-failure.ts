@@ -2,9 +2,11 @@
  * Explains the failure of a program. The message contains, in this order: what broke, the shortest plan found, the
  * command that repeats it, and the path of the report.
  */
+
 import { createHash } from "node:crypto";
 import { cpSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { messageOf } from "../../core/text.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { currentTest } from "../explain/current-test.ts";
@@ -39,7 +41,7 @@ export function explain(
   try {
     writeRun(path, { ...failure.run, scenario: name, repeat, story });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     return { message: `${lines}\nreport  not written: ${reason}; set the option out`, report: undefined };
   }
   const report = join(path, "report.html");

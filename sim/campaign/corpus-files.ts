@@ -2,9 +2,11 @@
  * Stores the interesting runs of a search beside the known failures, for other shards and later searches. Each search
  * adds one file, corpus-GENERATION-HASH.json, so copies of the directory can be unpacked over each other.
  */
+
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readTextFile, replaceTextFile } from "../../reports/files/text-file.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
@@ -51,7 +53,7 @@ function readRecipes(path: string): readonly Recipe[] {
   } catch (cause) {
     // Another shard has just deleted this old file.
     if (!existsSync(path)) return [];
-    throw new UsageError(`${path}: ${cause instanceof Error ? cause.message : cause}; you can delete this file`, {
+    throw new UsageError(`${path}: ${messageOf(cause)}; you can delete this file`, {
       cause,
     });
   }

@@ -2,9 +2,8 @@
  * Executes a batch of runs, usually on a worker thread. A task names only the scenario and the seeds, and a run whose
  * checks hold returns without its plan and history, so that little data crosses between threads.
  */
-
+import { shellWord } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
-import { shellWord } from "../../reports/explain/verdict.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";

@@ -7,6 +7,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { unreachable } from "../../core/index.ts";
+import { tableLines } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { fileNameOf, toolVersion } from "../../reports/files/run-directory.ts";
@@ -84,7 +85,9 @@ export async function exhaust(names: readonly string[], flags: ExhaustiveFlags):
 
 /** The small scenarios as lines for `--help`. */
 export const smallScenarioHelp = (): string =>
-  smallScenarios.map(({ name, why }) => `  ${name.padEnd(26)} ${why}\n`).join("");
+  tableLines(smallScenarios.map(({ name, why }) => [name, why]))
+    .map((line) => `  ${line}\n`)
+    .join("");
 
 function chosenBy(names: readonly string[]): readonly SmallScenario[] {
   if (names.length === 0) return smallScenarios;

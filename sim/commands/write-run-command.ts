@@ -5,8 +5,9 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { shellWord } from "../../core/text.ts";
 import { type ClusterTrial, clusterTrialText } from "../../reports/explain/cluster-trial.ts";
-import { shellWord, worstFirst } from "../../reports/explain/verdict.ts";
+import { worstFirst } from "../../reports/explain/verdict.ts";
 import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { createStepDirectory, writeStepVerdict } from "../../reports/files/step-directory.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { smallScenarioNamed } from "../../scenarios/catalog/small/index.ts";
-import { run } from "../../sim/cli.ts";
 import { Rules } from "../../sim/raft/exhaustive/rules.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
 
 let folder = "";
 let printed: Printed;

@@ -8,7 +8,9 @@ import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { root } from "../tidy/sources.ts";
 
 test.each(readBugs(join(bugsFolder, "legal")))("a search does not report $name", async (change) => {
-  const args = ["sim", "--search-s", "20", "--jobs", "1", "--out", join(root, "reports/out", change.name)];
-  const { code, errors } = await PlantedCopy.using(change, "sim/cli.ts", (copy) => copy.run(args, 280_000, () => {}));
+  const args = ["--search-s", "20", "--jobs", "1", "--out", join(root, "reports/out", change.name)];
+  const { code, errors } = await PlantedCopy.using(change, "sim/commands/sim-command.ts", (copy) =>
+    copy.run(args, 280_000, () => {}),
+  );
   expect(code, errors).toBe(0);
 });

@@ -2,11 +2,11 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { run } from "../../reports/cli/cli.ts";
 import { writeBlob } from "../../reports/files/blob.ts";
 import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 let directory: string;

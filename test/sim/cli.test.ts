@@ -6,9 +6,9 @@ import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import { run } from "../../sim/cli.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
 
 let folder = "";
 let printed: Printed;

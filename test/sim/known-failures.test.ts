@@ -1,9 +1,8 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { run as runReports } from "../../reports/cli/cli.ts";
-import { run } from "../../sim/cli.ts";
 import { printedBy } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { failingScenario, scenarioText } from "./scenario-texts.ts";
 
@@ -20,7 +19,7 @@ function project() {
     sim: (file: string, flags = "--shrink-s 0") =>
       printedBy(() => run(["sim", "--from", join(folder, file), "--jobs", "1", ...common, ...flags.split(" ")])),
     merge: async () => {
-      const printed = await printedBy(() => runReports(["merge", out, ...common]));
+      const printed = await printedBy(() => run(["merge", out, ...common]));
       return { ...printed, ...JSON.parse(printed.stdout) };
     },
   };
@@ -70,7 +69,7 @@ test("a truncated plan is named and replaces nothing", async () => {
   await sim("fails.ts");
   const before = readFileSync(plan, "utf8");
   writeFileSync(join(known, failure, "found-00.json"), before.slice(0, 100));
-  const { stderr } = await printedBy(() => runReports(["merge", out, "--known", known]));
+  const { stderr } = await printedBy(() => run(["merge", out, "--known", known]));
   expect(stderr).toMatch(/found-00\.json: .*ends too early.*delete this file/);
   expect(readFileSync(plan, "utf8")).toBe(before);
 });
@@ -97,7 +96,5 @@ test("a directory of runs is refused as the directory of known failures", async 
   const { out, sim } = project();
   expect((await sim("holds.ts", `--known ${out}`)).stderr).toContain("is also the directory of --out");
   await sim("holds.ts");
-  expect((await printedBy(() => runReports(["merge", out, "--known", out]))).stderr).toContain(
-    "contains the run mine-1",
-  );
+  expect((await printedBy(() => run(["merge", out, "--known", out]))).stderr).toContain("contains the run mine-1");
 });

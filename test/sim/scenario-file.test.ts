@@ -3,14 +3,13 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { run as runDrill } from "../../chaos/drill/drill-command.ts";
-import { run as runReports } from "../../reports/cli/cli.ts";
 import { compileScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile } from "../../reports/files/scenario-file/load.ts";
 import cloggedLinks from "../../scenarios/catalog/network/clogged-links.ts";
-import { run } from "../../sim/cli.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { builtProgram } from "../kit/build.ts";
 import { printedBy } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { root } from "../tidy/sources.ts";
 import { failingScenario, scenarioText } from "./scenario-texts.ts";
@@ -56,14 +55,14 @@ test("a failed run names its file, and replay, shrink and report work without th
   expect((await sim("--verify")).stderr).toContain(`repeat   faultline sim --from ${file} --seed 1 --verify`);
   rmSync(file);
   const directory = join(folder, "mine-1");
-  expect((await printedBy(() => runReports(["report", directory]))).stdout).toContain("violated mine seed 1");
+  expect((await printedBy(() => run(["report", directory]))).stdout).toContain("violated mine seed 1");
   expect((await printedBy(() => run(["shrink", directory]))).code).toBe(0);
   expect((await printedBy(() => run(["replay", join(directory, "shrunk.json"), "--out", folder]))).code).toBe(1);
 });
 
 test("shards of a file can be merged from different directories, but not after the file has changed", async () => {
   const [first, second] = [projectWith(scenarioText()), projectWith(scenarioText())];
-  const merge = () => printedBy(() => runReports(["merge", first.folder, second.folder, "--out", first.folder]));
+  const merge = () => printedBy(() => run(["merge", first.folder, second.folder, "--out", first.folder]));
   await first.sim("--seeds", "2", "--shard", "1/2");
   await second.sim("--seeds", "2", "--shard", "2/2");
   expect((await merge()).stdout).toContain("holds 2 runs of 2 shards");

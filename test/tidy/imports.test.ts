@@ -61,6 +61,7 @@ function violations(file: SourceFile): string[] {
         ? []
         : [`${file.path} imports ${target}`];
     }
+    if (target === "core/text.ts") return [];
     const other = target.split("/")[0] as string;
     const allowed = other === folder || rule.may.includes(other) || (isCli(file) && rule.cliMay.includes(other));
     return allowed ? [] : [`${file.path} imports ${target}`];
@@ -78,7 +79,9 @@ test("other folders enter core only through its index", () => {
     file.imports
       .map((specifier) => resolveImport(file, specifier))
       .filter((target) => target.startsWith("core/") && !target.startsWith("core/wire/"))
-      .filter((target) => !["core/index.ts", "core/raft-only.ts", "core/store-only.ts"].includes(target))
+      .filter(
+        (target) => !["core/index.ts", "core/raft-only.ts", "core/store-only.ts", "core/text.ts"].includes(target),
+      )
       .map((target) => `${file.path} imports ${target}`),
   );
   expect(found).toEqual([]);
@@ -86,7 +89,20 @@ test("other folders enter core only through its index", () => {
 
 /** The modules of core in order. Each may import itself and earlier ones, but no other module of its own line. */
 const modules: readonly (readonly string[])[] = [
-  ["ids", "errors", "assert", "bytes", "config", "counts", "coverage", "ports", "sliced", "with-fields", "request"],
+  [
+    "ids",
+    "errors",
+    "assert",
+    "bytes",
+    "config",
+    "counts",
+    "coverage",
+    "ports",
+    "sliced",
+    "text",
+    "with-fields",
+    "request",
+  ],
   ["raft", "mvcc", "lease", "auth"],
   ["peer"],
   ["input", "output"],

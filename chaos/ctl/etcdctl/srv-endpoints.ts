@@ -1,6 +1,7 @@
 /*
  * Reads endpoints from the SRV records of a domain: first those with TLS, then those without.
  */
+import { messageOf } from "../../../core/text.ts";
 import { systemDns } from "../../member/bootstrap/srv-discovery.ts";
 import { badArguments, CtlError } from "../failure.ts";
 import { switchOf } from "./arguments.ts";
@@ -34,7 +35,7 @@ export async function endpointsFrom(flags: DiscoveryFlags, dns = systemDns): Pro
         problems.push(`${name} lists endpoints without TLS, and --insecure-discovery is false`);
       } else found.push(...records.map((record) => `${scheme}://${record.name.replace(/\.$/, "")}:${record.port}`));
     } catch (error) {
-      problems.push(error instanceof Error ? error.message : String(error));
+      problems.push(messageOf(error));
     }
   }
   if (found.length === 0) throw new CtlError(`no endpoints from --discovery-srv ${domain}: ${problems.join("; ")}`);

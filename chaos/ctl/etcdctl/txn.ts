@@ -6,6 +6,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Command, type Option } from "commander";
 import { unreachable } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import {
   type CompareSchema,
   KV,
@@ -163,7 +164,7 @@ function parsed<Flags>(
   try {
     command.parse([...words], { from: "user" });
   } catch (error) {
-    throw invalid(`invalid txn request: ${line}; ${error instanceof Error ? error.message : String(error)}`);
+    throw invalid(`invalid txn request: ${line}; ${messageOf(error)}`);
   }
   const operands = command.args;
   if (operands.length < fewest || operands.length > most) throw invalid(`invalid txn request: ${line}`);

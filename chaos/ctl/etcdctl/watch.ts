@@ -7,6 +7,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import type { ClientDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { Command, type Option, Option as OptionOf } from "commander";
 import { unreachable } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import {
   ResponseHeaderSchema,
   Watch,
@@ -108,7 +109,7 @@ function addFromLine(stream: WatchStream, words: readonly string[], line: string
     const { key, rangeEnd } = watchedRange(command.args);
     stream.add(key, rangeEnd, command.opts<WatchFlags>(), dashes < 0 ? undefined : words.slice(dashes + 1));
   } catch (error) {
-    process.stderr.write(`Invalid command ${line} (${error instanceof Error ? error.message : String(error)})\n`);
+    process.stderr.write(`Invalid command ${line} (${messageOf(error)})\n`);
   }
 }
 

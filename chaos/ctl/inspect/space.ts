@@ -1,6 +1,7 @@
 /*
  * Shows which prefixes use the space of a backend: as a table with bars, as rows, or as a page.
  */
+import { tableLines } from "../../../core/text.ts";
 import { sizeText } from "../../client/size-text.ts";
 import { type Space, SpaceCounter, type SpaceQuery, sizeOfUsage, type Usage } from "../../member/backend/space.ts";
 import { countText, factsHtml, pageStart, spaceHtml } from "../../member/web/html.ts";
@@ -36,19 +37,14 @@ export function spaceText({ prefixes, other, total, fileBytes }: MeasuredSpace):
   const named = prefixes.map((usage): [string, Usage] => [goQuote(usage.prefix).slice(1, -1), usage]);
   if (sizeOfUsage(other) > 0) named.push(["(other)", other]);
   named.push(["(total)", total]);
-  const nameWidth = Math.max(...named.map(([name]) => name.length));
-  const titles = ["  OBJECTS", "   SIZE", "OLD REVISIONS", "OLD SIZE"];
-  const line = (name: string, cells: readonly string[]): string =>
-    [name.padEnd(nameWidth), ...cells.map((cell, column) => cell.padStart(titles[column]?.length ?? 0))]
-      .join("  ")
-      .trimEnd();
-  const lines = named.map(([name, usage]) => {
+  const rows = named.map(([name, usage]) => {
     const { objects, bytes, oldRevisions, oldBytes } = usage;
     const bar = usage === total ? "" : "█".repeat(width(bytes)).padEnd(width(bytes + oldBytes), "░");
-    return line(name, [countText(objects), sizeText(bytes), countText(oldRevisions), sizeText(oldBytes), bar]);
+    return [name, countText(objects), sizeText(bytes), countText(oldRevisions), sizeText(oldBytes), bar];
   });
   const legend = `█ current values  ░ old revisions, which a compaction would free. The file has ${sizeText(fileBytes)}.`;
-  return [line("PREFIX", titles), ...lines, "", legend, ""].join("\n");
+  const titles = ["PREFIX", "  OBJECTS", "   SIZE", "OLD REVISIONS", "OLD SIZE"];
+  return [...tableLines([titles, ...rows], [1, 2, 3, 4]), "", legend, ""].join("\n");
 }
 
 export const spacePage = (path: string, space: MeasuredSpace): string =>

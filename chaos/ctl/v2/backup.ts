@@ -2,9 +2,11 @@
  * The command backup of API v2: copies the data directory of a running or stopped member, for a later start with
  * --force-new-cluster. It copies the backend first, so that the copy of the log reaches at least as far.
  */
+
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readLog } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { closeEnvironment, openAt } from "../../member/backend/lmdb-environment.ts";
 import { syncDirectory, syncFile } from "../../member/disk/sync.ts";
 import { readSegments } from "../../member/disk.ts";
@@ -72,7 +74,7 @@ async function copyBackend({ from, to }: Copy): Promise<void> {
   try {
     await environment.root.backup(to, true);
   } catch (error) {
-    throw new BackendError(`cannot copy ${from} to ${to}: ${error instanceof Error ? error.message : String(error)}`);
+    throw new BackendError(`cannot copy ${from} to ${to}: ${messageOf(error)}`);
   } finally {
     closeEnvironment(environment);
   }

@@ -2,8 +2,10 @@
  * etcdctl with ETCDCTL_API=2. A command line that only API v3 understands still runs with API v3, because the variable
  * is often set for a whole shell.
  */
+
 import { readFileSync } from "node:fs";
 import { type Command, Option } from "commander";
+import { messageOf } from "../../../core/text.ts";
 import { newCommand } from "../../../reports/cli/command.ts";
 import { listOf } from "../../member/flags/urls.ts";
 import { etcdVersion } from "../../member/version.ts";
@@ -136,6 +138,6 @@ function readPem(flag: string, path: string | undefined): Buffer | undefined {
   try {
     return path === undefined ? undefined : readFileSync(path);
   } catch (error) {
-    throw v2Error(`${flag}: ${error instanceof Error ? error.message : String(error)}`, v2Exit.badArguments);
+    throw v2Error(`${flag}: ${messageOf(error)}`, v2Exit.badArguments);
   }
 }

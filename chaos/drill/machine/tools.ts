@@ -1,8 +1,9 @@
 /*
  * Runs system programs that a drill needs (`ip`, `nft`, `tc`, `mount`, `ssh`) with zx and reports their error output.
  */
+
 import type { Shell } from "zx/core";
-import { quoted } from "../../cluster/exit-guard.ts";
+import { shellWord } from "../../../core/text.ts";
 import { programNamed } from "../../cluster/programs.ts";
 
 /** A program failed. The message has the command and the program's error output. */
@@ -16,7 +17,7 @@ export class ToolError extends Error {
  */
 export async function shell(env = process.env): Promise<Shell> {
   const { $ } = await import("zx/core");
-  const posix = { shell: "/bin/sh", prefix: "exec ", postfix: "", quote: quoted };
+  const posix = { shell: "/bin/sh", prefix: "exec ", postfix: "", quote: shellWord };
   return $({ ...posix, env, detached: true, nothrow: true, quiet: true });
 }
 

@@ -3,8 +3,9 @@
  * list before its fault is made, because a command that fails or is interrupted may still have taken effect. If the
  * drill is killed, an exit guard runs the repairs.
  */
+import { shellWord } from "../../../core/text.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { ExitGuard, quoted } from "../../cluster/exit-guard.ts";
+import { ExitGuard } from "../../cluster/exit-guard.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import type { ProcessState } from "../../cluster/supervisor.ts";
 import { shell } from "../machine/tools.ts";
@@ -120,7 +121,9 @@ export class NodeControl {
     if (exitCode === 0) return;
     const how = exitCode === null ? `did not end within ${commandSeconds} s` : `failed with exit code ${exitCode}`;
     const lastLine = stderr.trim().split("\n").at(-1);
-    throw new ClusterError(`${node.name}: ssh ${node.ssh} ${quoted(command)} ${how}${lastLine ? `: ${lastLine}` : ""}`);
+    throw new ClusterError(
+      `${node.name}: ssh ${node.ssh} ${shellWord(command)} ${how}${lastLine ? `: ${lastLine}` : ""}`,
+    );
   }
 
   #sshWords(node: Node, command: string): string[] {
@@ -128,7 +131,7 @@ export class NodeControl {
   }
 
   #repairLine(fault: NodeFault): string {
-    return this.#sshWords(fault.node, commandOf(fault, repairOf[fault.damage])).map(quoted).join(" ");
+    return this.#sshWords(fault.node, commandOf(fault, repairOf[fault.damage])).map(shellWord).join(" ");
   }
 
   #updateGuard(): void {

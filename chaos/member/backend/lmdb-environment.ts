@@ -2,10 +2,12 @@
  * Opens, measures and deletes one LMDB environment, which has a database for each bucket. backend.ts decides which
  * environment is the current backend.
  */
+
 import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type Database, open as openEnvironment, type RootDatabase } from "lmdb";
 import { type Bucket, buckets } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { syncDirectory } from "../disk/sync.ts";
 import { BackendError } from "../start-error.ts";
 import { openPooled, type PooledDatabase } from "./buffer-pool.ts";
@@ -72,7 +74,7 @@ export function openAt(directory: string, create: boolean, { readOnly = false } 
     if (create) syncDirectory(directory);
     return { directory, root, databases, pooled: new Map(), views: 0, replaced: false, closed: false };
   } catch (error) {
-    const cause = error instanceof Error ? error.message : String(error);
+    const cause = messageOf(error);
     throw new BackendError(`cannot open the backend in ${directory}: ${cause}`);
   }
 }

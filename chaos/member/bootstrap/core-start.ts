@@ -1,6 +1,7 @@
 /*
  * Starts the core of a member from its data directory: replays the log on top of the backend.
  */
+
 import {
   hexOf,
   type Member,
@@ -9,6 +10,7 @@ import {
   type Output,
   startMember,
 } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { backendRemedy } from "../backend/lmdb-environment.ts";
 import type { LmdbBackend } from "../backend.ts";
 import { MemberClock } from "../clock.ts";
@@ -99,7 +101,7 @@ function startFrom(backend: LmdbBackend, start: Omit<MemberStart, "backend">): M
   try {
     return startMember({ ...start, backend });
   } catch (error) {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     throw new BackendError(`${backend.directory} does not hold the state of a member: ${text}; ${backendRemedy}`);
   }
 }

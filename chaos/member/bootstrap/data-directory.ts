@@ -14,9 +14,11 @@
  *
  * Nothing in an existing directory is changed before it is known to belong to this member.
  */
+
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterId, MemberId, MemberRecord } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { backendRemedy } from "../backend/lmdb-environment.ts";
 import { type LmdbBackend, openBackend } from "../backend.ts";
 import { DiskReserve } from "../disk/disk-reserve.ts";
@@ -254,5 +256,3 @@ async function waitForLock(memberDirectory: string, log: Log): Promise<Directory
     await new Promise((resolve) => setTimeout(resolve, lockRetryMs));
   }
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

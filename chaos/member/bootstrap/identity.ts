@@ -3,6 +3,7 @@
  * so that members with the same flags agree without communication. Afterwards the ids are read from the data directory
  * and the flags are ignored. Source: etcd v3 API, "Member ids".
  */
+
 import { createHash } from "node:crypto";
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,6 +17,7 @@ import {
   memberIdOf,
   nextIncarnation,
 } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { syncDirectory } from "../disk/sync.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
 import { realRandom } from "../random.ts";
@@ -109,7 +111,7 @@ export function readIdentity(memberDirectory: string): StoredIdentity | { readon
   try {
     found = JSON.parse(readFileSync(path, "utf8"));
   } catch (error) {
-    return problem(`cannot be read (${error instanceof Error ? error.message : String(error)})`);
+    return problem(`cannot be read (${messageOf(error)})`);
   }
   if (!isStoredForm(found)) return problem("is not a member's identity of format 1");
   return {

@@ -3,8 +3,10 @@
  * process in any case, and other containers respect it. A file with a process id would not do: another container has
  * other process ids.
  */
+
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "../../../core/text.ts";
 import { loadLibc } from "../libc.ts";
 
 export interface DirectoryLock {
@@ -26,7 +28,7 @@ export async function tryLockFile(path: string): Promise<DirectoryLock | undefin
     if (libc.lock(handle)) return { release: () => closeSync(handle) };
   } catch (error) {
     closeSync(handle);
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`cannot lock ${path}: ${reason}`);
   }
   closeSync(handle);

@@ -2,8 +2,10 @@
  * Finds the members of a new cluster in DNS: the SRV records of a domain contain their peer URLs. A member recognizes
  * its own record by the address. Used only for a first start.
  */
+
 import { lookup, resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
+import { messageOf } from "../../../core/text.ts";
 import type { SrvDomain } from "../flags/discovery-flags.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
 import type { Log } from "../log/log.ts";
@@ -86,5 +88,3 @@ async function addressesWithPort(host: string, port: number, dns: Dns): Promise<
 /** DNS returns records in any order, but the numbers must not depend on it. */
 const sorted = <Entry extends { readonly name: string; readonly port: number }>(entries: readonly Entry[]): Entry[] =>
   [...entries].sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.port - b.port));
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

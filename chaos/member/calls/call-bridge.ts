@@ -3,6 +3,7 @@
  * into response bytes. The transports know nothing about etcd's API. Each call and stream gets a new number in this
  * incarnation.
  */
+
 import {
   type Answer,
   type Credential,
@@ -22,6 +23,7 @@ import {
   streamIdOf,
   type WatchReply,
 } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { callsByPath, type StreamCall, type UnaryCall } from "../../../core/wire/calls.ts";
 import { encodeWatchSliced } from "../../../core/wire/large-answers.ts";
 import type { ServerFacts } from "../../../core/wire/maintenance.ts";
@@ -293,7 +295,7 @@ export class CallBridge {
       signToken(user, authRevision)
         .then((token) => this.#answerSigned(waiting, header, answer, token))
         .catch((error: unknown) => {
-          const text = error instanceof Error ? error.message : String(error);
+          const text = messageOf(error);
           waiting.to.fail({ code: rpcCodeNumbers.UNKNOWN, text });
         });
     } else if (reply.ok) waiting.to.answer(waiting.call.encodeAnswer(reply.header, reply.answer, this.#options.facts));
@@ -419,7 +421,7 @@ const nothing = (): void => {};
 /** Encoding fails when the response is larger than any buffer can be. */
 const tooLarge = (error: unknown): CallStatus => ({
   code: rpcCodeNumbers.RESOURCE_EXHAUSTED,
-  text: `grpc: the response cannot be encoded: ${error instanceof Error ? error.message : String(error)}`,
+  text: `grpc: the response cannot be encoded: ${messageOf(error)}`,
 });
 
 function unknownMethod(path: string): CallStatus {
@@ -430,5 +432,5 @@ function unknownMethod(path: string): CallStatus {
 /** gRPC uses different texts for calls and streams. The decoder's message follows. */
 const malformed = (what: string, error: unknown): CallStatus => ({
   code: rpcCodeNumbers.INTERNAL,
-  text: `${what}: ${error instanceof Error ? error.message : String(error)}`,
+  text: `${what}: ${messageOf(error)}`,
 });

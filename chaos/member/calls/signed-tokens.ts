@@ -3,9 +3,11 @@
  * verify them. A token contains the user and the auth revision of its creation. It becomes invalid with any change of
  * users or roles. Source: etcd v3 API, Auth, identity of a call.
  */
+
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Credential } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { pemText } from "../../client/text-file.ts";
 import type { SignMethod, TokenOptions } from "../flags/token-options.ts";
@@ -30,11 +32,9 @@ export async function openSignedTokens(options: TokenOptions): Promise<SignedTok
     await tokens.tryKeys();
     return tokens;
   } catch (error) {
-    throw new StartError("cannot start", `auth: invalid auth options: ${reasonOf(error)}`);
+    throw new StartError("cannot start", `auth: invalid auth options: ${messageOf(error)}`);
   }
 }
-
-const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** @throws an error that names the file */
 function readKey(path: string, parse: (content: Buffer) => KeyObject): KeyObject {
@@ -42,7 +42,7 @@ function readKey(path: string, parse: (content: Buffer) => KeyObject): KeyObject
   try {
     return parse(content);
   } catch (error) {
-    throw new Error(`${path} does not contain a key of the expected kind: ${reasonOf(error)}`);
+    throw new Error(`${path} does not contain a key of the expected kind: ${messageOf(error)}`);
   }
 }
 
@@ -77,7 +77,7 @@ export class SignedTokens {
   async tryKeys(): Promise<void> {
     const { method, publicKey, privateKey } = this.#options;
     const problem = (path: string, error: unknown): Error =>
-      new Error(`the key in ${path} cannot be used for ${method}: ${reasonOf(error)}`);
+      new Error(`the key in ${path} cannot be used for ${method}: ${messageOf(error)}`);
     const token = await this.sign("", 0).catch((error: unknown) => {
       throw problem(privateKey, error);
     });
@@ -146,7 +146,7 @@ export class TokenChecker implements CallTarget {
       .then((checked) => {
         if (!isCancelled) giveUp = this.#target.unary(path, bytes, { ...options, credential: checked }, to);
       })
-      .catch((error: unknown) => to.fail(unknownStatus(reasonOf(error))));
+      .catch((error: unknown) => to.fail(unknownStatus(messageOf(error))));
     return () => giveUp();
   }
 
@@ -168,7 +168,7 @@ export class TokenChecker implements CallTarget {
         isChecked = true;
         for (const event of waiting) forward(event);
       })
-      .catch((error: unknown) => to.end(unknownStatus(reasonOf(error))));
+      .catch((error: unknown) => to.end(unknownStatus(messageOf(error))));
     return {
       message: (bytes) => forward((each) => each.message(bytes)),
       halfClosed: () => forward((each) => each.halfClosed()),

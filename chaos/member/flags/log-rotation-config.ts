@@ -1,6 +1,7 @@
 /*
  * Reads --log-rotation-config-json. Its keys are those of Go's lumberjack, which etcd uses.
  */
+import { messageOf } from "../../../core/text.ts";
 import type { LogRotation } from "../log/log-rotation.ts";
 
 const mebibyte = 1024 * 1024;
@@ -11,7 +12,7 @@ export function logRotationOf(text: string): LogRotation | string {
   try {
     found = JSON.parse(text);
   } catch (error) {
-    return `invalid log rotation config: ${error instanceof Error ? error.message : String(error)}`;
+    return `invalid log rotation config: ${messageOf(error)}`;
   }
   if (typeof found !== "object" || found === null || Array.isArray(found)) {
     return "invalid log rotation config: it is not a JSON object";

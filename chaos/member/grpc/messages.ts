@@ -3,8 +3,10 @@
  * byte) and its length (4 bytes). Messages arrive in arbitrary pieces. Source: gRPC over HTTP/2, length-prefixed
  * messages.
  */
+
 import { gunzipSync, inflateSync } from "node:zlib";
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import type { CallStatus } from "../calls/call-bridge.ts";
 
 const prefixBytes = 5;
@@ -110,7 +112,7 @@ export class MessageReader {
         const text = `grpc: received message after decompression larger than max ${this.#bytesMax}`;
         return { code: rpcCodeNumbers.RESOURCE_EXHAUSTED, text };
       }
-      const cause = error instanceof Error ? error.message : String(error);
+      const cause = messageOf(error);
       return { code: rpcCodeNumbers.INTERNAL, text: `grpc: failed to decompress the received message: ${cause}` };
     }
     this.#take(kept(plain));

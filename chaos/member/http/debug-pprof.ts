@@ -2,8 +2,10 @@
  * Serves CPU and memory profiles below /debug/pprof/, with the paths of etcd. The formats are V8's, for the developer
  * tools of a browser. Profiles that only Go has are refused by name.
  */
+
 import type { ServerResponse } from "node:http";
 import { Session } from "node:inspector/promises";
+import { messageOf } from "../../../core/text.ts";
 
 const prefix = "/debug/pprof";
 /** Maximum duration of a profile. */
@@ -41,7 +43,7 @@ export class Profiles {
       else {
         this.#take(name === "profile" ? cpu : heap, seconds * 1_000, response).catch((error: unknown) => {
           if (!response.headersSent) response.writeHead(500, { "content-type": "text/plain; charset=utf-8" });
-          response.end(`Could not enable profiling: ${error instanceof Error ? error.message : String(error)}\n`);
+          response.end(`Could not enable profiling: ${messageOf(error)}\n`);
         });
       }
     } else text(404, "Unknown profile\n");

@@ -2,9 +2,11 @@
  * Serves HTTP requests. Client port: JSON gateway, health, version, metrics and debugging. Peer port: version and
  * member list.
  */
+
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
 import { TLSSocket } from "node:tls";
 import type { MemberRecord } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { checksAt, type HealthOptions, health, runChecks } from "../calls/health.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import { commonNameOf } from "../ports/certificate-rules.ts";
@@ -71,7 +73,7 @@ export function clientHttp(options: ClientHttpOptions): Server {
     }
     answer(options, url, request, response).catch((error: unknown) => {
       if (response.headersSent) response.destroy();
-      else sendText(response, 500, `${error instanceof Error ? error.message : String(error)}\n`);
+      else sendText(response, 500, `${messageOf(error)}\n`);
     });
   };
   return createHttpServer(serve, { isEndless, takeOver });
@@ -87,7 +89,7 @@ export function metricsHttp(options: Pick<ClientHttpOptions, "health" | "metrics
         if (!answered) sendText(response, 404, "404 page not found\n");
       })
       .catch((error: unknown) => {
-        sendText(response, 500, `${error instanceof Error ? error.message : String(error)}\n`);
+        sendText(response, 500, `${messageOf(error)}\n`);
       });
   });
 }

@@ -3,6 +3,7 @@
  * closed pipe must not stop a database. zap, etcd's logger, does the same. The first lost line is reported on standard
  * error. When writing works again, a line in the log contains the number of lost ones.
  */
+import { messageOf } from "../../../core/text.ts";
 import { writeToStandardError } from "./line-file.ts";
 
 /** Writes a whole line, or throws an error of the system. */
@@ -37,7 +38,7 @@ export class LogOutput {
       }
       this.#target.write(this.#format(line));
     } catch (error) {
-      this.#error = error instanceof Error ? error.message : String(error);
+      this.#error = messageOf(error);
       if (this.#lost === 0) this.#report();
       this.#lost++;
     }

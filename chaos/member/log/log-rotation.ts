@@ -5,6 +5,7 @@
  * rotating-file-stream loses all lines that were written before process.exit. pino-roll checks the size asynchronously
  * and exceeds it. Neither uses the file names of etcd.
  */
+
 import {
   createReadStream,
   createWriteStream,
@@ -18,6 +19,7 @@ import {
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { messageOf } from "../../../core/text.ts";
 import { LineFile, writeToStandardError } from "./line-file.ts";
 
 /** 0: unlimited, except for the size, where it means 100 MiB. */
@@ -97,7 +99,7 @@ export class RotatingFile {
   #warn(text: string, error: unknown): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    writeToStandardError(`${this.#path}: ${text}: ${error instanceof Error ? error.message : String(error)}\n`);
+    writeToStandardError(`${this.#path}: ${text}: ${messageOf(error)}\n`);
   }
 
   #asideName(): string {

@@ -2,9 +2,11 @@
  * Creates a self-signed certificate for --auto-tls. It encrypts connections but does not prove the identity of the
  * member. The certificate is stored in the data directory.
  */
+
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { messageOf } from "../../../core/text.ts";
 import type { Log } from "../log/log.ts";
 import { StartError } from "../start-error.ts";
 
@@ -46,7 +48,7 @@ export async function selfSignedPair(
     writeFileSync(pair.keyFile, made.private, { mode: 0o600 });
     writeFileSync(pair.certFile, made.cert, { mode: 0o600 });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new StartError("cannot start", `auto TLS: cannot write the certificate: ${reason}`);
   }
   options.log.info("created a self-signed certificate", { file: pair.certFile, hosts: options.hosts });

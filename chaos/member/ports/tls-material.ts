@@ -3,9 +3,11 @@
  * renewed certificate without a restart. If the new files are invalid, the old ones stay in use and the error is logged
  * once. This also covers the moment when only one file of a pair was replaced.
  */
+
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
+import { messageOf } from "../../../core/text.ts";
 import { pemText } from "../../client/text-file.ts";
 import type { TlsOptions } from "../flags/tls-flags.ts";
 import type { Log } from "../log/log.ts";
@@ -209,5 +211,3 @@ function tryContext(context: SecureContextOptions, { certFile, keyFile }: TlsFil
     );
   }
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,8 +1,10 @@
 /*
  * Turns an asynchronous function over protobuf messages into a local service.
  */
+
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import type { CallOptions, CallStatus } from "../calls/call-bridge.ts";
 import { type CallTarget, type LocalService, unknownStatus } from "../calls/call-router.ts";
 import { CallFailure, ClientGone, OwnClient } from "./client.ts";
@@ -84,10 +86,10 @@ function decoded<In extends DescMessage>(input: In, bytes: Uint8Array, problem: 
   try {
     return fromBinary(input, bytes);
   } catch (error) {
-    const text = `${problem}: ${error instanceof Error ? error.message : String(error)}`;
+    const text = `${problem}: ${messageOf(error)}`;
     throw new CallFailure({ code: rpcCodeNumbers.INTERNAL, text });
   }
 }
 
 const statusOfError = (error: unknown): CallStatus =>
-  error instanceof CallFailure ? error.status : unknownStatus(error instanceof Error ? error.message : String(error));
+  error instanceof CallFailure ? error.status : unknownStatus(messageOf(error));

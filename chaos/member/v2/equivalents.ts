@@ -1,15 +1,17 @@
 /*
  * Translates a request of API v2 into a line for the shell that does the same with today's etcdctl.
  */
+
 import { unreachable } from "../../../core/index.ts";
+import { shellWord } from "../../../core/text.ts";
 import type { KeyRequest } from "./key-request.ts";
 
 /** Joins words to one line that a shell splits into the same words. */
-export const shellLine = (words: readonly string[]): string => words.map(shellWord).join(" ");
+export const shellLine = (words: readonly string[]): string => words.map(printableWord).join(" ");
 
-function shellWord(word: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
-  if (!/\p{Cc}/u.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;
+/** Escapes control characters as bash does, so that the command stays on one line. */
+function printableWord(word: string): string {
+  if (!/\p{Cc}/u.test(word)) return shellWord(word);
   const escaped = (char: string): string => Buffer.from(char).toString("hex").replace(/../g, "\\x$&");
   return `$'${word.replace(/[\p{Cc}'\\]/gu, escaped)}'`;
 }

@@ -64,8 +64,8 @@ export async function exploreExhaustively(
   budgetS: number,
 ): Promise<ExhaustiveResult> {
   const lines: (Omit<ExhaustiveResult, "found"> & { readonly verdict: string })[] = [];
-  const args = ["sim", "--exhaustive", scenario, "--budget-s", `${budgetS}`, "--json"];
-  const { code, errors, wallMs } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) =>
+  const args = ["--exhaustive", scenario, "--budget-s", `${budgetS}`, "--json"];
+  const { code, errors, wallMs } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
     copy.run(args, budgetS * 1_000 + graceMs, (line) => lines.push(JSON.parse(line))),
   );
   if (lines[0] === undefined)

@@ -2,7 +2,9 @@
  * One call of @grpc/grpc-js over a transport, with its reads, deadline and final status. grpc-js asks a channel for
  * such an object and drives it through the methods in the first section.
  */
+
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import type { OpenCall, Status, Transport } from "../../../scenarios/program/transport.ts";
 
 /** The part of grpc-js's Metadata that is used here. */
@@ -70,7 +72,7 @@ export class GrpcCall {
     try {
       this.#call?.send(message);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.cancelWithStatus(rpcCodeNumbers.INTERNAL, `grpc: error unmarshalling request: ${reason}`);
     }
     if (context.callback !== undefined) process.nextTick(context.callback);

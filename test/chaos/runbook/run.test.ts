@@ -1,13 +1,14 @@
 /*
  * One runbook from its start to its report, with an unexpected answer on the way.
  */
+
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { $ } from "zx/core";
-import { run as runReports } from "../../../reports/cli/cli.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
+import { run as runReports } from "../../kit/run-command.ts";
 import { runbookCommand } from "./command.ts";
 
 test("an unexpected answer stops the run, keeps the cluster, and the printed command continues", {

@@ -2,18 +2,18 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { loadBundled } from "../../../reports/cli/bundles.ts";
-import { run as runReports } from "../../../reports/cli/cli.ts";
 import { smallScopeNames } from "../../../scenarios/plan/step-plan.ts";
 import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
 import { printedBy } from "../../kit/printed.ts";
+import { run, runAmong } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 // Only the bundle records coverage points.
-const { run } = await loadBundled("sim", () => import("../../../sim/cli.ts"));
+const bundled = await loadBundled("sim", () => import("../../../sim/commands/index.ts"));
 
 async function faultline(typed: string) {
-  const printed = await printedBy(() => run(typed.split(" ")));
+  const printed = await printedBy(() => runAmong(bundled, typed.split(" ")));
   const lines = printed.stdout.split("\n").filter((line) => line.startsWith("{"));
   return { ...printed, runs: lines.map((line) => JSON.parse(line)) };
 }
@@ -66,7 +66,7 @@ test("shards of a search leave their interesting runs for each other, and can be
     faultline(`sim --scope raft --search-s 1 --jobs 1 --shard ${index}/2 --known ${known} --out ${out}`);
   expect([await shard(1), await shard(2)]).toMatchObject([{ code: 0 }, { code: 0 }]);
   expect(readdirSync(known).sort().join(" ")).toMatch(/^corpus-1-\w+\.json corpus-2-\w+\.json$/);
-  expect(await printedBy(() => runReports(["merge", out, "--out", out]))).toMatchObject({
+  expect(await printedBy(() => run(["merge", out, "--out", out]))).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^holds .*points +[1-9]/s),
   });
@@ -78,9 +78,9 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
   "a failure of a small scope ends it, is shrunk, is shown in a cluster, and becomes a known failure",
   async (bug) => {
     const [out, known] = [temporaryFolder({}), temporaryFolder({})];
-    const args = `sim --scope store --jobs 1 --json --out ${out} --known ${known}`.split(" ");
+    const args = `--scope store --jobs 1 --json --out ${out} --known ${known}`.split(" ");
     const runs: { verdict: string; run: string }[] = [];
-    const { code } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) =>
+    const { code } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
       copy.run(args, 280_000, (line) => runs.push(JSON.parse(line))),
     );
     expect([code, runs.findIndex(({ verdict }) => verdict === "violated")]).toEqual([1, runs.length - 1]);
@@ -92,7 +92,7 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
     expect(page).toContain('href="cluster/report.html"');
     expect(page).toContain("with similar faults, a cluster fails the check ");
     rmSync(join(directory, "report.html"));
-    await printedBy(() => runReports(["report", directory]));
+    await printedBy(() => run(["report", directory]));
     expect(read("report.html")).toBe(page);
     const repaired = await faultline(`sim --scope store --seed 1 --json --known ${known}`);
     expect(repaired).toMatchObject({
@@ -116,8 +116,10 @@ test("runs that end at a limit of recovery or undo a loss are marked and counted
 test.each(readBugs().filter(({ name }) => name === "pre-votes-count-as-votes"))(
   "if similar faults do not show a failure in a cluster, random faults do, and the output says so",
   async (bug) => {
-    const args = `sim --scope raft --jobs 1 --out ${temporaryFolder({})}`.split(" ");
-    const { errors } = await PlantedCopy.using(bug, "sim/cli.ts", (copy) => copy.run(args, 280_000, () => {}));
+    const args = `--scope raft --jobs 1 --out ${temporaryFolder({})}`.split(" ");
+    const { errors } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
+      copy.run(args, 280_000, () => {}),
+    );
     expect(errors).toContain("cluster  with random faults (the cause may differ), a cluster fails the check ");
   },
 );

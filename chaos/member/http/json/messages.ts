@@ -1,9 +1,11 @@
 /*
  * Converts the messages of a call between JSON and protobuf, and reads the call options from HTTP headers.
  */
+
 import type { IncomingMessage } from "node:http";
 import { fromJson, type JsonValue, toBinary } from "@bufbuild/protobuf";
 import { finish, rpcCodeNumbers } from "../../../../core/index.ts";
+import { messageOf } from "../../../../core/text.ts";
 import { finishInSlices } from "../../backend/turn-budget.ts";
 import { type CallOptions, type CallStatus, credentialOf, type OpenStream } from "../../calls/call-bridge.ts";
 import type { CallTarget } from "../../calls/call-router.ts";
@@ -88,10 +90,10 @@ export const errorBody = (status: CallStatus): { code: number; message: string }
 /** For a response that cannot be converted, such as one that is too large. */
 export const internal = (error: unknown): CallStatus => ({
   code: rpcCodeNumbers.INTERNAL,
-  text: error instanceof Error ? error.message : String(error),
+  text: messageOf(error),
 });
 
 export const badRequest = (error: unknown): CallStatus => ({
   code: rpcCodeNumbers.INVALID_ARGUMENT,
-  text: error instanceof Error ? error.message : String(error),
+  text: messageOf(error),
 });

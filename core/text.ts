@@ -1,0 +1,29 @@
+/*
+ * Text for messages and terminals, which all folders share. The file imports nothing, so that a command can use it
+ * without loading a member.
+ */
+
+/** Returns the message of a thrown value. It accepts errors of another realm, such as those of Node under Jest. */
+export function messageOf(error: unknown): string {
+  const hasMessage = typeof error === "object" && error !== null && "message" in error;
+  return hasMessage && typeof error.message === "string" ? error.message : String(error);
+}
+
+/** Quotes one word for a POSIX shell, if it needs quotes. */
+export const shellWord = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/**
+ * Returns one line for each row, with two spaces between the columns.
+ *
+ * @param rightAligned the numbers of the columns that hold figures, counted from 0
+ */
+export function tableLines(rows: readonly (readonly string[])[], rightAligned: readonly number[] = []): string[] {
+  const widths: number[] = [];
+  for (const row of rows) {
+    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length);
+  }
+  const padded = (cell: string, column: number): string =>
+    rightAligned.includes(column) ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0);
+  return rows.map((row) => row.map(padded).join("  ").trimEnd());
+}
