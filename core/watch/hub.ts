@@ -510,13 +510,15 @@ export class WatchHub {
   /**
    * Answers a progress request once every watch of the stream is synced and the stream can receive a reply. This may be
    * later than requested; the answer then covers more than the client asked for. etcd does not answer in this case, and
-   * the client must ask again. A stream without watches gets no answer.
+   * the client must ask again. A stream without watches gets no answer. Neither does a stream with a watch that starts
+   * in the future: its client would resume after the reported revision, and so before the start of that watch.
    */
   #maybeReportProgress(stream: WatchStream): void {
     if (!stream.progressAsked || this.#isNotifying) return;
     if (stream.live === 0) stream.progressAsked = false;
     else if (stream.behind === 0 && this.#replies.hasRoom(stream)) {
       stream.progressAsked = false;
+      for (const watcher of stream.watchers.values()) if (watcher.startRevision > this.#revision + 1) return;
       this.#replies.answer(stream, { headerRevision: this.#revision, watchId: noWatchId });
     }
   }

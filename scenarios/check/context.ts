@@ -9,7 +9,7 @@ import type { ClusterEvent, CompactHistory } from "../history/operations.ts";
 import { type Fit, fitOrder } from "./order/fit-order.ts";
 import { type Decision, decideLinearizable } from "./order/linearizable.ts";
 import type { RevisionLog } from "./revision-log.ts";
-import { type CheckBudget, type CheckResult, type Violation, violationsMax } from "./verdict.ts";
+import { type CheckBudget, type CheckResult, firstOfEachRule, type Violation } from "./verdict.ts";
 
 /** Parameters of the checks. The defaults suit members with default settings. */
 export interface CheckOptions {
@@ -120,7 +120,7 @@ export class CheckContext {
   }
 }
 
-/** Returns "holds", or "violated" with the first violations. */
+/** Returns "holds", or "violated" with the first violations of each rule. */
 export function resultOf(
   name: string,
   violations: readonly Violation[],
@@ -134,7 +134,7 @@ export function resultOf(
     name,
     verdict: "violated",
     detail: first.text + more,
-    violations: violations.slice(0, violationsMax),
+    violations: firstOfEachRule(violations),
     judged,
   };
 }

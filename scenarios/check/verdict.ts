@@ -65,5 +65,15 @@ export function causeOf({ checks }: { readonly checks: readonly CheckResult[] })
   return check === undefined ? undefined : `${check.name}: ${check.violations[0]?.rule ?? "violated"}`;
 }
 
-/** A result lists at most this many violations. */
+/** A result lists at most this many violations of each rule, so that a frequent bug hides no other. */
 export const violationsMax = 10;
+
+/** Returns the first {@link violationsMax} violations of each rule, in their order. */
+export function firstOfEachRule(violations: readonly Violation[]): Violation[] {
+  const counts = new Map<string, number>();
+  return violations.filter(({ rule }) => {
+    const count = (counts.get(rule) ?? 0) + 1;
+    counts.set(rule, count);
+    return count <= violationsMax;
+  });
+}

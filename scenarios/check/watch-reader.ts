@@ -9,10 +9,10 @@
  * Source: etcd v3 API, Watch; etcd's API guarantees page.
  */
 import type { HistoryEvent, HistoryKeyValue, HistoryWatchEvent } from "../history/history.ts";
-import { type CompactHistory, never, type Watch } from "../history/operations.ts";
+import { type CompactHistory, never, type Watch, type WatchReplyAt } from "../history/operations.ts";
 import { kvText, sameKv } from "./order/key-values.ts";
 import { isInside, type LogChange, type LogEntry, type RevisionLog } from "./revision-log.ts";
-import { type Violation, violationsMax } from "./verdict.ts";
+import { firstOfEachRule, type Violation } from "./verdict.ts";
 
 /** The part of `CheckContext` that does not depend on the order of writes. */
 export interface WatchContext {
@@ -41,8 +41,7 @@ export function readWatches(context: WatchContext, logOf: (watch: Watch) => Watc
     const reader = new WatchReader(context, watch, logOf(watch));
     reader.read();
     events += reader.events;
-    violations.push(...reader.violations);
-    if (violations.length > violationsMax) break;
+    violations.push(...firstOfEachRule(reader.violations));
   }
   return { violations, events };
 }
@@ -101,7 +100,6 @@ class WatchReader {
 
   read(): void {
     for (const { at, reply } of this.#watch.replies) {
-      if (this.violations.length > 0 && this.violations.length >= violationsMax) return;
       if (at > this.#watch.endAt) this.#wrong("watch-after-end", `received a reply at position ${at} after its end`);
       if (this.#canceled) {
         this.#wrong("watch-after-cancel", `received a reply of revision ${reply.revision} after it was canceled`);
@@ -172,6 +170,14 @@ class WatchReader {
   }
 
   #readProgress(revision: number): void {
+    // A client resumes after the notified revision, and would then receive events from before its start revision.
+    const requested = this.#watch.open.startRevision ?? 0;
+    if (revision < requested - 1) {
+      this.#wrong(
+        "watch-progress-early",
+        `requested events from revision ${requested} on and received a progress notification of revision ${revision}`,
+      );
+    }
     if (revision < this.#last) {
       this.#wrong(
         "watch-progress-back",
@@ -303,8 +309,8 @@ class WatchReader {
 
   /**
    * Checks the end of the watch. A watch that stays open after healing must catch up. A progress request must be
-   * answered at once, or when the watch has caught up. etcd drops a request from a watch that has not caught up, so
-   * only Faultline's members are checked for that.
+   * answered at once, or when the watch has caught up, unless the watch starts in the future. etcd drops a request
+   * from a watch that has not caught up, so only Faultline's members are checked for that.
    */
   #checkTail(): void {
     const { events, history, quietMs } = this.#context;
@@ -316,7 +322,8 @@ class WatchReader {
     const endMs = this.#watch.closedMs ?? last.atMs;
     const question = asked.findLast(({ atMs }) => atMs <= dueMs);
     const isOurs = history.meta?.target === "faultline";
-    if (isOurs && question !== undefined && !replies.some(({ at, reply }) => reply.progress && at > question.at)) {
+    const isOpen = question !== undefined && !replies.some(({ at, reply }) => reply.progress && at > question.at);
+    if (isOurs && isOpen && this.#hasStartedBefore(question.at)) {
       const waitedMs = endMs - question.atMs;
       this.#wrong("watch-unanswered", `requested progress and received no answer within ${waitedMs} ms`);
     }
@@ -330,6 +337,15 @@ class WatchReader {
       this.#wrong("watch-behind", `${what} within ${endMs - quietMs} ms after healing`, entry);
       return;
     }
+  }
+
+  /** Returns true if a reply before that position shows that the start revision is not in the future of the member. */
+  #hasStartedBefore(position: number): boolean {
+    const before = (this.#watch.open.startRevision ?? 0) - 1;
+    if (before <= this.#context.history.startRevision) return true;
+    const shows = ({ at, reply }: WatchReplyAt): boolean =>
+      (reply.created || at < position) && reply.revision >= before;
+    return this.#watch.replies.some(shows);
   }
 
   #wanted(entry: LogEntry): readonly LogChange[] {

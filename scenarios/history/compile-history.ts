@@ -5,6 +5,7 @@
 
 import { unreachable } from "../../core/index.ts";
 import { ColumnBuffer } from "./columns.ts";
+import { placeCompactions } from "./compactions.ts";
 import {
   closedByClient,
   type HistoryEvent,
@@ -112,6 +113,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
   }
   const startRevision = meta?.startRevision ?? 1;
   const readsPast = compiler.readsPast;
+  const lateHeaders = placeCompactions(ops);
   const { columns, orderedCount, writesMax } = columnsOf(ops);
   return {
     events,
@@ -123,6 +125,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
     keyNumbers,
     watches,
     columns,
+    lateHeaders,
     orderedCount,
     writesMax,
     readsPast,

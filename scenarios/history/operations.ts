@@ -74,7 +74,10 @@ export interface Op {
   ret: number;
   retMs: number;
   outcome: "ok" | "failed" | "unknown";
-  /** Revision in the header of the answer; {@link unreported} if the format has none. */
+  /**
+   * Revision in the header of the answer; {@link unreported} if the format has none. For a compaction, the latest
+   * revision at which it can have taken effect (compactions.ts).
+   */
   revision: number;
   answer: OperationAnswer | undefined;
   /** Error text of a refusal; "" otherwise. */
@@ -114,6 +117,12 @@ export interface Columns {
   readonly revision: Float64Array;
 }
 
+/** A revision that existed at a position of the history. */
+export interface Sighting {
+  readonly revision: number;
+  readonly at: number;
+}
+
 /** An event that belongs to no call and no watch. */
 export interface ClusterEvent {
   /** Position in the history. */
@@ -137,6 +146,8 @@ export interface CompactHistory {
   readonly keyNumbers: ReadonlyMap<string, number>;
   readonly watches: readonly Watch[];
   readonly columns: Columns;
+  /** Headers of compactions that are newer than their effect. Each shows that its revision existed at that position. */
+  readonly lateHeaders: readonly Sighting[];
   /** Number of ordered operations that did not fail. */
   readonly orderedCount: number;
   /** Upper limit for the number of revisions: each write counts once, and each lease can end once. */

@@ -335,3 +335,36 @@ describe("unknown", () => {
     expect(check(new Recorder().ok(1, 2, { op: "put" }))?.verdict).toBe("unknown");
   });
 });
+
+describe("the header of a compaction, which etcd reads after the compaction", () => {
+  const compact = (revision: number) => ({ op: "compact", revision }) as const;
+  const written = (): Recorder => new Recorder().put(1, "a", "1", 2).put(2, "a", "2", 3);
+
+  test("gives no order to concurrent compactions", () => {
+    const recorder = written().call(3, compact(2)).call(4, compact(3)).ok(4, 3, { op: "compact" });
+    expect(check(recorder.put(5, "a", "3", 4).ok(3, 4, { op: "compact" }))?.verdict).toBe("holds");
+  });
+
+  test("does not excuse a lower compaction that was called after a higher one had returned", () => {
+    const recorder = written().call(4, compact(3)).ok(4, 3, { op: "compact" }).call(3, compact(2));
+    expect(check(recorder.put(5, "a", "3", 4).ok(3, 4, { op: "compact" }))?.detail).toContain("already compacted");
+  });
+
+  test("must still be a revision that existed when the answer arrived", () => {
+    const recorder = written().call(3, compact(2)).call(4, compact(3)).ok(4, 3, { op: "compact" });
+    expect(check(recorder.ok(3, 4, { op: "compact" }).put(5, "a", "3", 4))?.verdict).toBe("violated");
+  });
+});
+
+test("a proven violation is reported after few steps, although the search for its remark would not end", () => {
+  const recorder = new Recorder();
+  const puts = (id: number) =>
+    Array.from({ length: 20 }, (_, at) => ({ op: "put", key: `k${(id * 7 + at) % 100}`, value: `${id}` }) as const);
+  for (let id = 1; id <= 60; id++) recorder.call(id, { op: "txn", compares: [], success: puts(id), failure: [] });
+  const responses = Array(20).fill({ op: "put", revision: 0 });
+  for (let id = 1; id <= 60; id++) recorder.ok(id, 2, { op: "txn", succeeded: true, responses });
+  recorder.get(61, "k1", 2, kv("k1", "never written", 2));
+  const decision = decideLinearizable(compileHistory(recorder.events), 60_000_000);
+  expect(decision.violations[0]?.rule).toBe("revision-claimed-twice");
+  expect(decision.steps).toBeLessThan(250_000);
+});

@@ -300,3 +300,27 @@ describe("refused", () => {
     expect(result?.verdict).toBe("holds");
   });
 });
+
+describe("a watch that starts in the future", () => {
+  const future = (): Recorder => written().watch(1, { startRevision: 7 }).reply(1, 5, [], { created: true });
+
+  test("must not be notified of a revision from which its client would resume too early", () => {
+    rejects(future().reply(1, 5, [], { progress: true }), "watch-progress-early", "from revision 7");
+  });
+
+  test("may be notified of the revision before its start", () => {
+    accepts(future().put(5, "c", "1", 6).reply(1, 6, [], { progress: true }));
+  });
+
+  test("need not get an answer to a progress request", () => {
+    accepts(future().healAll().ask(1).at(10_000).closeWatch(1));
+  });
+});
+
+test("a frequent violation does not hide one of another rule", () => {
+  const recorder = written();
+  for (let watch = 1; watch <= 30; watch++) recorder.watch(watch).reply(watch, 3, [putEvent(b3)]);
+  recorder.watch(31, { startRevision: 9 }).reply(31, 5, [], { progress: true });
+  const rules = check(recorder)?.violations.map(({ rule }) => rule);
+  expect(rules).toEqual([...Array(10).fill("watch-gap"), "watch-progress-early"]);
+});

@@ -94,7 +94,8 @@ export function compareBy(
  */
 export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue): string {
   if (kv === undefined) return "absent";
-  const fields = kv.modRevision === unreported ? [] : [`mod ${kv.modRevision}`, `version ${kv.version}`];
+  const fields = kv.modRevision === unreported ? [] : [`mod ${kv.modRevision}`];
+  if (kv.version !== unreported) fields.push(`version ${kv.version}`);
   if (other?.key === kv.key) {
     if (!sameNumber(kv.createRevision, other.createRevision)) fields.push(`create ${kv.createRevision}`);
     if (!sameLease(kv.lease, other.lease)) fields.push(`lease ${kv.lease}`);

@@ -33,8 +33,8 @@ export interface Decision {
   readonly steps: number;
 }
 
-/** Part of the step limit that may be used to distinguish a wrong revision from wrong data. */
-const classifyShare = 0.1;
+/** Steps that may be used to distinguish a wrong revision from wrong data. That only adds a remark to a verdict. */
+const remarkStepsMax = 200_000;
 
 export function decideLinearizable(history: CompactHistory, stepsMax: number): Decision {
   const judged = history.orderedCount;
@@ -127,15 +127,16 @@ function decideByValues(history: CompactHistory, stepsMax: number): PartialDecis
 
 /** Adds whether the values alone would be linearizable. The verdict does not depend on it. */
 function classified(history: CompactHistory, violation: Violation, stepsMax: number): PartialDecision {
-  const result = searchWithoutRevisions(history, Math.ceil(stepsMax * classifyShare));
+  const steps = Math.min(stepsMax, remarkStepsMax);
+  const result = history.orderedCount > steps / 4 ? undefined : searchWithoutRevisions(history, steps);
   const label =
-    result.type === "order"
+    result?.type === "order"
       ? "; the data alone would be linearizable, so the revision is wrong"
-      : result.type === "impossible"
+      : result?.type === "impossible"
         ? "; the data is wrong too, not only the revision"
         : "";
   const text = violation.text + label;
-  return { verdict: "violated", detail: text, violations: [{ ...violation, text }], steps: result.steps };
+  return { verdict: "violated", detail: text, violations: [{ ...violation, text }], steps: result?.steps ?? 0 };
 }
 
 const holdsText = (count: number, by: string): string => `${count} operations fit one legal order, found by ${by}`;

@@ -52,6 +52,7 @@ export class WatchStreams {
     switch (step.step) {
       case "watch":
         this.#create(stream, step);
+        if (this.#futureWatchOf(stream) !== undefined) stream.awaitsProgress = false;
         break;
       case "cancel": {
         const { id } = step;
@@ -60,7 +61,7 @@ export class WatchStreams {
         break;
       }
       case "progress":
-        stream.awaitsProgress = true;
+        stream.awaitsProgress = this.#futureWatchOf(stream) === undefined;
         this.hub.request(stream.id, { type: "watchProgress" });
         break;
       case "stall":
@@ -227,9 +228,21 @@ export class WatchStreams {
     else if (id >= 0) this.#checkWatchReply(stream, id, reply);
     else {
       stream.awaitsProgress = false;
+      const early = activeOf(stream).find((watch) => watch.startRevision > headerRevision + 1);
+      if (early !== undefined)
+        fail(
+          this.#member,
+          "wrong-watch-reply",
+          `the stream of ${early.name} reports progress before its start revision`,
+        );
       for (const watch of stream.watches.values())
         watch.expectComplete(headerRevision, "wrong-event", "its stream reports progress");
     }
+  }
+
+  /** A stream with a watch that starts in the future drops progress requests. */
+  #futureWatchOf(stream: Stream): Watch | undefined {
+    return activeOf(stream).find((watch) => watch.startRevision > this.#member.state.kv.revision + 1);
   }
 
   #checkWatchReply(stream: Stream, id: number, reply: WatchReplyBody): void {

@@ -1,6 +1,6 @@
 /*
  * A watch never misses events unnoticed: progress is reported after the events of its history, and a compaction of that
- * history cancels it.
+ * history cancels it. No progress is reported before its start revision.
  */
 import { expect } from "vitest";
 import { streamIdOf } from "../../../core/ids.ts";
@@ -28,4 +28,6 @@ export function reproduce(): void {
   };
   expect(repliesFrom(4)).toMatchObject([{ created: true }, { events: [{ type: "put" }] }, { watchId: -1n }]);
   expect(repliesFrom(2)).toMatchObject([{ created: true }, { canceled: true, compactRevision: 3 }]);
+  expect(repliesFrom(5)).toMatchObject([{ created: true }, { watchId: -1n }]);
+  expect(repliesFrom(6)).toMatchObject([{ created: true }]);
 }

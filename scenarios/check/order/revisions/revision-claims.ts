@@ -79,6 +79,7 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
   for (const watch of history.watches) {
     for (const { reply } of watch.replies) if (reply.revision > maxRevision) maxRevision = reply.revision;
   }
+  for (const { revision } of history.lateHeaders) maxRevision = Math.max(maxRevision, revision);
   const limit = startRevision + history.writesMax;
   if (maxRevision > limit) {
     return { rule: "revision-beyond-writes", op: top, other: undefined, revision: maxRevision, limit };
@@ -123,6 +124,7 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
       }
     }
   }
+  for (const { revision, at } of history.lateHeaders) seenAt[revision] = Math.min(seenAt[revision] as number, at);
   let earliest = never;
   for (let revision = maxRevision; revision >= 0; revision--) {
     earliest = Math.min(earliest, deadline[revision] as number, seenAt[revision] as number);

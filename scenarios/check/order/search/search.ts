@@ -32,6 +32,8 @@ export interface SearchModel {
   step(state: number, operation: number, choice: number): number;
   /** True if the states use all the memory that the model may have. */
   readonly isFull: boolean;
+  /** Steps that the model has spent on large states, in addition to one for each call of `step`. */
+  readonly extraSteps: number;
 }
 export type SearchResult =
   /** `order`: positions of the operations. Those with an unknown outcome may be missing. */
@@ -79,6 +81,8 @@ class Search {
   #firstCertain = 0;
   #certainLeft = 0;
   #steps = 0;
+  /** Number of moves that were listed. Eight cost about as much as one step. */
+  #listed = 0;
   #furthest = 0;
 
   constructor(operations: readonly SearchOperation[], model: SearchModel, stepsMax: number, tried: ConfigurationSet) {
@@ -101,14 +105,14 @@ class Search {
   run(): SearchResult {
     this.#enter(this.#model.initial, -1, -1, 0);
     for (;;) {
-      if (this.#certainLeft === 0) return { type: "order", order: [...this.#order], steps: this.#steps };
+      if (this.#certainLeft === 0) return { type: "order", order: [...this.#order], steps: this.#spent };
       const frame = this.#frames.at(-1);
       if (frame === undefined) {
         const stuck = this.#byReturn[Math.min(this.#furthest, this.#byReturn.length - 1)] as number;
-        return { type: "impossible", stuck, steps: this.#steps };
+        return { type: "impossible", stuck, steps: this.#spent };
       }
-      if (this.#steps > this.#stepsMax) return { type: "exhausted", bound: "steps", steps: this.#steps };
-      if (this.#tried.isFull || this.#model.isFull) return { type: "exhausted", bound: "memory", steps: this.#steps };
+      if (this.#spent > this.#stepsMax) return { type: "exhausted", bound: "steps", steps: this.#spent };
+      if (this.#tried.isFull || this.#model.isFull) return { type: "exhausted", bound: "memory", steps: this.#spent };
       if (frame.next >= frame.moves.length) {
         this.#frames.pop();
         this.#takeBackTo(frame.placedBefore);
@@ -116,6 +120,10 @@ class Search {
       }
       this.#try(frame, frame.moves[frame.next++] as number);
     }
+  }
+
+  get #spent(): number {
+    return this.#steps + this.#model.extraSteps + (this.#listed >>> 3);
   }
 
   #try(frame: Frame, move: number): void {
@@ -160,6 +168,7 @@ class Search {
       return;
     }
     const moves = this.#certainLeft === 0 ? [] : this.#moves();
+    this.#listed += moves.length;
     this.#frames.push({ state, pending, unknown, placedBefore, moves, next: 0 });
   }
 

@@ -34,7 +34,10 @@ export class ValueModel implements SearchModel {
   readonly #numbers = new Map<string, number>();
   /** For each state: operation × 4 + choice → next state. */
   readonly #known: Map<number, number>[] = [];
+  /** Values can be large, so the name of a state contains their numbers. */
+  readonly #valueNumbers = new Map<string, number>();
   #cells = 0;
+  extraSteps = 0;
 
   constructor(names: readonly string[], moves: readonly Move[]) {
     this.#names = names;
@@ -58,6 +61,7 @@ export class ValueModel implements SearchModel {
     if (cached !== undefined) return cached;
     const move = this.#moves[operation] as Move;
     const before = this.#states[state] as State;
+    this.extraSteps += before.size;
     const run = new ValueReplay(this.#names, before, this.choices(operation) === 2 ? choice === 0 : undefined);
     const fits = move.op === undefined ? run.endLease(move.lease) : run.execute(move.op.step, move.op.answer);
     const next = !fits ? -1 : run.after === before ? state : this.#numberOf(run.after);
@@ -69,7 +73,9 @@ export class ValueModel implements SearchModel {
     let name = "";
     for (const key of [...state.keys()].sort((a, b) => a - b)) {
       const cell = state.get(key) as Cell;
-      name += `${key}:${cell.lease}:${cell.value.length}:${cell.value};`;
+      const value = this.#valueNumbers.get(cell.value) ?? this.#valueNumbers.size;
+      this.#valueNumbers.set(cell.value, value);
+      name += `${key}:${cell.lease}:${value};`;
     }
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
