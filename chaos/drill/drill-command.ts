@@ -25,6 +25,7 @@ import {
 } from "./drill-plan-command.ts";
 import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
+import { addingMemberFlags } from "./member-flag-command.ts";
 import { planOnNodes } from "./nodes/node-plan.ts";
 import { probeMachine } from "./probe-machine.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
@@ -36,6 +37,7 @@ interface DrillFlags {
   readonly plan?: string;
   readonly network: string;
   readonly tls?: boolean;
+  readonly memberFlag?: readonly string[];
   readonly probe?: boolean;
   readonly out: string;
   readonly json?: boolean;
@@ -71,6 +73,11 @@ export function run(argv: readonly string[]): Promise<number> {
         "proxy",
       )
       .option("--tls", "use TLS on every port, with certificates created for this drill")
+      .option(
+        "--member-flag <flag>",
+        "pass this flag to every member, as --member-flag=--name=value; may be repeated",
+        repeated,
+      )
       .option("--probe", "list the faults this machine supports, then exit")
       .option("--out <dir>", "parent directory of the run directories", "reports/out")
       .option("--json", "print one JSON object per run to standard output")
@@ -111,9 +118,10 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
     flags.plan === undefined
       ? await plansOf({ names, from, runsAll }, target, seed)
       : [readPlan(flags.plan, [...names, ...from])];
+  const withFlags = addingMemberFlags(flags.memberFlag ?? [], target);
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
-  return runDrills(flags.probe === true ? [] : fittedPlans(plans, target), {
+  return runDrills(flags.probe === true ? [] : fittedPlans(plans, target).map(withFlags), {
     target,
     network: chosen.network,
     flags,

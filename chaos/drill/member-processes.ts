@@ -13,6 +13,7 @@ import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import type { MemberAddresses } from "../cluster/member-flags.ts";
 import { memberEnvironment } from "../cluster/programs.ts";
+import { settingsOf } from "../cluster/settings.ts";
 import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
 import { readDurableRecord } from "../member/disk/durable-record.ts";
 import { durableRecordOf, type FaultPoint, faultPointsVariable, setFaultPoints } from "../member/disk/fault-points.ts";
@@ -139,6 +140,12 @@ export class MemberProcesses {
     return this.#supervisor.stateOf(name);
   }
 
+  /** The planned settings that the members' program does not have, as phrases. */
+  async lackingSettings(): Promise<readonly string[]> {
+    const all = await Promise.all(this.#options.planned.map((member) => settingsOf(this.#options.target, member)));
+    return [...new Set(all.flatMap(({ lacking }) => lacking))];
+  }
+
   /** How the member's last process ended, for example "exit code 1" or "SIGKILL". */
   lastEnd(name: string): string {
     return this.#supervisor.lastEndOf(name)?.how ?? "it was never started";
@@ -208,7 +215,7 @@ export class MemberProcesses {
       members: (among ?? this.initialMembers).map((other) => this.#addressOf(other)),
       state: among === undefined ? "new" : "existing",
       token: `drill-${this.#root.split("-").at(-1) ?? ""}`,
-      planned,
+      settings: (await settingsOf(this.#options.target, planned)).flags,
       certificates: this.certificates,
     });
     await this.#supervisor.start({

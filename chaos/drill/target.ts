@@ -2,7 +2,6 @@
  * The target of a drill: Faultline's own member, a stock etcd binary, or a cluster that is already running. The first
  * two take the same flags, so a drill treats both as black boxes. The third gets faults only if a file describes its nodes.
  */
-import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { type InitialCluster, jsonLogFlags, type MemberAddresses, memberFlags } from "../cluster/member-flags.ts";
@@ -63,38 +62,7 @@ export function overTls(target: Target): Target | { readonly problem: string } {
 export function commandOf(
   program: MemberProgram,
   member: MemberAddresses,
-  cluster: InitialCluster & { readonly planned: PlannedMember },
+  cluster: InitialCluster & { readonly settings: readonly string[] },
 ): Command {
-  const config = configFlags(cluster.planned, program.kind === "etcd" ? etcdFlagNames : ourFlagNames);
-  return etcdCommand(program, [...memberFlags(member, cluster), ...jsonLogFlags, ...config]);
+  return etcdCommand(program, [...memberFlags(member, cluster), ...jsonLogFlags, ...cluster.settings]);
 }
-
-/** Converts a planned config into etcd's flags. Fields without a flag exist only in the simulator. */
-function configFlags(planned: PlannedMember, flagNames: typeof etcdFlagNames): string[] {
-  const config: PlannedMember["config"] = { tickMs: 100, electionTicks: 10, preVote: true, ...planned.config };
-  const tickMs = Number(config["tickMs"]);
-  const flags = [`--heartbeat-interval=${tickMs}`, `--election-timeout=${tickMs * Number(config["electionTicks"])}`];
-  for (const [field, flag, unit = ""] of flagNames) {
-    const value = config[field];
-    if (value !== undefined) flags.push(`--${flag}=${value}${unit}`);
-  }
-  return flags;
-}
-const etcdFlagNames: readonly (readonly [field: string, flag: string, unit?: "ms"])[] = [
-  ["preVote", "pre-vote"],
-  ["snapshotEntries", "snapshot-count"],
-  ["requestBytesMax", "max-request-bytes"],
-  ["txnOperationsMax", "max-txn-ops"],
-  ["quotaBytes", "quota-backend-bytes"],
-  ["strictReconfig", "strict-reconfig-check"],
-  ["corruptCheckMs", "experimental-corrupt-check-time", "ms"],
-];
-const ourFlagNames: typeof etcdFlagNames = [
-  ...etcdFlagNames,
-  ["leaseReads", "lease-reads"],
-  ["promoteLearners", "promote-learners"],
-  ["leaseAllowanceTicks", "lease-allowance-ticks"],
-  ["learnersMax", "max-learners"],
-  ["leaseCheckpoints", "experimental-enable-lease-checkpoint"],
-  ["leaseCheckpointMs", "lease-checkpoint-interval", "ms"],
-];

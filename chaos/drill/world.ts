@@ -108,6 +108,10 @@ class DrillRun {
       const startRevision = await emptyStoreRevision(cluster);
       this.#zeroMs = performance.now();
       this.#recordMeta(cluster, startRevision);
+      for (const detail of (await cluster.processes?.lackingSettings()) ?? []) {
+        const atMs = this.#nowMs();
+        this.#recorder.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", detail });
+      }
       outcome = await this.#drive(cluster);
     } catch (error) {
       // If the cluster cannot be closed either, the user needs both errors.
@@ -247,7 +251,7 @@ class DrillRun {
   /** A run in which every fault was skipped shows nothing that its scenario is about. The healing at the end is no fault. */
   #faultCheck(): CheckResult[] {
     const planned = this.#recorder.history.filter(
-      (event) => event.type === "fault" && !/^heal(All|Core)$/.test(event.fault),
+      (event) => event.type === "fault" && !/^(healAll|healCore|setting)$/.test(event.fault),
     );
     const [first] = planned;
     if (first?.type !== "fault" || planned.some((event) => event.type === "fault" && event.result === "done"))

@@ -5,6 +5,7 @@
 import { coveragePoints } from "../../core/index.ts";
 import { checkNames, standardChecks } from "../plan/checks.ts";
 import type { PlannedFault } from "../plan/faults.ts";
+import { memberFlag } from "../plan/plan-shape.ts";
 import type { Scenario } from "../plan/scenario.ts";
 import {
   aFunction,
@@ -104,6 +105,7 @@ const optionsShape = objectOf({ name }, {
       spares: oneOrMore(wholeNumber({ min: 0, max: 15 })),
       config: validatedInPlan,
       memberConfig: aFunction,
+      flags: functionOr(listOf(memberFlag)),
       swarm: trueOrFalse,
       clockOffsetMsMax: validatedInPlan,
     },

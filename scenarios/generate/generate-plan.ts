@@ -110,8 +110,11 @@ function generateMember(
 ): PlannedMember {
   const { name, config, overrides, world } = member;
   const own = scenario.cluster.memberConfig?.(random.fork("config"), world, name);
+  const { flags: given } = scenario.cluster;
+  const flags = typeof given === "function" ? given(random.fork("flags"), name) : given;
   return {
     name,
+    ...(flags === undefined ? undefined : { flags }),
     config: own === undefined ? { ...overrides } : overridesOf({ ...config, ...own }),
     clockOffsetMs: between(random, { min: 0, max: scenario.cluster.clockOffsetMsMax ?? 0 }),
     clockDriftPpm: 0,

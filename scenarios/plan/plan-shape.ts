@@ -160,6 +160,19 @@ const config = objectOf(
   ),
 );
 
+/** Flags that give a member its place in the cluster, and its log. A drill sets them itself. */
+const reservedFlag =
+  /^--(name|data-dir|wal-dir|config-file|logger|log-outputs|initial-cluster.*|.*(listen|advertise)-(client|peer)-urls)(=|$)/;
+
+/** A further flag of a member's process. */
+export const memberFlag: Shape<string> = (value, place) => {
+  if (typeof value !== "string" || !/^--[a-z][a-z0-9-]*(=|$)/.test(value))
+    return { place, problem: `${describeValue(value)} is not a flag`, remedy: "write --name=value" };
+  return reservedFlag.test(value)
+    ? { place, problem: `${describeValue(value)} is a flag that the drill sets itself`, remedy: "remove it" }
+    : undefined;
+};
+
 const member = objectOf(
   {
     name,
@@ -167,7 +180,7 @@ const member = objectOf(
     clockOffsetMs: signedMs,
     clockDriftPpm: driftPpm,
   },
-  { joins: trueOrFalse },
+  { joins: trueOrFalse, flags: listOf(memberFlag) },
 );
 
 const home = wholeNumber({ min: 0, max: 1_000 });

@@ -19,6 +19,8 @@ export const planVersion = 1;
 export interface PlannedMember {
   readonly name: string;
   readonly config: { readonly [field: string]: number | boolean };
+  /** Further flags of its process in a drill, such as `--backend-batch-limit=1`. The simulator ignores them. */
+  readonly flags?: readonly string[];
   /** Offset of the clock at the start, and deviation of its speed. */
   readonly clockOffsetMs: number;
   readonly clockDriftPpm: number;

@@ -60,6 +60,8 @@ export interface Scenario {
     readonly config?: Partial<MemberConfig> | ((random: Random, world: World) => Partial<MemberConfig>);
     /** Settings that differ between members, generated for each one. They override all others. */
     readonly memberConfig?: (random: Random, world: World, name: string) => Partial<MemberConfig>;
+    /** Further flags of the members' processes in a drill, such as `--backend-batch-limit=1`. */
+    readonly flags?: readonly string[] | ((random: Random, name: string) => readonly string[]);
     /** False: all other settings keep their defaults instead of being generated for each seed. */
     readonly swarm?: boolean;
     /** Each member's clock starts ahead of the true time by a random value up to this. Absent: 0. */
