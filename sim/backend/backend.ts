@@ -167,9 +167,13 @@ export class SimBackend implements Backend {
     this.#commits = this.#commits.slice(commits).map((position) => position - length);
   }
 
-  /** Ends the process: writes after the last commit are lost. */
-  crash(): void {
-    this.#fallBackTo(this.#commits.length);
+  /**
+   * Ends the process: writes after the last commit are lost.
+   *
+   * @param commitsKept how many of the commits that are not durable survive
+   */
+  crash(commitsKept = this.#commits.length): void {
+    this.#fallBackTo(Math.min(commitsKept, this.#commits.length));
   }
 
   /**

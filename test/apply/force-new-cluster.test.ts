@@ -9,7 +9,7 @@ import type { Entry } from "../../core/raft/message.ts";
 import type { MemberRecord } from "../../core/request.ts";
 import { createLog } from "../../core/storage/log-store.ts";
 import { noPlace, type OpenedLog } from "../../core/storage/open-log.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 
 const one = memberIdOf(1n);
 const record = (id: bigint, isLearner = false): MemberRecord => ({
@@ -39,7 +39,7 @@ const adding = (index: number, id: bigint): Entry => ({
 
 function survivor(members: readonly MemberRecord[], entries: readonly Entry[], commitIndex: number) {
   const machine = new StateMachine({
-    backend: new MemoryBackend(),
+    backend: new SimBackend(),
     config: defaultMemberConfig,
     bootstrapMembers: members,
   });

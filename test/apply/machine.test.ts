@@ -4,8 +4,8 @@ import { isReadOnly, quotaCost } from "../../core/apply/quota-cost.ts";
 import { textOfBytes, utf8Decode } from "../../core/bytes/bytes.ts";
 import { indexOf, leaseIdOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { AlarmRequest } from "../../core/request.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 import { bytes, memberRecord, readAtOnce, TestMachine } from "../kit/member-kit.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
 import { compareOf, deleteOf, putOf, rangeOf, txnOf } from "../kit/requests.ts";
 
 const grantOf = (id: bigint, ttlSeconds: number) => ({
@@ -37,7 +37,7 @@ describe("entries", () => {
       if (number % 2 === 0) member.backend.commit();
     }
     const expected = member.machine.hashKv(0);
-    for (let kept = member.backend.commitsAtRisk; kept >= 0; kept--) {
+    for (let kept = member.backend.unsyncedCommits; kept >= 0; kept--) {
       member.crash(kept);
       expect(member.machine.appliedIndex).toBe(10);
       expect(member.range(rangeOf("counted")).keyValues[0]?.version).toBe(10);
@@ -218,11 +218,11 @@ describe("read-only transactions", () => {
 
 describe("membership", () => {
   test("initial members are written only to an empty backend", () => {
-    const backend = new MemoryBackend();
+    const backend = new SimBackend();
     const member = new TestMachine({}, backend);
     expect(member.machine.membership.records).toEqual([memberRecord(1n)]);
     member.do({ type: "publishMember", memberId: memberIdOf(1n), name: "n1", clientUrls: ["http://c:1"] });
-    member.backend.sync();
+    member.backend.synced(member.backend.commit());
     member.crash(0);
     expect(member.machine.membership.records).toEqual([memberRecord(1n, { name: "n1", clientUrls: ["http://c:1"] })]);
   });
@@ -237,7 +237,7 @@ describe("membership", () => {
   });
 
   test("ids above 2^53 are kept as plain JSON numbers, and records are in id order", () => {
-    const backend = new MemoryBackend();
+    const backend = new SimBackend();
     const records = [memberRecord(0x8e9e05c52164694dn, { isLearner: true, name: 'q"' }), memberRecord(0x10n)];
     new Membership(backend).bootstrap(records);
     const reopened = new Membership(backend);

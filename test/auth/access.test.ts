@@ -233,7 +233,7 @@ describe("other calls", () => {
 
 test("a member that applies lost commits again makes the same permission decisions", () => {
   const machine = new AuthMachine({ u: [writeA] });
-  machine.backend.sync();
+  machine.backend.synced(machine.backend.commit());
   machine.do(putOf("a"), 0, machine.as("u"));
   machine.do(change(userAdd("late")), 0, machine.as("root"));
   machine.do(putOf("b"), 0, machine.as("u"));

@@ -8,12 +8,12 @@ import type { AuthChange } from "../../core/auth/change.ts";
 import { decodeRole, decodeUser, encodeRole, encodeUser } from "../../core/auth/record.ts";
 import { bytesOfText } from "../../core/bytes/bytes.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 import { change, keyRange, permission, userAdd, usersAndRoles } from "../kit/auth.ts";
 import { TestMachine } from "../kit/member-kit.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
 
 class TestAuth {
-  readonly backend = new MemoryBackend({ crashes: false });
+  readonly backend = new SimBackend();
   readonly store = this.open();
   nowMs = 0;
   #index = 0;

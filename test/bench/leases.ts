@@ -7,12 +7,12 @@
 import { defaultMemberConfig } from "../../core/config.ts";
 import { leaseIdOf } from "../../core/ids.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 
 const count = Number(process.argv[2] ?? 300_000);
 const config = { ...defaultMemberConfig, leaseCheckpoints: true };
 const { leaseCheckMs, leaseRevokesPerCheckMax, leaseCheckpointsPerCheckMax, leaseCheckpointMs } = config;
-const lessor = new Lessor(new MemoryBackend({ crashes: false }), config);
+const lessor = new Lessor(new SimBackend(), config);
 const ids = Array.from({ length: count }, (_, number) => leaseIdOf(BigInt(number) * 7_919n + 1n));
 
 function timed(what: string, pieces: number, body: () => void): void {

@@ -23,7 +23,7 @@ import type { Random } from "../../core/ports.ts";
 import type { MemberRecord, Reply, Request, StreamReply, StreamRequest } from "../../core/request.ts";
 import { startMember } from "../../core/start.ts";
 import type { LogSegment } from "../../core/storage/log-store.ts";
-import { MemoryBackend } from "./memory-backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 import type { NarrowLinks } from "./narrow-links.ts";
 
 /** A deterministic number sequence for election timeouts and lease ids. */
@@ -51,7 +51,7 @@ export interface TestStream {
 
 export class TestMember {
   readonly name: string;
-  backend = new MemoryBackend({ crashes: false });
+  backend = new SimBackend();
   readonly segments = new Map<string, Uint8Array>();
   member: Member | undefined;
   incarnation = 0;
@@ -200,7 +200,7 @@ export class TestCluster {
   wipe(each: TestMember): void {
     this.stop(each);
     each.segments.clear();
-    each.backend = new MemoryBackend({ crashes: false });
+    each.backend = new SimBackend();
   }
 
   /** Advances the time tick by tick. */

@@ -10,7 +10,7 @@ import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { Entry } from "../../core/raft/message.ts";
 import type { Answer, KeyValue, MemberRecord, RangeAnswer, RangeRequest } from "../../core/request.ts";
-import { MemoryBackend } from "./memory-backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 
 export const bytes = bytesOfText;
 
@@ -37,12 +37,12 @@ export function readAtOnce(machine: StateMachine, request: LongRequest): Result<
 }
 
 export class TestMachine {
-  readonly backend: MemoryBackend;
+  readonly backend: SimBackend;
   readonly config: MemberConfig;
   readonly log: Entry[] = [];
   machine: StateMachine;
 
-  constructor(config: Partial<MemberConfig> = {}, backend = new MemoryBackend()) {
+  constructor(config: Partial<MemberConfig> = {}, backend = new SimBackend()) {
     this.backend = backend;
     this.config = { ...defaultMemberConfig, ...config };
     this.machine = this.open();

@@ -5,10 +5,10 @@ import { describe, expect, test } from "vitest";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { type LeaseId, leaseIdOf } from "../../core/ids.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 
 const id = (value: number): LeaseId => leaseIdOf(BigInt(value));
-const lessorOf = (config: Partial<MemberConfig> = {}, backend = new MemoryBackend()): Lessor =>
+const lessorOf = (config: Partial<MemberConfig> = {}, backend = new SimBackend()): Lessor =>
   new Lessor(backend, { ...defaultMemberConfig, leaseCheckpoints: true, leaseCheckpointMs: 10_000, ...config });
 
 /** Returns "id:remaining seconds" of each due checkpoint, and applies it at once. */
@@ -123,7 +123,7 @@ describe("a renewal", () => {
 });
 
 test("a checkpoint is kept after a restart", () => {
-  const backend = new MemoryBackend();
+  const backend = new SimBackend();
   const before = lessorOf({}, backend);
   before.grant(id(1), 100, 0);
   before.checkpoint(id(1), 30);

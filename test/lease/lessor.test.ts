@@ -5,11 +5,11 @@ import { type LeaseId, leaseIdOf } from "../../core/ids.ts";
 import { decodeLease, encodeLease } from "../../core/lease/lease-record.ts";
 import { Lessor, revokeRetryMs } from "../../core/lease/lessor.ts";
 import { finish } from "../../core/sliced.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 import { leaseIds } from "../kit/request-arbitraries.ts";
 
 const id = (value: number): LeaseId => leaseIdOf(BigInt(value));
-const lessorOf = (config: Partial<MemberConfig> = {}, backend = new MemoryBackend()): Lessor =>
+const lessorOf = (config: Partial<MemberConfig> = {}, backend = new SimBackend()): Lessor =>
   new Lessor(backend, { ...defaultMemberConfig, ...config });
 
 /** A simple implementation that searches all leases for every request. */
@@ -95,7 +95,7 @@ describe("the lessor", () => {
     const script = fc.array(fc.tuple(steps, fc.nat(2_500)), { maxLength: 80, size: "max" });
     fc.assert(
       fc.property(script, (timed) => {
-        const backend = new MemoryBackend();
+        const backend = new SimBackend();
         const lessor = lessorOf({}, backend);
         const naive = new NaiveLessor();
         let now = 5_000;
@@ -224,7 +224,7 @@ describe("the lessor", () => {
   });
 
   test("restores leases and their keys after a restart; a key with an unknown lease is not attached", () => {
-    const backend = new MemoryBackend();
+    const backend = new SimBackend();
     const before = lessorOf({}, backend);
     before.grant(id(-7), 40, 0);
     before.checkpoint(id(-7), 11);

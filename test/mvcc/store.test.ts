@@ -189,7 +189,7 @@ describe("compaction", () => {
     member.machine.tick();
     expect(stored()).toBe(7);
     expect(member.machine.store.compactedPhysically).toBe(-1);
-    member.backend.sync();
+    member.backend.synced(member.backend.commit());
     member.crash(0);
     expect(member.machine.store.compactRevision).toBe(10);
     member.settle();

@@ -2,6 +2,7 @@
  * The first member of a cluster gets back its disk from the time when it was the only member. It leads alone, writes,
  * adds learners and compacts its log. Then it is connected to its cluster again, with or without a restart. The other
  * members must continue undisturbed. The first member must stop, or recover and hold the same entries as they do.
+ * The raft scope does not cover this: it changes no members beside a restored sole voter.
  */
 import fc from "fast-check";
 import { expect } from "vitest";

@@ -6,9 +6,9 @@ import { AuthStore } from "../../core/auth/auth-store.ts";
 import { authBounds, defaultMemberConfig } from "../../core/config.ts";
 import { watchIdOf } from "../../core/ids.ts";
 import type { StreamReply } from "../../core/request.ts";
+import { SimBackend } from "../../sim/backend/backend.ts";
 import { permission, userAdd } from "../kit/auth.ts";
 import { TestCluster } from "../kit/cluster.ts";
-import { MemoryBackend } from "../kit/memory-backend.ts";
 import { accepted, putOf, watchFrom } from "../kit/requests.ts";
 
 function memberOf(config: ConstructorParameters<typeof TestCluster>[0]["config"] = {}): TestCluster {
@@ -65,7 +65,7 @@ test("five thousand watches of one stream each receive every change once and in 
 });
 
 test("users, roles and permissions are limited, and no configuration changes these limits", () => {
-  const store = new AuthStore(new MemoryBackend({ crashes: false }), defaultMemberConfig);
+  const store = new AuthStore(new SimBackend(), defaultMemberConfig);
   store.reload();
   let index = 0;
   const apply = (change: Parameters<AuthStore["apply"]>[0]): string => {

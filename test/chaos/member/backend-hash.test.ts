@@ -6,10 +6,10 @@ import { hashOfBackend } from "../../../chaos/member/backend/etcd-backend.ts";
 import { BackendHash } from "../../../chaos/member/services/backend-hash.ts";
 import { ClientGone } from "../../../chaos/member/services/client.ts";
 import { indexOf } from "../../../core/ids.ts";
-import { MemoryBackend } from "../../kit/memory-backend.ts";
+import { SimBackend } from "../../../sim/backend/backend.ts";
 
 function setUp() {
-  const backend = new MemoryBackend();
+  const backend = new SimBackend();
   const state = { index: 1, views: 0 };
   const put = (key: number): void => {
     backend.put("key", new Uint8Array([1, key]), new Uint8Array(8).fill(key));

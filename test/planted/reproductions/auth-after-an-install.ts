@@ -6,11 +6,11 @@ import { expect } from "vitest";
 import { AuthStore } from "../../../core/auth/auth-store.ts";
 import type { AuthChange } from "../../../core/auth/change.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
+import { SimBackend } from "../../../sim/backend/backend.ts";
 import { permission, usersAndRoles } from "../../kit/auth.ts";
-import { MemoryBackend } from "../../kit/memory-backend.ts";
 
 export function reproduce(): void {
-  const backend = new MemoryBackend();
+  const backend = new SimBackend();
   const [behind, ahead] = [new AuthStore(backend, defaultMemberConfig), new AuthStore(backend, defaultMemberConfig)];
   behind.reload();
   let index = 0;

@@ -8,19 +8,19 @@ import { defaultMemberConfig } from "../../../core/config.ts";
 import { indexOf, memberIdOf, termOf } from "../../../core/ids.ts";
 import type { SnapshotChunk } from "../../../core/raft/message.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../../../core/storage/snapshot.ts";
-import { MemoryBackend } from "../../kit/memory-backend.ts";
+import { SimBackend } from "../../../sim/backend/backend.ts";
 
 const [sender, receiver] = [memberIdOf(1n), memberIdOf(2n)];
 
 /** All chunks of a snapshot in which every key has this value. */
-function chunksOf(outbox: SnapshotOutbox, backend: MemoryBackend, value: string): readonly SnapshotChunk[] {
+function chunksOf(outbox: SnapshotOutbox, backend: SimBackend, value: string): readonly SnapshotChunk[] {
   for (const key of ["a", "b", "c"]) backend.put("key", bytesOfText(key), bytesOfText(value.repeat(60)));
   outbox.stop();
   return outbox.start(receiver, termOf(1));
 }
 
 export function reproduce(): void {
-  const source = new MemoryBackend();
+  const source = new SimBackend();
   const outbox = new SnapshotOutbox({
     config: { ...defaultMemberConfig, snapshotChunkBytes: 64 },
     id: sender,
@@ -34,7 +34,7 @@ export function reproduce(): void {
   const older = chunksOf(outbox, source, "o");
   const newer = chunksOf(outbox, source, "n");
   expect(older.length).toBe(3);
-  const backend = new MemoryBackend();
+  const backend = new SimBackend();
   const inbox = new SnapshotInbox({ backend, id: receiver });
   inbox.receive(older[0] as SnapshotChunk);
   for (const stranger of newer.slice(1)) expect(inbox.receive(stranger).complete).toBeUndefined();

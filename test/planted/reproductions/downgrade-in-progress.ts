@@ -4,10 +4,10 @@
 import { expect } from "vitest";
 import { ClusterVersion } from "../../../core/apply/cluster-version.ts";
 import { memberIdOf } from "../../../core/ids.ts";
-import { MemoryBackend } from "../../kit/memory-backend.ts";
+import { SimBackend } from "../../../sim/backend/backend.ts";
 
 export function reproduce(): void {
-  const cluster = new ClusterVersion(new MemoryBackend());
+  const cluster = new ClusterVersion(new SimBackend());
   const members = [memberIdOf(1n), memberIdOf(2n)];
   for (const memberId of members) cluster.setMemberVersion(memberId, "3.6.14");
   cluster.setVersion("3.6.0");

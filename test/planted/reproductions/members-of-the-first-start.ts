@@ -12,7 +12,7 @@ export function reproduce(): void {
   const member = new TestMachine();
   const peerUrls = ["http://127.0.0.1:2"];
   member.answer({ type: "memberAdd", memberId: memberIdOf(2n), peerUrls, isLearner: false, learnersMax: 1 });
-  member.backend.sync();
+  member.backend.synced(member.backend.commit());
   const bootstrapMembers = [memberRecord(1n), memberRecord(9n)];
   const again = new StateMachine({ backend: member.backend, config: defaultMemberConfig, bootstrapMembers });
   expect(again.membership.configuration.voters).toEqual([1n, 2n]);

@@ -8,14 +8,14 @@ import { expect } from "vitest";
 import { restoreState } from "../../../core/apply/restore.ts";
 import { StateMachine } from "../../../core/apply/state-machine.ts";
 import { defaultMemberConfig } from "../../../core/config.ts";
+import { SimBackend } from "../../../sim/backend/backend.ts";
 import { memberRecord, TestMachine } from "../../kit/member-kit.ts";
-import { MemoryBackend } from "../../kit/memory-backend.ts";
 import { putOf } from "../../kit/requests.ts";
 
 export function reproduce(): void {
   const source = new TestMachine();
   for (const value of ["1", "2", "3"]) source.answer(putOf("k", value));
-  const backend = new MemoryBackend();
+  const backend = new SimBackend();
   source.backend.scan("key", { from: new Uint8Array(1), to: undefined }, (key, value) => {
     backend.put("key", key, value);
     return true;

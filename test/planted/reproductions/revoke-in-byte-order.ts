@@ -14,7 +14,7 @@ export function reproduce(): void {
     const member = new TestMachine();
     member.answer({ type: "leaseGrant", leaseId, ttlSeconds: 60 });
     for (const key of ["c", "a", "b"]) member.answer(putOf(key, "1", { lease: leaseId }));
-    member.backend.sync();
+    member.backend.synced(member.backend.commit());
     if (restarts) member.crash(0);
     const { changes } = member.do({ type: "leaseRevoke", leaseId });
     return changes.map(({ keyValue }) => textOfBytes(keyValue.key));

@@ -12,7 +12,7 @@ export function reproduce(): void {
   for (const member of [steady, restarted]) {
     for (const each of usersAndRoles({ u: [permission("readWrite", "a", "c")] })) member.answer(change(each));
   }
-  restarted.backend.sync();
+  restarted.backend.synced(restarted.backend.commit());
   restarted.crash(0);
   const caller = as("u", steady.machine.auth.revision);
   for (const key of ["a", "b", "c"]) {

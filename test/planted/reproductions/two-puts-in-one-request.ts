@@ -10,7 +10,7 @@ export function reproduce(): void {
   const member = new TestMachine();
   member.answer(txnOf({ success: [putOf("a", "1"), putOf("b", "2"), putOf("c", "3")] }));
   expect(texts(member.range(rangeOf("a", "\0")).keyValues)).toEqual(["a=1", "b=2", "c=3"]);
-  member.backend.sync();
+  member.backend.synced(member.backend.commit());
   member.crash(0);
   expect(texts(member.range(rangeOf("a", "\0")).keyValues)).toEqual(["a=1", "b=2", "c=3"]);
 }
