@@ -24,7 +24,7 @@ const commands: readonly Command[] = [
     name: "etcd",
     group: "Run a member",
     purpose: "run a member or a temporary cluster, which any etcd client can use",
-    run: (argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./chaos/member/main.ts")), argv),
+    run: (argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./chaos/etcd.ts")), argv),
   },
   {
     name: "etcdctl",

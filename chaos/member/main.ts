@@ -1,5 +1,5 @@
 /*
- * The command `faultline etcd`: runs one member as a process. Like etcd, it ends by the signal it received, or with a
+ * Runs one member as a process. Like etcd, it ends by the signal it received, or with a
  * log line that gives the reason.
  */
 import { messageOf } from "../../core/text.ts";
@@ -20,21 +20,11 @@ const versionLines = [
   `Go OS/Arch: ${process.platform}/${process.arch === "x64" ? "amd64" : process.arch}`,
 ];
 
-/**
- * @returns the exit code
- */
-export async function run(argv: readonly string[]): Promise<number> {
-  if (argv[0] === "join" || argv[0] === "leave") {
-    return (await import("../cluster/membership/command.ts")).run(argv, serve);
-  }
-  if (argv.some((word) => /^--?members(=|$)/.test(word))) {
-    return (await import("../cluster/members-command.ts")).run(argv);
-  }
-  return serve(argv, RunningMember.start);
-}
-
-/** Runs one member until it stops. */
-async function serve(argv: readonly string[], start: (setup: MemberSetup) => Promise<RunningMember>): Promise<number> {
+/** Runs one member until it stops, and returns the exit code. */
+export async function serve(
+  argv: readonly string[],
+  start: (setup: MemberSetup) => Promise<RunningMember> = RunningMember.start,
+): Promise<number> {
   const read = readFlags(argv, process.env as Environment, versionLines);
   if (read.kind === "print") {
     process.stdout.write(read.stdout);

@@ -11,7 +11,7 @@ const { Script } = process.getBuiltinModule("node:vm");
 
 /** The module that each bundle stands for, from `dist`. */
 export const bundledModules = {
-  etcd: "chaos/member/main.js",
+  etcd: "chaos/etcd.js",
   etcdctl: "chaos/ctl/etcdctl.js",
   etcdutl: "chaos/ctl/etcdutl.js",
   drill: "chaos/drill/drill-command.js",

@@ -9,7 +9,7 @@ import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { checkPlace } from "../../../chaos/cluster/membership/join.ts";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { run as etcdctl } from "../../../chaos/ctl/etcdctl.ts";
-import { run as etcd } from "../../../chaos/member/main.ts";
+import { run as etcd } from "../../../chaos/etcd.ts";
 import { memberIdOf } from "../../../core/index.ts";
 import { type EmbeddedMember, type MemberOptions, startMember } from "../../../index.ts";
 import { printedBy } from "../../kit/printed.ts";

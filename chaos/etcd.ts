@@ -1,0 +1,15 @@
+/*
+ * The command `faultline etcd`: runs one member, joins or leaves a cluster, or starts a temporary cluster.
+ */
+import { serve } from "./member/main.ts";
+
+/** @returns the exit code */
+export async function run(argv: readonly string[]): Promise<number> {
+  if (argv[0] === "join" || argv[0] === "leave") {
+    return (await import("./cluster/membership/command.ts")).run(argv, serve);
+  }
+  if (argv.some((word) => /^--?members(=|$)/.test(word))) {
+    return (await import("./cluster/members-command.ts")).run(argv);
+  }
+  return serve(argv);
+}
