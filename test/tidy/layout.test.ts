@@ -1,27 +1,37 @@
 /*
- * Keeps folders small enough to read at a glance.
+ * Keeps the imports between neighbouring folders in one direction, so that they can be read one after the other.
  */
 import { expect, test } from "vitest";
-import { productFolders, sourceFiles } from "./sources.ts";
+import { productFolders, resolveImport, sourceFiles } from "./sources.ts";
 
-const filesMax = 20;
+type Import = readonly [from: string, to: string];
 
-/** Returns each folder with more source files than the limit, and their number. */
-function largeFolders(paths: readonly string[]): readonly string[] {
-  const counts = new Map<string, number>();
-  for (const path of paths) {
-    const folder = path.slice(0, path.lastIndexOf("/"));
-    counts.set(folder, (counts.get(folder) ?? 0) + 1);
-  }
-  return [...counts].filter(([, count]) => count > filesMax).map(([folder, count]) => `${folder}: ${count} files`);
+/** Returns the imports between two folders with the same parent that import each other, also through subfolders. */
+function mutualImports(imports: readonly Import[]): readonly string[] {
+  const crossings = imports.flatMap(([from, to]) => {
+    const [fromFolders, toFolders] = [from.split("/").slice(0, -1), to.split("/").slice(0, -1)];
+    const depth = fromFolders.findIndex((name, position) => name !== toFolders[position]);
+    if (depth < 0 || depth >= toFolders.length) return [];
+    const [source, target] = [fromFolders, toFolders].map((names) => names.slice(0, depth + 1).join("/"));
+    return { way: `${source} ${target}`, back: `${target} ${source}`, text: `${from} imports ${to}` };
+  });
+  const ways = new Set(crossings.map(({ way }) => way));
+  return crossings.filter(({ back }) => ways.has(back)).map(({ text }) => text);
 }
 
-test("a folder has at most 20 source files", () => {
-  expect(largeFolders(sourceFiles(productFolders).map(({ path }) => path))).toEqual([]);
+test("no two folders import each other", () => {
+  const imports = sourceFiles(productFolders).flatMap((file) =>
+    file.imports.filter((name) => name.startsWith(".")).map((name): Import => [file.path, resolveImport(file, name)]),
+  );
+  expect(mutualImports(imports)).toEqual([]);
 });
 
-test("the check detects a folder with 21 source files, and does not count those in its subfolders", () => {
-  const paths = Array.from({ length: 20 }, (_none, number) => `core/${number}.ts`);
-  expect(largeFolders([...paths, "core/raft/20.ts"])).toEqual([]);
-  expect(largeFolders([...paths, "core/20.ts"])).toEqual(["core: 21 files"]);
+test("the check detects two folders that import each other, but accepts a folder and its subfolder", () => {
+  const accepted: Import[] = [
+    ["sim/a/1.ts", "sim/b/c/2.ts"],
+    ["sim/a/1.ts", "sim/3.ts"],
+    ["sim/3.ts", "sim/a/4.ts"],
+  ];
+  expect(mutualImports(accepted)).toEqual([]);
+  expect(mutualImports([...accepted, ["sim/b/5.ts", "sim/a/4.ts"]])).toHaveLength(2);
 });
