@@ -9,7 +9,7 @@ import { reached } from "../coverage/reached.ts";
 import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../ids.ts";
 import type { Random } from "../ports.ts";
 import { ClusterConfiguration } from "./cluster-configuration.ts";
-import type { Leadership } from "./leader/leadership.ts";
+import type { Leadership } from "./leadership.ts";
 import { RaftLog } from "./log.ts";
 import type {
   AppliedConfiguration,

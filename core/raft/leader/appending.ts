@@ -5,10 +5,10 @@
 
 import { reached } from "../../coverage/reached.ts";
 import { indexOf } from "../../ids.ts";
+import type { Leadership } from "../leadership.ts";
 import { entryBytes } from "../log.ts";
 import type { EntryKind, ForwardedProposal } from "../message.ts";
 import type { RaftState } from "../state.ts";
-import type { Leadership } from "./leadership.ts";
 
 /**
  * Appends all commands, or drops them all: while proposals are held (see {@link Leadership.holdsProposals}), and when too

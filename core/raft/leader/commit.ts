@@ -5,9 +5,9 @@
 
 import { reached } from "../../coverage/reached.ts";
 import { indexOf, type LogIndex } from "../../ids.ts";
+import type { Leadership } from "../leadership.ts";
 import { entryBytes } from "../log.ts";
 import type { RaftState } from "../state.ts";
-import type { Leadership } from "./leadership.ts";
 import { beginReadRound } from "./proof.ts";
 
 /** More of the leader's own log is durable. */

@@ -6,6 +6,7 @@
 import { assert } from "../../assert.ts";
 import { emptyBytes } from "../../bytes/bytes.ts";
 import { reached } from "../../coverage/reached.ts";
+import { Leadership } from "../leadership.ts";
 import type { RaftMessage } from "../message.ts";
 import type { RaftState } from "../state.ts";
 import {
@@ -17,7 +18,6 @@ import {
   proposeForOthers,
 } from "./appending.ts";
 import { bytesBetween, leaderPersisted } from "./commit.ts";
-import { Leadership } from "./leadership.ts";
 import { addRead, maybeProven, releaseReads } from "./proof.ts";
 import { beginCounting, handleAccepted, handleHeartbeatReply, handleRejected } from "./replies.ts";
 import { tickTransfer } from "./transfer.ts";

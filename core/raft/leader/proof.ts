@@ -4,10 +4,10 @@
  */
 
 import { reached } from "../../coverage/reached.ts";
+import type { Leadership } from "../leadership.ts";
 import type { ProvenRead, WaitingRead } from "../readindex.ts";
 import type { RaftState } from "../state.ts";
 import { proposeDeferred } from "./appending.ts";
-import type { Leadership } from "./leadership.ts";
 
 /** Adds a read that waits for proof of leadership. A sole voter and a leader with a read lease answer it at once. */
 export function addRead(state: RaftState, leadership: Leadership, read: WaitingRead): void {

@@ -6,11 +6,11 @@
 import { assert } from "../../assert.ts";
 import { reached } from "../../coverage/reached.ts";
 import { indexOf, type LogIndex, noIndex } from "../../ids.ts";
+import type { Leadership } from "../leadership.ts";
 import type { AppendAccepted, AppendRejected, HeartbeatReply } from "../message.ts";
 import { promiseMsOf } from "../read-lease.ts";
 import type { RaftState } from "../state.ts";
 import { maybeCommit } from "./commit.ts";
-import type { Leadership } from "./leadership.ts";
 import type { Progress } from "./progress.ts";
 import { maybeProven, releaseReads } from "./proof.ts";
 import { maybeSendTimeoutNow } from "./transfer.ts";

@@ -7,11 +7,11 @@
 import { unreachable } from "../../assert.ts";
 import { reached } from "../../coverage/reached.ts";
 import { indexOf, noTerm } from "../../ids.ts";
+import type { Leadership } from "../leadership.ts";
 import { entryBytes } from "../log.ts";
 import type { Entry, KnownMatch } from "../message.ts";
 import { queryAsSoleVoter } from "../recovery/divergence.ts";
 import type { RaftState } from "../state.ts";
-import type { Leadership } from "./leadership.ts";
 import type { Progress } from "./progress.ts";
 
 /** Sends what is due. Nothing leaves before the leader's term is durable: candidate.ts explains this for sole voters. */

@@ -5,9 +5,9 @@
 
 import { reached } from "../../coverage/reached.ts";
 import type { MemberId } from "../../ids.ts";
+import type { Leadership } from "../leadership.ts";
 import type { RaftState, RemovalTransfer } from "../state.ts";
 import { proposeDeferred } from "./appending.ts";
-import type { Leadership } from "./leadership.ts";
 import type { Progress } from "./progress.ts";
 import { flushLeader } from "./sending.ts";
 

@@ -5,7 +5,7 @@
 import type { MemberConfig } from "../../config.ts";
 import { type LogIndex, type MemberId, noIndex, noTerm, type Term } from "../../ids.ts";
 import type { ClusterConfiguration } from "../cluster-configuration.ts";
-import type { Leadership } from "../leader/leadership.ts";
+import type { Leadership } from "../leadership.ts";
 import type { LogEnd, RaftLog } from "../log.ts";
 import type { AppliedConfiguration, Configuration, ImmediateMessage, RaftMessage, Registration } from "../message.ts";
 

@@ -3,15 +3,15 @@
  * current transfer. It is created when an election is won and dropped as a whole when leadership ends, so nothing stale
  * remains.
  */
-import type { MemberConfig } from "../../config.ts";
-import { indexOf, type LogIndex, type MemberId } from "../../ids.ts";
-import { membersOf } from "../cluster-configuration.ts";
-import { DuplicateFilter } from "../duplicate-filter.ts";
-import type { Configuration } from "../message.ts";
-import { reachedByQuorum } from "../quorum.ts";
-import { ReadLease } from "../read-lease.ts";
-import { LeaderReads } from "../readindex.ts";
-import { Progress } from "./progress.ts";
+import type { MemberConfig } from "../config.ts";
+import { indexOf, type LogIndex, type MemberId } from "../ids.ts";
+import { membersOf } from "./cluster-configuration.ts";
+import { DuplicateFilter } from "./duplicate-filter.ts";
+import { Progress } from "./leader/progress.ts";
+import type { Configuration } from "./message.ts";
+import { reachedByQuorum } from "./quorum.ts";
+import { ReadLease } from "./read-lease.ts";
+import { LeaderReads } from "./readindex.ts";
 
 export interface LeadershipOptions {
   readonly id: MemberId;
