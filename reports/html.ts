@@ -44,22 +44,6 @@ export const escapeXml = (text: string): string =>
     .replace(/[&<>"']/g, (character) => htmlNames[character] ?? character)
     .replace(/[\t\n\r]/g, (character) => `&#${character.charCodeAt(0)};`);
 
-/**
- * A key or value in quotes. Printable ASCII stays as it is, other bytes become \x1f.
- *
- * @param bytes text with one character for each byte
- * @param shownMax longer ones are cut, and their length is added
- */
-export function quoteBytes(bytes: string, shownMax = 64): string {
-  const shown = bytes.length > shownMax ? bytes.slice(0, shownMax) : bytes;
-  const escaped = shown.replace(/[^ -~]|["\\]/g, (character) =>
-    character === '"' || character === "\\"
-      ? `\\${character}`
-      : `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  );
-  return bytes.length > shownMax ? `"${escaped}…" (${bytes.length} bytes)` : `"${escaped}"`;
-}
-
 /** A duration with its unit: 12 ms, 3.25 s, 2 m 05 s. */
 export function durationText(durationMs: number): string {
   if (durationMs < 1_000) return `${Math.round(durationMs)} ms`;

@@ -6,10 +6,10 @@
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { CheckContext, defaultCheckOptions } from "../../scenarios/check/context.ts";
 import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
+import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { durationText, quoteBytes } from "../html.ts";
-import { operationText, returnText, watchText } from "./describe.ts";
+import { durationText } from "../html.ts";
 import { type OperationPair, pairOperations } from "./timeline.ts";
 
 /** A call that takes longer has waited for a fault. */

@@ -10,8 +10,7 @@ import type {
   WatchOpenEvent,
   WatchReplyEvent,
 } from "../../scenarios/history/history.ts";
-import { quoteBytes } from "../html.ts";
-import { operationText, returnText, watchText } from "./describe.ts";
+import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */

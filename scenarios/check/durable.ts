@@ -3,7 +3,7 @@
  * check also detects a lost write; this one names it.
  */
 import type { HistoryKeyValue, OperationAnswer } from "../history/history.ts";
-import { opText } from "../history/operation-text.ts";
+import { kvText, opText } from "../history/operation-text.ts";
 import {
   answerWrote,
   type CompactHistory,
@@ -14,7 +14,6 @@ import {
   type Step,
 } from "../history/operations.ts";
 import { type CheckContext, resultOf } from "./context.ts";
-import { kvText } from "./order/key-values.ts";
 import type { CheckResult, Violation } from "./verdict.ts";
 
 /**

@@ -9,8 +9,9 @@
  * Source: etcd v3 API, Watch; etcd's API guarantees page.
  */
 import type { HistoryEvent, HistoryKeyValue, HistoryWatchEvent } from "../history/history.ts";
+import { kvText } from "../history/operation-text.ts";
 import { type CompactHistory, never, type Watch, type WatchReplyAt } from "../history/operations.ts";
-import { kvText, sameKv } from "./order/key-values.ts";
+import { sameKv } from "./order/key-values.ts";
 import { isInside, type LogChange, type LogEntry, type RevisionLog } from "./revision-log.ts";
 import { firstOfEachRule, type Violation } from "./verdict.ts";
 

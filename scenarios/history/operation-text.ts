@@ -1,48 +1,201 @@
 /*
- * Describes operations, for verdicts and reports.
+ * Requests, answers and watches of a history as one line of text each, for verdicts, timelines and pages. No program
+ * parses these lines.
  */
-import { unreachable } from "../../core/index.ts";
 import { authText } from "./auth-text.ts";
-import type { Op, Step } from "./operations.ts";
+import type {
+  CompareOperation,
+  HistoryKeyValue,
+  Operation,
+  OperationAnswer,
+  ReturnEvent,
+  WatchOpenEvent,
+} from "./history.ts";
+import { type Op, unreported } from "./operations.ts";
 
-/** Describes one operation in a few words. */
+const requestShownMax = 120;
+
+/** Names a call in a verdict, with the beginning of its request. Undefined stands for the expiry of a lease. */
 export function opText(op: Op | undefined): string {
   if (op === undefined) return "the server";
-  return `call ${op.id} (${stepText(op.step)})`;
+  const request = operationText(op.step.source);
+  return `call ${op.id} (${request.length > requestShownMax ? `${request.slice(0, requestShownMax)}…` : request})`;
 }
 
-function stepText(step: Step): string {
-  const source = step.source;
-  switch (source.op) {
+/**
+ * A key or value in quotes. Printable ASCII stays as it is, other bytes become \x1f.
+ *
+ * @param bytes text with one character for each byte
+ * @param shownMax longer ones are cut, and their length is added
+ */
+export function quoteBytes(bytes: string, shownMax = 64): string {
+  const shown = bytes.length > shownMax ? bytes.slice(0, shownMax) : bytes;
+  const escaped = shown.replace(/[^ -~]|["\\]/g, (character) =>
+    character === '"' || character === "\\"
+      ? `\\${character}`
+      : `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`,
+  );
+  return bytes.length > shownMax ? `"${escaped}…" (${bytes.length} bytes)` : `"${escaped}"`;
+}
+
+/** `"a"`, `["a", "b")`, `keys ≥ "a"`, `all keys`. */
+function rangeText(range: { readonly key: string; readonly rangeEnd?: string }): string {
+  if (range.rangeEnd === undefined) return quoteBytes(range.key);
+  if (range.rangeEnd === "\0") return range.key === "\0" ? "all keys" : `keys ≥ ${quoteBytes(range.key)}`;
+  return `[${quoteBytes(range.key)}, ${quoteBytes(range.rangeEnd)})`;
+}
+
+/** The request of a client. */
+export function operationText(operation: Operation): string {
+  switch (operation.op) {
     case "range":
-      return `range ${keyText(source)}${source.revision === undefined ? "" : ` at ${source.revision}`}`;
+      return [
+        operation.countOnly ? "count" : "get",
+        rangeText(operation),
+        operation.revision === undefined ? "" : `at revision ${operation.revision}`,
+        operation.serializable ? "serializable" : "",
+        operation.keysOnly ? "keys only" : "",
+        operation.limit ? `limit ${operation.limit}` : "",
+        operation.sortTarget ? `by ${operation.sortTarget} ${operation.sortOrder ?? ""}` : "",
+      ]
+        .filter((word) => word !== "")
+        .join(" ");
     case "put":
-      return `put ${JSON.stringify(source.key)} ${JSON.stringify(source.value)}`;
+      return [
+        `put ${quoteBytes(operation.key)}`,
+        operation.ignoreValue ? " keeping its value" : ` = ${quoteBytes(operation.value)}`,
+        operation.ignoreLease ? " keeping its lease" : "",
+        operation.lease ? ` lease ${operation.lease}` : "",
+      ].join("");
     case "deleteRange":
-      return `delete ${keyText(source)}`;
-    case "txn":
-      return `txn of ${source.compares.length} compares`;
+      return `delete ${rangeText(operation)}`;
+    case "txn": {
+      const list = (operations: readonly Operation[]) =>
+        operations.length === 0 ? "nothing" : operations.map(operationText).join("; ");
+      const when = operation.compares.map(compareText).join(" and ");
+      return `${when === "" ? "txn" : `if ${when} then`} ${list(operation.success)}${operation.failure.length > 0 ? ` else ${list(operation.failure)}` : ""}`;
+    }
     case "compact":
-      return `compact ${source.revision}`;
-    case "hashKv":
-      return `hashKv ${source.revision}`;
-    case "look":
-      return `query ${source.at}`;
-    case "auth":
-      return authText(source);
-    case "login":
-      return `login of ${source.user}`;
+      return `compact ${operation.revision}`;
     case "leaseGrant":
+      return `grant lease ${operation.lease}${operation.ttlSeconds === unreported ? "" : ` for ${operation.ttlSeconds} s`}`;
     case "leaseRevoke":
-    case "leaseTimeToLive":
+      return `revoke lease ${operation.lease}`;
     case "leaseKeepAlive":
-      return `${source.op} ${source.lease}`;
+      return `keep lease ${operation.lease} alive`;
+    case "leaseTimeToLive":
+      return `time to live of lease ${operation.lease}`;
+    case "hashKv":
+      return operation.revision > 0 ? `hash at revision ${operation.revision}` : "hash";
+    case "look":
+      return `look at ${operation.at}`;
+    case "auth":
+      return authText(operation);
+    case "login":
+      return `login of ${operation.user}`;
     default:
-      return unreachable(source);
+      return JSON.stringify(operation satisfies never);
   }
 }
 
-const keyText = (source: { readonly key: string; readonly rangeEnd?: string }): string =>
-  source.rangeEnd === undefined
-    ? JSON.stringify(source.key)
-    : `[${JSON.stringify(source.key)}, ${JSON.stringify(source.rangeEnd)})`;
+const compareWords = { equal: "=", greater: ">", less: "<", notEqual: "≠" } as const;
+
+function compareText(compare: CompareOperation): string {
+  const operand =
+    typeof compare.operand === "string" && compare.target === "value" ? quoteBytes(compare.operand) : compare.operand;
+  return `${compare.target}(${rangeText(compare)}) ${compareWords[compare.result]} ${operand}`;
+}
+
+/**
+ * Describes one key-value, without the numbers that its history does not record.
+ *
+ * @param other the key-value that it is compared with; the text then shows every difference between them
+ */
+export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue): string {
+  if (kv === undefined) return "absent";
+  const fields = kv.modRevision === unreported ? [] : [`mod ${kv.modRevision}`];
+  if (kv.version !== unreported) fields.push(`version ${kv.version}`);
+  if (other?.key === kv.key) {
+    const isRecorded = kv.createRevision !== unreported && other.createRevision !== unreported;
+    if (isRecorded && kv.createRevision !== other.createRevision) fields.push(`create ${kv.createRevision}`);
+    if (kv.lease !== other.lease && kv.lease !== "" && other.lease !== "") fields.push(`lease ${kv.lease}`);
+  }
+  const numbers = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
+  return `${quoteBytes(kv.key)} = ${valueBeside(kv.value, other?.value ?? kv.value)}${numbers}`;
+}
+
+/** Quotes a value. If its beginning is that of the other value, it adds the part in which they differ. */
+function valueBeside(value: string, other: string): string {
+  const text = quoteBytes(value);
+  if (value === other || text !== quoteBytes(other)) return text;
+  let same = 0;
+  while (value[same] === other[same]) same++;
+  return `${text} with ${quoteBytes(value.slice(same, same + 16))} at byte ${same}`;
+}
+
+const listShownMax = 6;
+function listText(texts: readonly string[]): string {
+  return texts.length <= listShownMax
+    ? texts.join(", ")
+    : `${texts.slice(0, listShownMax).join(", ")}, … ${texts.length - listShownMax} more`;
+}
+
+/** The body of an accepted answer. */
+export function answerText(answer: OperationAnswer): string {
+  switch (answer.op) {
+    case "range":
+      return answer.kvs.length === 0
+        ? answer.count === 0
+          ? "nothing"
+          : `count ${answer.count}`
+        : `${listText(answer.kvs.map((kv) => kvText(kv)))}${answer.more ? ` of ${answer.count}` : ""}`;
+    case "put":
+      return answer.prevKv === undefined ? "done" : `done, was ${kvText(answer.prevKv)}`;
+    case "deleteRange":
+      return `deleted ${answer.deleted}`;
+    case "txn":
+      return `${answer.succeeded ? "then" : "else"}: ${answer.responses.length === 0 ? "nothing" : listText(answer.responses.map(answerText))}`;
+    case "compact":
+    case "leaseRevoke":
+      return "done";
+    case "leaseGrant":
+      return `lease ${answer.lease}${answer.ttlSeconds === unreported ? "" : `, ${answer.ttlSeconds} s`}`;
+    case "leaseKeepAlive":
+      return answer.ttlSeconds === 0 ? "unknown or expired" : `${answer.ttlSeconds} s`;
+    case "leaseTimeToLive":
+      return answer.ttlSeconds === -1 ? "unknown" : `${answer.ttlSeconds} s of ${answer.grantedTtlSeconds} s`;
+    case "hashKv":
+      return `hash ${answer.hash} at revision ${answer.hashRevision}`;
+    case "look":
+      return "seen";
+    case "auth":
+      return "done";
+    case "login":
+      return "a token";
+    default:
+      return JSON.stringify(answer satisfies never);
+  }
+}
+
+/** The answer to a call. Undefined: the run ended before it arrived. */
+export function returnText(returned: ReturnEvent | undefined): string {
+  if (returned === undefined) return "no answer before the run ended";
+  if (returned.outcome === "ok") {
+    return `${answerText(returned.answer)}${returned.revision === unreported ? "" : ` · revision ${returned.revision}`}`;
+  }
+  return returned.outcome === "failed" ? `refused: ${returned.error}` : `unknown: ${returned.error}`;
+}
+
+/** The request that created a watch. */
+export function watchText(open: WatchOpenEvent): string {
+  return [
+    `watch ${rangeText(open)}`,
+    open.startRevision === undefined ? "from now" : `from revision ${open.startRevision}`,
+    open.prevKv ? "with previous values" : "",
+    open.noPut ? "no puts" : "",
+    open.noDelete ? "no deletes" : "",
+    open.resumes === undefined ? "" : `resuming watch ${open.resumes}`,
+  ]
+    .filter((word) => word !== "")
+    .join(", ");
+}

@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { RunDirectory, readRunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
-import { escapeXml, quoteBytes } from "../../reports/html.ts";
+import { escapeXml } from "../../reports/html.ts";
 import { junitOf } from "../../reports/page/junit.ts";
+import { quoteBytes } from "../../scenarios/history/operation-text.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 /** Throws unless elements are balanced, attributes quoted and texts escaped. */

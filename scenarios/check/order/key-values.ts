@@ -1,5 +1,5 @@
 /*
- * Compares, sorts and describes key-values of a history, as etcd does.
+ * Compares and sorts key-values of a history, as etcd does.
  */
 import { unreachable } from "../../../core/index.ts";
 import type { HistoryKeyValue, RangeOperation } from "../../history/history.ts";
@@ -85,21 +85,4 @@ export function compareBy(
     default:
       return unreachable(target);
   }
-}
-
-/**
- * Describes one key-value.
- *
- * @param other the key-value that it is compared with; create revision and lease are shown if they differ from it
- */
-export function kvText(kv: HistoryKeyValue | undefined, other?: HistoryKeyValue): string {
-  if (kv === undefined) return "absent";
-  const fields = kv.modRevision === unreported ? [] : [`mod ${kv.modRevision}`];
-  if (kv.version !== unreported) fields.push(`version ${kv.version}`);
-  if (other?.key === kv.key) {
-    if (!sameNumber(kv.createRevision, other.createRevision)) fields.push(`create ${kv.createRevision}`);
-    if (!sameLease(kv.lease, other.lease)) fields.push(`lease ${kv.lease}`);
-  }
-  const numbers = fields.length === 0 ? "" : ` (${fields.join(", ")})`;
-  return `${JSON.stringify(kv.key)} = ${JSON.stringify(kv.value)}${numbers}`;
 }

@@ -6,6 +6,7 @@
  */
 import { unreachable } from "../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer, RangeOperation } from "../../history/history.ts";
+import { kvText } from "../../history/operation-text.ts";
 import {
   type CompactHistory,
   type CompiledCompare,
@@ -14,7 +15,7 @@ import {
   contentAfter,
   type Step,
 } from "../../history/operations.ts";
-import { compareBy, compareHolds, kvText, sameOptional } from "./key-values.ts";
+import { compareBy, compareHolds, sameOptional } from "./key-values.ts";
 
 type TxnAnswer = OperationAnswer & { readonly op: "txn" };
 type RangeAnswer = OperationAnswer & { readonly op: "range" };
