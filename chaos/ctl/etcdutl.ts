@@ -27,8 +27,11 @@ import { timeMs } from "./etcdctl/global-flags.ts";
 import { tableText } from "./etcdctl/print.ts";
 import { CtlError, ctlExit } from "./failure.ts";
 import { addInspectVerbs } from "./inspect/verbs.ts";
+import { openSnapshot } from "./open-snapshot.ts";
+import { ProtoError } from "./proto-fields.ts";
 import { restore } from "./restore.ts";
-import { SnapshotError, SnapshotFile, type SnapshotStatus } from "./snapshot-file.ts";
+import { SnapshotError } from "./snapshot-file.ts";
+import { hashKvOf, type SnapshotStatus, statusOf } from "./snapshot-status.ts";
 import type { ConvertFlags } from "./stock/convert.ts";
 
 const exitError = 1;
@@ -113,6 +116,7 @@ async function guarded(body: () => void | Promise<void>, setExit: (code: number)
     const expected =
       error instanceof SnapshotError ||
       error instanceof BboltError ||
+      error instanceof ProtoError ||
       error instanceof BackendError ||
       (error instanceof Error && "syscall" in error);
     if (!expected && !(error instanceof InvariantViolation)) throw error;
@@ -123,9 +127,9 @@ async function guarded(body: () => void | Promise<void>, setExit: (code: number)
 }
 
 function printHash(path: string, revision: number, format: Format): void {
-  const file = new SnapshotFile(path);
+  const file = openSnapshot(path);
   try {
-    const { hash, hashRevision, compactRevision } = file.hashKv(revision);
+    const { hash, hashRevision, compactRevision } = hashKvOf(file.database, revision);
     const row = [String(hash), String(hashRevision), String(compactRevision)];
     const texts: { readonly [Name in Format]: () => string } = {
       simple: () => `${row.join(", ")}\n`,
@@ -161,10 +165,10 @@ function addStatus(snapshot: Command, format: () => Format, done: Done): void {
     .argument("<filename>")
     .action((path: string) =>
       done(() => {
-        const file = new SnapshotFile(path);
+        const file = openSnapshot(path);
         try {
           file.checkIntegrity();
-          process.stdout.write(statusText(file.status(), format()));
+          process.stdout.write(statusText(statusOf(file.database), format()));
         } finally {
           file.close();
         }
@@ -224,7 +228,7 @@ function addRestore(snapshot: Command, done: Done): void {
     .option("--initial-cluster <list>", "all members of the new cluster", "default=http://localhost:2380")
     .option("--initial-cluster-token <token>", "token of the new cluster", "etcd-cluster")
     .option("--initial-advertise-peer-urls <urls>", "peer URLs of this member", "http://localhost:2380")
-    .option("--skip-hash-check", "accept a file without a hash, for example a copy of a db file")
+    .option("--skip-hash-check", "accept a source without a hash: a data directory, or a copy of a db file")
     .option("--bump-revision <n>", "increase the revision by this number", wholeNumber({ min: 0, max: 2 ** 52 }), 0)
     .option("--mark-compacted", "mark all revisions up to the new one as compacted; requires --bump-revision")
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility; has no effect")
@@ -253,10 +257,10 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
   const walDirectory = walDirectoryOf(join(dataDirectory, "member"), read.flags.walHome);
   const fields = { path, "wal-dir": walDirectory, "data-dir": dataDirectory };
   log.info("restoring snapshot", fields);
-  const file = new SnapshotFile(path, "open");
+  const file = openSnapshot(path, "open");
   try {
     if (flags.skipHashCheck !== true) file.checkHash();
-    await restore(file, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump });
+    await restore(file.database, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump });
   } finally {
     file.close();
   }
@@ -277,6 +281,7 @@ function addConvert(program: Command, done: Done): void {
     .option("--wal-dir <directory>", "separate directory of its log")
     .option("--name <name>", "name of the member (default: the one that wrote the directory)")
     .option("--initial-cluster <list>", "all members of the converted cluster (default: etcd's voters)")
+    .option("--dry-run", "print the result, to compare the members, and leave the directory to etcd")
     .action((flags: ConvertFlags) =>
       done(async () => {
         const { convert } = await import("./stock/convert.ts");

@@ -41,6 +41,9 @@ export class ProtoFields {
   integer(number: number): bigint {
     return integerOfValue(this.all(number).at(-1) ?? 0n);
   }
+  integers(number: number): bigint[] {
+    return this.all(number).map(integerOfValue);
+  }
   count(number: number): number {
     return Number(this.integer(number));
   }

@@ -1,6 +1,6 @@
 /*
- * Creates a data directory of a Faultline member from a snapshot file of Faultline or etcd. It has the keys, leases,
- * users and alarms of the file, in a new cluster with new ids.
+ * Creates a data directory of a Faultline member from a snapshot or a backend of Faultline or etcd. It has the keys,
+ * leases, users and alarms of the source, in a new cluster with new ids.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -29,7 +29,7 @@ import { resolvedBootstrapProblem } from "../member/bootstrap/resolved-urls.ts";
 import { syncDirectory } from "../member/disk/sync.ts";
 import { LogDisk } from "../member/disk.ts";
 import type { MemberFlags } from "../member/flags/flags.ts";
-import { SnapshotError, type SnapshotFile } from "./snapshot-file.ts";
+import { type Buckets, SnapshotError } from "./snapshot-file.ts";
 
 export interface RestoreOptions {
   /** The flags with which the new member will start. */
@@ -45,10 +45,7 @@ export interface RestoreOptions {
  * @returns revision and hash of the content, as a phrase. It must be the same on all members
  * @throws SnapshotError when file or flags cannot be used, and errors of the file system
  */
-export async function restore(
-  file: SnapshotFile,
-  { flags, bumpRevisions, logged = [] }: RestoreOptions,
-): Promise<string> {
+export async function restore(source: Buckets, { flags, bumpRevisions, logged = [] }: RestoreOptions): Promise<string> {
   const problem = await resolvedBootstrapProblem(flags);
   const cluster = flags.initialCluster;
   if (problem !== undefined || "problem" in cluster) throw new SnapshotError(problem ?? "no initial cluster");
@@ -66,7 +63,7 @@ export async function restore(
     const { backend } = openBackend(join(memberDirectory, "snap"));
     let restoredFrom: string;
     try {
-      copyContent(file, backend);
+      copyContent(source, backend);
       const revision = restoreState({ backend, config: flags.config, logged, members, bumpRevisions });
       backend.commit();
       restoredFrom = `revision ${revision} with hash ${hashOfContent(backend).toString(16)}`;
@@ -108,11 +105,11 @@ const membershipBuckets: readonly Bucket[] = ["members", "membersRemoved"];
 const storageVersionKey = "storageVersion";
 
 /** Copies all buckets except the members and the position in their log. */
-function copyContent(file: SnapshotFile, backend: LmdbBackend): void {
+function copyContent(source: Buckets, backend: LmdbBackend): void {
   const install = backend.beginInstall();
   for (const { bucket, name } of etcdBuckets) {
     if (membershipBuckets.includes(bucket)) continue;
-    file.database.scan(name, (key, value) => {
+    source.scan(name, (key, value) => {
       const text = bucket === "meta" ? Buffer.from(key).toString() : "";
       if (text === storageVersionKey || logPlaceKeys.includes(text)) return true;
       // etcd's own restore writes an empty record when it skips revisions.

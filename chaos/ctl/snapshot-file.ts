@@ -4,7 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { type BackendReader, compareBytes, crc32c, hashOfStoredKeys, refusals, utf8Encode } from "../../core/index.ts";
+import { compareBytes, type Visit } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { BboltFile } from "../member/backend/bbolt/reader.ts";
 
@@ -14,22 +14,29 @@ const pieceBytes = 1024 * 1024;
 /** The length of a database is a multiple of this; the remainder is the hash. */
 const blockBytes = 512;
 
+export const missingHashText = "snapshot missing hash but --skip-hash-check=false";
+
 /** The file cannot be used. The message tells the user why. */
 export class SnapshotError extends Error {
   override readonly name = "SnapshotProblem";
 }
 
-export interface SnapshotStatus {
-  /** CRC-32C over the names, keys and values of all buckets. */
-  readonly hash: number;
-  readonly revision: number;
-  /** Number of keys that are not deleted. */
-  readonly totalKey: number;
-  /** Size of the database in bytes, without the hash. */
-  readonly totalSize: number;
-  /** Storage version; empty before 3.6. */
-  readonly version: string;
+/** The content of a backend, with etcd's names of the buckets. */
+export interface Buckets {
+  readonly buckets: readonly string[];
+  readonly sizeBytes: number;
+  scan(bucket: string, visit: Visit): void;
 }
+
+/** The first bytes of the formats in which backup tools store snapshots, each with the command that unpacks it. */
+const packings = [
+  { magic: "PK\x03\x04", what: "a zip archive", command: "unzip" },
+  { magic: "\x1f\x8b", what: "compressed with gzip", command: "gunzip" },
+  { magic: "\x28\xb5\x2f\xfd", what: "compressed with zstd", command: "unzstd" },
+  { magic: "\xfd7zXZ\0", what: "compressed with xz", command: "unxz" },
+  { magic: "BZh", what: "compressed with bzip2", command: "bunzip2" },
+  { magic: "ustar", at: 257, what: "a tar archive", command: "tar -xf" },
+];
 
 export class SnapshotFile {
   #database: BboltFile | undefined;
@@ -39,7 +46,7 @@ export class SnapshotFile {
 
   /**
    * @param verb the word with which etcdutl begins its error message
-   * @throws SnapshotError when the file cannot be opened
+   * @throws SnapshotError when the file cannot be opened, or is packed
    */
   constructor(path: string, verb: "open" | "stat" = "stat") {
     try {
@@ -49,6 +56,11 @@ export class SnapshotFile {
       throw new SnapshotError(`${verb} ${path}: ${/^[A-Z]+: (.*), open /.exec(text)?.[1] ?? text}`);
     }
     this.#sizeBytes = fstatSync(this.#handle).size;
+    const head = Buffer.from(this.#read(0, Math.min(this.#sizeBytes, blockBytes))).toString("latin1");
+    const packing = packings.find(({ magic, at }) => head.startsWith(magic, at));
+    if (packing === undefined) return;
+    this.close();
+    throw new SnapshotError(`${path} is ${packing.what}; unpack it with ${packing.command}, and give the result`);
   }
 
   /** @throws BboltError when the file is not a bbolt database */
@@ -62,7 +74,7 @@ export class SnapshotFile {
 
   /** @throws SnapshotError when the hash is missing or wrong */
   checkHash(): void {
-    if (!this.#hasHash) throw new SnapshotError("snapshot missing hash but --skip-hash-check=false");
+    if (!this.#hasHash) throw new SnapshotError(missingHashText);
     const end = this.#sizeBytes - hashBytes;
     const expected = this.#read(end, hashBytes);
     const hash = createHash("sha256");
@@ -80,55 +92,6 @@ export class SnapshotFile {
     throw new SnapshotError(
       `snapshot file integrity check failed. ${problems.length} errors found.\n${problems.join("\n")}`,
     );
-  }
-
-  status(): SnapshotStatus {
-    let hash = 0;
-    let revision = 0;
-    let version = "";
-    const live = new Set<string>();
-    for (const bucket of this.database.buckets) {
-      hash = crc32c(utf8Encode(bucket), hash);
-      this.database.scan(bucket, (key, value) => {
-        hash = crc32c(value, crc32c(key, hash));
-        if (bucket === "key") {
-          revision = revisionOf(key);
-          const name = keyOf(value);
-          if (key.length === 18) live.delete(name);
-          else live.add(name);
-        } else if (bucket === "meta" && Buffer.from(key).toString() === "storageVersion") {
-          version = Buffer.from(value).toString();
-        }
-        return true;
-      });
-    }
-    return { hash, revision, totalKey: live.size, totalSize: this.database.sizeBytes, version };
-  }
-
-  /**
-   * Returns the hash of all key revisions up to the given one; 0: all. @throws SnapshotError for a revision that the
-   * file lacks
-   */
-  hashKv(revision: number): { readonly hash: number; readonly hashRevision: number; readonly compactRevision: number } {
-    const { database } = this;
-    const scan: BackendReader["scan"] = (bucket, { from, to }, visit) => {
-      if (!database.buckets.includes(bucket)) return;
-      database.scan(bucket, (key, value) => {
-        if (compareBytes(key, from) < 0 || value.length === 0) return true;
-        return (to === undefined || compareBytes(key, to) < 0) && visit(key, value);
-      });
-    };
-    const get: BackendReader["get"] = (bucket, key) => {
-      let found: Uint8Array | undefined;
-      scan(bucket, { from: key, to: undefined }, (other, value) => {
-        if (compareBytes(other, key) === 0) found = value;
-        return false;
-      });
-      return found;
-    };
-    const hashed = hashOfStoredKeys({ get, scan, scanLent: scan }, revision);
-    if (!hashed.ok) throw new SnapshotError(refusals[hashed.refusal].text);
-    return hashed;
   }
 
   close(): void {
@@ -160,21 +123,4 @@ export class SnapshotFile {
     }
     return bytes;
   }
-}
-
-/** Main revision of a stored key. */
-const revisionOf = (key: Uint8Array): number =>
-  key.length < 8 ? 0 : Number(new DataView(key.buffer, key.byteOffset, key.length).getBigUint64(0));
-
-/** Returns the key of a stored key-value message, whose first field it is, as Latin-1 text. */
-function keyOf(value: Uint8Array): string {
-  if (value[0] !== 0x0a) return "";
-  let length = 0;
-  let at = 1;
-  for (let shift = 0; shift < 35; shift += 7) {
-    const byte = value[at++] ?? 0;
-    length += (byte & 127) * 2 ** shift;
-    if (byte < 128) break;
-  }
-  return Buffer.from(value.buffer, value.byteOffset + at, Math.min(length, value.length - at)).toString("latin1");
 }

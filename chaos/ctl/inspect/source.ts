@@ -2,29 +2,31 @@
  * Opens the backend of a data directory or snapshot file for reading, whether Faultline or etcd wrote it.
  */
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { InvariantViolation, openAppliedView, type Visit } from "../../../core/index.ts";
+import { join, resolve } from "node:path";
+import { InvariantViolation, openAppliedView } from "../../../core/index.ts";
 import { BboltError } from "../../member/backend/bbolt/reader.ts";
 import { etcdBuckets } from "../../member/backend/etcd-backend.ts";
 import { openAt } from "../../member/backend/lmdb-environment.ts";
 import { LmdbBackend } from "../../member/backend.ts";
-import { SnapshotError, SnapshotFile } from "../snapshot-file.ts";
+import { hasIdentity } from "../../member/bootstrap/identity.ts";
+import { type Buckets, SnapshotError, SnapshotFile } from "../snapshot-file.ts";
 
 export type Location =
   | { readonly kind: "snapshot"; readonly backend: string }
   | { readonly kind: "faultline" | "etcd"; readonly backend: string; readonly memberDirectory: string };
 
-export interface Source {
-  /** With etcd's names. */
-  readonly buckets: readonly string[];
-  readonly sizeBytes: number;
-  scan(bucket: string, visit: Visit): void;
+export interface Source extends Buckets {
   close(): void;
 }
 
-/** @param path a snapshot file, a data directory, or its directory `member`. @throws SnapshotError */
+/**
+ * @param path a snapshot file, a data directory, its directory `member`, or the backend of Faultline in that
+ * @throws SnapshotError
+ */
 export function locate(path: string): Location {
   const remedy = "give a snapshot file or the --data-dir of a member";
+  const owner = ownerOfBackend(path);
+  if (owner !== undefined) return locate(owner);
   if (!existsSync(path)) throw new SnapshotError(`${path} does not exist; ${remedy}`);
   if (!statSync(path).isDirectory()) return { kind: "snapshot", backend: path };
   const memberDirectory = readdirSync(path).includes("member") ? join(path, "member") : path;
@@ -34,6 +36,15 @@ export function locate(path: string): Location {
   if (newest > 0) return { kind: "faultline", backend: join(snap, `db-${newest}`), memberDirectory };
   if (names.includes("db")) return { kind: "etcd", backend: join(snap, "db"), memberDirectory };
   throw new SnapshotError(`${path} has no backend in member/snap; ${remedy}`);
+}
+
+/**
+ * Returns the directory `member` if the path stands for the backend of Faultline in it. etcd's guides name that backend
+ * `member/snap/db`, which does not exist here.
+ */
+export function ownerOfBackend(path: string): string | undefined {
+  const owner = /^(.*)\/snap\/db(?:-\d+(?:\/data\.mdb)?)?$/.exec(resolve(path))?.[1];
+  return owner !== undefined && hasIdentity(owner) ? owner : undefined;
 }
 
 /** Runs `read` on the backend at that path. @throws SnapshotError, BackendError */
@@ -52,7 +63,7 @@ export function withSource<Result>(path: string, read: (source: Source) => Resul
 }
 
 /** LMDB keeps the view stable even while a member writes. */
-function openLmdb(directory: string): Source {
+export function openLmdb(directory: string): Source {
   const path = join(directory, "data.mdb");
   if (statSync(path).size === 0) throw new SnapshotError(`${path} is empty; use another copy or member`);
   const backend = new LmdbBackend(directory, 0, openAt(directory, false, { readOnly: true }));

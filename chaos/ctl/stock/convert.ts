@@ -4,6 +4,9 @@
  *
  * Each member of a cluster is converted by itself. Only members with equal content accept each other (restore.ts). A
  * quorum of them has every acknowledged write, because each such write is in the log of one of them.
+ *
+ * The revision does not tell which member is ahead. A leader that was cut off appends requests that are never committed,
+ * and can end with the highest revision although it lacks acknowledged writes. Only term and index order the logs.
  */
 import {
   existsSync,
@@ -16,7 +19,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { hasIdentity } from "../../member/bootstrap/identity.ts";
 import { tryLockFile } from "../../member/bootstrap/lock.ts";
 import { originalName, stagingName, stockBackendOf } from "../../member/bootstrap/stock-directory.ts";
@@ -31,7 +34,14 @@ export interface ConvertFlags {
   readonly walDir?: string;
   readonly name?: string;
   readonly initialCluster?: string;
+  readonly dryRun?: boolean;
 }
+
+const advice = [
+  "All members must print the same revision, hash and members. If they differ, start etcd on its files again, wait until it is healthy, stop it, and convert again.",
+  "If etcd cannot run, compare a majority of the voters. Take the one whose last log entry has the highest term, and within that term the highest index. Convert a copy of its files on each machine, with --name.",
+  "Never choose by revision: a leader that was cut off can have the highest one and still lack acknowledged writes.",
+];
 
 /**
  * Never changes a file of etcd. It can be repeated after an interruption.
@@ -41,6 +51,9 @@ export interface ConvertFlags {
  */
 export async function convert(flags: ConvertFlags): Promise<string> {
   const source = sourceOf(flags);
+  if (flags.dryRun === true && basename(source) === originalName) {
+    throw new SnapshotError(`the conversion of ${flags.dataDir} was interrupted; complete it without --dry-run`);
+  }
   const lock = await tryLockFile(stockBackendOf(source));
   if (lock === undefined) throw new SnapshotError(`a running etcd uses ${flags.dataDir}; stop it first`);
   const file = new SnapshotFile(stockBackendOf(source));
@@ -50,13 +63,17 @@ export async function convert(flags: ConvertFlags): Promise<string> {
     const cluster = flags.initialCluster ?? state.initialCluster;
     const member = memberFlagsOf(flags, state, cluster);
     rmSync(join(member.dataDirectory, "member"), { recursive: true, force: true });
-    const content = await restore(file, { flags: member, bumpRevisions: undefined, logged: state.logged });
-    putInPlace(flags, source);
+    const content = await restore(file.database, { flags: member, bumpRevisions: undefined, logged: state.logged });
+    if (flags.dryRun === true) rmSync(member.dataDirectory, { recursive: true });
+    else putInPlace(flags, source);
+    const files = flags.dryRun === true ? join(flags.dataDir, "member") : join(flags.dataDir, originalName);
     return [
-      `Converted member ${member.name}: ${content}`,
+      `${flags.dryRun === true ? "Would convert" : "Converted"} member ${member.name}: ${content}`,
+      `Last log entry: term ${state.last.term}, index ${state.last.index}`,
       `Members: ${cluster}`,
-      "All members must print the same revision and hash. If one differs, convert a copy of the newest directory there, with --name.",
-      `Learners and keys of API v2 are not converted. etcd's files are in ${join(flags.dataDir, originalName)}.\n`,
+      ...(flags.initialCluster === undefined ? state.remarks : []),
+      ...advice,
+      `Learners and keys of API v2 are not converted. etcd's files are in ${files}.\n`,
     ].join("\n");
   } finally {
     file.close();
@@ -79,6 +96,11 @@ function sourceOf({ dataDir, walDir }: ConvertFlags): string {
 
 function memberFlagsOf(flags: ConvertFlags, state: StockState, cluster: string): MemberFlags {
   const name = flags.name ?? state.name;
+  if (cluster === "") {
+    throw new SnapshotError(
+      `${flags.dataDir} does not say who the voters are: its last .snap file is missing, or no voter has started; give --name and --initial-cluster`,
+    );
+  }
   const urls = cluster
     .split(",")
     .flatMap((entry) => (entry.startsWith(`${name}=`) ? [entry.slice(name.length + 1)] : []));

@@ -8,9 +8,12 @@ import { crc32c } from "../../../core/index.ts";
 import { ProtoFields } from "../proto-fields.ts";
 import { SnapshotError } from "../snapshot-file.ts";
 
-export interface StockEntry {
+export interface LogPosition {
   readonly index: number;
   readonly term: number;
+}
+
+export interface StockEntry extends LogPosition {
   /** False: a change of members. */
   readonly isRequest: boolean;
   readonly data: Uint8Array;
@@ -18,8 +21,8 @@ export interface StockEntry {
 
 export interface StockLog {
   readonly memberId: bigint;
-  /** Index of the last Raft snapshot. Entries up to it may never have been committed. */
-  readonly snapshotIndex: number;
+  /** The last Raft snapshot. Entries up to it may never have been committed. */
+  readonly snapshot: LogPosition & { readonly configuration: ProtoFields };
   /** Without those that a later leader replaced. */
   readonly entries: readonly StockEntry[];
 }
@@ -36,20 +39,28 @@ export function readStockLog(directory: string, entries: StockEntry[] = []): Sto
     .filter((name) => name.endsWith(".wal"))
     .sort();
   if (names.length === 0) throw new SnapshotError(`${directory} contains no log; give the --wal-dir of this etcd`);
-  let [memberId, snapshotIndex] = [0n, 0];
+  let memberId = 0n;
+  let snapshot = { index: 0, term: 0, configuration: new ProtoFields(new Uint8Array()) };
   for (const name of names) {
     for (const record of recordsOf(join(directory, name), name === names.at(-1))) {
       const [type, fields] = [record.count(1), new ProtoFields(record.bytes(3))];
       if (type === recordTypes.metadata) memberId = fields.integer(1);
-      if (type === recordTypes.snapshot) snapshotIndex = Math.max(snapshotIndex, fields.count(1));
+      if (type === recordTypes.snapshot && fields.count(1) > snapshot.index) {
+        snapshot = { index: fields.count(1), term: fields.count(2), configuration: fields.message(3) };
+      }
       if (type !== recordTypes.entry) continue;
       const index = fields.count(3);
       while ((entries.at(-1)?.index ?? -1) >= index) entries.pop();
       entries.push({ index, term: fields.count(2), isRequest: fields.count(1) === 0, data: fields.bytes(4) });
     }
   }
-  return { memberId, snapshotIndex, entries };
+  // A snapshot from the leader also replaces the entries of earlier terms beyond its index.
+  const isReplaced = ({ index, term }: StockEntry): boolean => index > snapshot.index && term < snapshot.term;
+  return { memberId, snapshot, entries: entries.filter((entry) => !isReplaced(entry)) };
 }
+
+/** A term or an index in the name of one of etcd's files. */
+export const paddedHex = (number: number): string => number.toString(16).padStart(16, "0");
 
 function* recordsOf(path: string, isLast: boolean): Generator<ProtoFields> {
   const bytes = readFileSync(path);

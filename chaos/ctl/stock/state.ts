@@ -12,20 +12,15 @@ import { unaryCalls } from "../../../core/wire/calls.ts";
 import type { BboltFile } from "../../member/backend/bbolt/reader.ts";
 import { ProtoFields } from "../proto-fields.ts";
 import { SnapshotError } from "../snapshot-file.ts";
-import { readStockLog } from "./log.ts";
+import { type LogPosition, paddedHex, readStockLog } from "./log.ts";
+import { type StockMember, type StockVoters, votersOf } from "./voters.ts";
 
-export interface StockState {
+export interface StockState extends StockVoters {
   /** Name of the member that wrote the files. */
   readonly name: string;
-  /** The voters that have started, in the form of --initial-cluster. */
-  readonly initialCluster: string;
+  /** The end of the log. Of two logs, the one with the higher term is newer; in one term, the longer one. */
+  readonly last: LogPosition;
   readonly logged: readonly LoggedRequest[];
-}
-
-interface StockMember {
-  readonly name?: string;
-  readonly peerURLs?: readonly string[];
-  readonly isLearner?: boolean;
 }
 
 /**
@@ -39,14 +34,16 @@ export function readStockState(
 ): StockState {
   if (!existsSync(directories.wal))
     throw new SnapshotError(`${directories.wal} does not exist; give the --wal-dir of this etcd`);
-  const { memberId, snapshotIndex, entries } = readStockLog(directories.wal);
+  const log = readStockLog(directories.wal);
+  const { memberId, snapshot, entries } = log;
   const appliedIndex = Number(contentOf(database, "meta").get("consistent_index")?.readBigUInt64BE() ?? 0);
-  const received = join(directories.member, "snap", `${snapshotIndex.toString(16).padStart(16, "0")}.snap.db`);
+  const directory = join(directories.member, "snap");
+  const received = join(directory, `${paddedHex(snapshot.index)}.snap.db`);
   // etcd commits its backend before it records a snapshot of its own, but after it records one from the leader.
-  const from = Math.max(appliedIndex, snapshotIndex) + 1;
+  const from = Math.max(appliedIndex, snapshot.index) + 1;
   const tail = entries.filter(({ index }) => index >= from);
   if (
-    (snapshotIndex > appliedIndex && existsSync(received)) ||
+    (snapshot.index > appliedIndex && existsSync(received)) ||
     tail.some(({ index }, position) => index !== from + position)
   ) {
     throw new SnapshotError(
@@ -54,14 +51,15 @@ export function readStockState(
     );
   }
   const members = new Map(
-    [...contentOf(database, "members")].map(([id, json]): [string, StockMember] => [id, JSON.parse(json.toString())]),
-  );
-  const urls = [...members.values()].flatMap(({ name = "", peerURLs = [], isLearner }) =>
-    name === "" || isLearner === true ? [] : peerURLs.map((url) => `${name}=${url}`),
+    [...contentOf(database, "members")].map(([id, json]): [bigint, StockMember] => [
+      BigInt(`0x${id}`),
+      JSON.parse(json.toString()),
+    ]),
   );
   return {
-    name: members.get(memberId.toString(16))?.name ?? "",
-    initialCluster: urls.sort().join(","),
+    name: members.get(memberId)?.name ?? "",
+    ...votersOf(log, { members, appliedIndex, directory }),
+    last: entries.findLast(({ index }) => index > snapshot.index) ?? snapshot,
     logged: tail.flatMap(({ isRequest, data }) => (isRequest ? requestsOf(new ProtoFields(data)) : [])),
   };
 }

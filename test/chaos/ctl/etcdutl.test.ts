@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { tableText } from "../../../chaos/ctl/etcdctl/print.ts";
 import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
@@ -44,6 +45,18 @@ describe("etcdutl", () => {
     const { code, ...printed } = await printedBy(() => etcdutl(args));
     return { ...printed, status: code };
   };
+
+  test.each([
+    [gzipSync("a snapshot"), "is compressed with gzip; unpack it with gunzip"],
+    [Buffer.from("PK\x03\x04 and more"), "is a zip archive; unpack it with unzip"],
+  ])("every command says that a packed snapshot must be unpacked: %#", async (bytes, message) => {
+    const packed = join(directory, "packed");
+    writeFileSync(packed, bytes);
+    const restore = ["snapshot", "restore", "--data-dir", join(directory, "never")];
+    for (const words of [restore, [...restore, "--skip-hash-check"], ["snapshot", "status"], ["inspect", "keys"]]) {
+      expect(await run(...words, packed)).toMatchObject({ status: 1, stderr: expect.stringContaining(message) });
+    }
+  });
 
   test("a status has the number of current keys and the last revision, in all formats", async () => {
     const json = JSON.parse((await run("snapshot", "status", path, "-w", "json")).stdout);

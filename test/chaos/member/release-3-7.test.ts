@@ -8,6 +8,7 @@ import { EtcdClient } from "../../../chaos/client/client.ts";
 import { run } from "../../../chaos/ctl/etcdctl.ts";
 import { run as runEtcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { SnapshotFile } from "../../../chaos/ctl/snapshot-file.ts";
+import { statusOf } from "../../../chaos/ctl/snapshot-status.ts";
 import { listenAddresses } from "../../../chaos/member/flags/urls.ts";
 import { bytesOfText, leaseIdOf, type Request, textOfBytes } from "../../../core/index.ts";
 import {
@@ -143,7 +144,7 @@ test("a snapshot of a cluster with version 3.7 names only 3.6", async () => {
   const path = join(cluster.directory, "backup.db");
   await ctl("snapshot", "save", path);
   const file = new SnapshotFile(path);
-  const versions = [file.status().version];
+  const versions = [statusOf(file.database).version];
   file.database.scan("cluster", (_key, value) => versions.push(textOfBytes(value)) > 0);
   file.close();
   expect(versions).toEqual(["3.6.0", "3.6.0"]);

@@ -1,0 +1,93 @@
+/*
+ * `etcdutl convert` after the histories in which etcd's files mislead. FAULTLINE_ETCD selects the release.
+ */
+import { spawnSync } from "node:child_process";
+import { readdirSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { programNamed, stockEtcd } from "../../../chaos/cluster/programs.ts";
+import { run as etcdctl } from "../../../chaos/ctl/etcdctl.ts";
+import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
+import { type ClusterMember, type ClusterOptions, startCluster } from "../../../index.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { whyNoStockEtcd } from "../stock-etcd.ts";
+
+const ctl = ({ endpoint }: ClusterMember, line: string, timeout = "120s") =>
+  printedBy(() => etcdctl([`--endpoints=${endpoint}`, `--command-timeout=${timeout}`, ...line.split(" ")]));
+/** etcd refuses changes of its members for the first seconds, and writes during an election. */
+const succeed = (member: ClusterMember, line: string) =>
+  expect.poll(() => ctl(member, line), { interval: 200 }).toMatchObject({ code: 0 });
+
+async function started(options: ClusterOptions) {
+  const cluster = await startCluster({ target: "etcd", timeoutMs: 240_000, ...options });
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+const convert = ({ dataDir }: ClusterMember) =>
+  printedBy(() => etcdutl(["convert", "--dry-run", `--data-dir=${dataDir}`]));
+
+describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
+  test("ranks a leader that was cut off below the others, although its revision is higher", async () => {
+    const cluster = await started({ members: 3, electionTimeoutMs: 3_000 });
+    const old = await cluster.leader();
+    await succeed(old, "put before 1");
+    await old.isolate();
+    const put = (value: number) =>
+      fetch(`${old.endpoint}/v3/kv/put`, {
+        method: "POST",
+        body: JSON.stringify({ key: btoa("failed"), value: btoa(`${value}`) }),
+      }).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    const failed = Promise.all(Array.from({ length: 20 }, (_none, value) => put(value)));
+    const next = await cluster.leader();
+    await succeed(next, "put acknowledged 1");
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    expect(await failed).not.toContain(true);
+    const rank = async (member: ClusterMember) => {
+      const { stdout } = await convert(member);
+      expect(stdout).toContain("Never choose by revision");
+      expect(readdirSync(member.dataDir)).toEqual(["member"]);
+      const [, revision, term] = /revision (\d+) .*\nLast log entry: term (\d+), index \d+\n/.exec(stdout) ?? [];
+      return { revision: Number(revision), term: Number(term) };
+    };
+    const [behind, ahead] = [await rank(old), await rank(next)];
+    expect(behind.revision).toBeGreaterThan(ahead.revision);
+    expect(behind.term).toBeLessThan(ahead.term);
+  });
+
+  test.each([100_000, 2])("follows changes of the members, with a snapshot after %i entries", async (count) => {
+    const cluster = await started({
+      members: 3,
+      flags: [`--snapshot-count=${count}`, "--strict-reconfig-check=false"],
+    });
+    const [first, second] = [cluster.member("m1"), cluster.member("m2")];
+    await succeed(first, "member remove m3");
+    await succeed(first, "member add learner --learner --peer-urls=http://127.0.0.1:1");
+    await succeed(first, "member add absent --peer-urls=http://127.0.0.1:2");
+    await first.kill();
+    const { stdout } = await convert(first);
+    expect(stdout).toContain(`\nMembers: m1=${first.peerUrl},m2=${second.peerUrl}\n`);
+    expect(stdout).toMatch(/^Member \w+ .*is left out: it has no name/m);
+  });
+
+  test("leaves out the members of the cluster whose snapshot etcd restored", async () => {
+    const cluster = await started({ members: 3, linkFaults: false });
+    const member = cluster.member("m1");
+    const snapshot = join(cluster.directory, "snapshot.db");
+    await succeed(member, `snapshot save ${snapshot}`);
+    await Promise.all(cluster.members.map((each) => each.kill()));
+    rmSync(member.dataDir, { recursive: true });
+    const tools = ["etcdutl", "etcdctl"].map((name) => join(dirname(stockEtcd().binary), name));
+    const tool = tools.find((path) => spawnSync(path, ["version"]).status === 0) ?? programNamed("etcdctl") ?? "";
+    const identity = [`--initial-cluster=m1=${member.peerUrl}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
+    const flags = ["--name=m1", "--initial-cluster-token=new", `--data-dir=${member.dataDir}`, ...identity];
+    expect(spawnSync(tool, ["snapshot", "restore", snapshot, ...flags]).status).toBe(0);
+    await member.restart();
+    await succeed(member, "put restored 1");
+    await member.stop();
+    expect((await convert(member)).stdout).toContain(`\nMembers: m1=${member.peerUrl}\n`);
+  });
+});
