@@ -192,8 +192,17 @@ function isPutCovered(rights: UserRights, leases: LeaseKeys, request: PutRequest
   const key = textOfBytes(request.key);
   if (!rights.write.coversKey(key)) return false;
   if (request.prevKv && !rights.read.coversKey(key)) return false;
+  if (expiresDirectory(key, request.value) && !rights.write.covers({ from: key, to: `${key.slice(0, -1)}0` }))
+    return false;
   return request.lease === noLease || mayWriteLease(rights, leases, request.lease);
 }
+
+/**
+ * Whether the put gives a directory of API v2 a TTL. Such a directory is deleted with all keys below it. The rule applies
+ * on every member, because one without --enable-v2 can accept a put on which another member acts.
+ */
+const expiresDirectory = (key: string, value: Uint8Array): boolean =>
+  key.startsWith("/_v2/") && key.endsWith("/") && textOfBytes(value).includes('"expiresMs":');
 
 const isDeleteCovered = (rights: UserRights, request: DeleteRangeRequest): boolean =>
   rights.write.coversRange(request) && (!request.prevKv || rights.read.coversRange(request));

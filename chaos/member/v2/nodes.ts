@@ -87,7 +87,8 @@ function recordOf(text: string): NodeRecord | undefined {
     value: typeof fields.value === "string" ? fields.value : undefined,
     createdIndex: numberOf(fields.createdIndex),
     ttlSeconds: numberOf(fields.ttlSeconds),
-    expiresMs: numberOf(fields.expiresMs),
+    // Only this spelling needs the permission for a directory's content (core/auth/access.ts).
+    expiresMs: text.includes('"expiresMs":') ? numberOf(fields.expiresMs) : undefined,
   };
 }
 

@@ -133,6 +133,8 @@ async function planRemoval(view: TreeView, request: WriteRequest): Promise<Write
     throw new KeyError("notFile", path, view.revision);
   }
   checkConditions(view, request, previous);
+  // A v3 client can write a file with a TTL and a directory of the same name in one revision.
+  if (action === "expire" && previous.expiresMs === undefined) throw new KeyError("notFile", path, view.revision);
   const key = keyOfNode(previous);
   const isConditional = request.prevIndex !== undefined || request.prevValue !== undefined;
   const compares = [isConditional ? modifiedAt(key, previous.modifiedIndex) : exists(key)];
@@ -147,7 +149,7 @@ async function planRemoval(view: TreeView, request: WriteRequest): Promise<Write
   const operations =
     action === "delete"
       ? [removal]
-      : [put(key, encodeRecord({ action })), removal].map((operation) => nested({ success: [operation] }));
+      : [put(key, encodeRecord({ action })), removal].map((operation) => nested(operation));
   return { compares, operations, node: { action, path, dir } };
 }
 
@@ -164,13 +166,6 @@ function recordOf({ action, value, refresh, ttlSeconds }: WriteRequest, previous
   return { action, silent: refresh || undefined, value: refresh ? previous?.value : value, ttlSeconds, expiresMs };
 }
 
-/**
- * A directory with a TTL takes its content with it, so its writer must be allowed to delete that content. The core
- * checks the permissions of all branches, also of this one, which never runs.
- */
-export const expiryPermission = ({ node }: WritePlan): readonly TxnOperation[] =>
-  node.dir && node.expiresMs !== undefined ? [nested({ failure: [remove(treeOf(node.path))] })] : [];
-
 /** Revision 0: the key does not exist. */
 function modifiedAt(key: Uint8Array, revision: number): Compare {
   return { key, rangeEnd: undefined, result: "equal", operand: { target: "mod", number: revision } };
@@ -184,6 +179,9 @@ function put(key: Uint8Array, value: Uint8Array): TxnOperation {
 
 const remove = (range: KeyRange): TxnOperation => ({ type: "deleteRange", ...range, prevKv: false });
 
-function nested(branches: Partial<Pick<TxnRequest, "success" | "failure">>): TxnRequest {
-  return { type: "txn", compares: [], success: [], failure: [], ...branches };
-}
+const nested = (operation: TxnOperation): TxnRequest => ({
+  type: "txn",
+  compares: [],
+  success: [operation],
+  failure: [],
+});

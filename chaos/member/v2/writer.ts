@@ -10,7 +10,7 @@ import { KeyError } from "./errors.ts";
 import type { WriteRequest } from "./key-request.ts";
 import { type Change, directoryKey, fileKey, isRemoval, nodeOf, removalOf } from "./nodes.ts";
 import { TreeView } from "./tree-view.ts";
-import { expiryPermission, planWrite, type WritePlan } from "./write-plan.ts";
+import { planWrite, type WritePlan } from "./write-plan.ts";
 
 export class Writer {
   readonly #timeoutMs: number;
@@ -62,7 +62,7 @@ async function commit(client: OwnClient, plan: WritePlan): Promise<Change | unde
     type: "txn",
     compares,
     success: [...readPrevious, ...operations],
-    failure: expiryPermission(plan),
+    failure: [],
   });
   if (!answer.succeeded) return undefined;
   const [previous] = answer.responses.flatMap((each) => (each.answer.type === "range" ? each.answer.keyValues : []));

@@ -171,6 +171,26 @@ describe("with authentication", () => {
     expect(await page("?prefix=/_v2/team/app/", "app:p:w")).toContain("<code>/_v2/team/app/a</code>");
   });
 
+  test("a v3 client needs permission for a whole directory to give it a TTL", async () => {
+    const { token } = JSON.parse(await callV3(url, "auth/authenticate", { name: "app", password: "p:w" }));
+    const record = '{"action":"set","ttlSeconds":1,"expiresMs":1}';
+    const putOf = (key: string, value: string) => ({ request_put: { key: btoa(`/_v2/${key}`), value: btoa(value) } });
+    const write = async (...success: readonly object[]) => {
+      const request = { method: "POST", headers: { authorization: token }, body: JSON.stringify({ success }) };
+      return (await fetch(`${url}/v3/kv/txn`, request)).status;
+    };
+    await ask(url, "PUT /keys/large/kept value=1", "root:p:w");
+    expect(await write(putOf("large/", record))).toBe(403);
+    // Neither another spelling nor an expired file of the same name takes the directory along.
+    const escaped = record.replace("expires", "\\u0065xpires");
+    expect(await write(putOf("large/", escaped), putOf("large", record))).toBe(200);
+    for (const name of ["first", "second"]) {
+      expect(await write(putOf(`team/app/${name}/`, record))).toBe(200);
+      await expect.poll(async () => (await ask(url, `GET /keys/team/app/${name}`, "root:p:w")).status).toBe(404);
+    }
+    expect((await ask(url, "GET /keys/large/kept", "root:p:w")).status).toBe(200);
+  });
+
   test("a changed password ends a remembered login", async () => {
     const { token } = JSON.parse(await callV3(url, "auth/authenticate", { name: "root", password: "p:w" }));
     await callV3(url, "auth/user/changepw", { name: "app", password: "new" }, token);
