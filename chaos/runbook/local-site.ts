@@ -9,7 +9,7 @@ import { assert, type Random, unreachable } from "../../core/index.ts";
 import { shellWord } from "../../core/text.ts";
 import { keysFrom } from "../../scenarios/generate/workload/source.ts";
 import type { Launch, LocalAction } from "../../scenarios/runbooks/runbook.ts";
-import { type Machine, machinesOf, type Site } from "../../scenarios/runbooks/site.ts";
+import { type Machine, machinesOf, type Site, standardSize } from "../../scenarios/runbooks/site.ts";
 import { linksBetween, type MemberEndpoints } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import { type ProcessEnd, Supervisor } from "../cluster/supervisor.ts";
@@ -49,10 +49,11 @@ export class LocalSite {
   async open(): Promise<Site> {
     const { target, tls } = this.#options;
     const endpoints = await this.#links.open(names);
-    const machines = machinesOf((position) => this.#createMachine(names[position], endpoints[position]));
+    const machines = machinesOf(standardSize, (position) => this.#createMachine(names[position], endpoints[position]));
     const user = String(process.getuid?.() ?? 0);
     return {
       machines,
+      size: standardSize,
       program: target.kind,
       service: target.kind,
       user,

@@ -6,7 +6,14 @@ import { isIP } from "node:net";
 import { UsageError } from "../../reports/exit-code.ts";
 import { pageOf } from "../../scenarios/runbooks/page.ts";
 import type { Runbook } from "../../scenarios/runbooks/runbook.ts";
-import { isIpAddress, type MemberAddress, type OperatorChoices, operatorSite } from "../../scenarios/runbooks/site.ts";
+import {
+  isIpAddress,
+  type MemberAddress,
+  type OperatorChoices,
+  operatorSite,
+  sizeMax,
+  standardSize,
+} from "../../scenarios/runbooks/site.ts";
 
 export interface PageFlags {
   readonly members?: string;
@@ -24,22 +31,28 @@ export function pageFor(runbook: Runbook, flags: PageFlags, cluster: Pick<Operat
   if (service !== undefined && !/^\w[\w.-]*$/.test(service)) {
     throw new UsageError(`--service "${flags.service}": give a name of letters, digits and . _ -`);
   }
-  const members = flags.members === undefined ? [] : membersOf(flags.members, runbook);
-  return pageOf(runbook, operatorSite({ ...cluster, members, dataDir, service }));
+  const given = flags.members === undefined ? { members: [] } : clusterOf(flags.members, runbook);
+  return pageOf(runbook, operatorSite({ ...cluster, ...given, dataDir, service }));
 }
 
-function membersOf(list: string, { name, roles }: Runbook): MemberAddress[] {
+/** The number of machines in the list determines the size of the cluster. */
+function clusterOf(list: string, runbook: Runbook): Pick<OperatorChoices, "members" | "size"> {
+  const { name, sizeMin = 1 } = runbook;
   const members = list.split(",").map((entry) => memberOf(entry.trim()));
-  if (members.length !== roles.length) {
+  const sizes = Array.from({ length: sizeMax - sizeMin + 1 }, (_none, more) => sizeMin + more);
+  const size = sizes.find((each) => runbook.roles(each).length === members.length);
+  if (size === undefined) {
+    const example = runbook.roles(standardSize);
     throw new UsageError(
-      `--members names ${members.length}, but ${name} needs ${roles.length}, in this order: ${roles.join(", ")}`,
+      `--members names ${members.length}, but ${name} is for clusters of ${sizeMin} to ${sizeMax} members; one of ${standardSize} needs ${example.length}, in this order: ${example.join(", ")}`,
     );
   }
+  const roles = runbook.roles(size);
   // A new member may have the name and the host of one that it replaces.
   for (const absent of [/^new /, /^(dead|lost|old) /]) {
     checkDistinct(members.filter((_, position) => !absent.test(roles[position] ?? "")));
   }
-  return members;
+  return { members, size };
 }
 
 function checkDistinct(members: readonly MemberAddress[]): void {

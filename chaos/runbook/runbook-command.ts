@@ -13,6 +13,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { runbookNamed, runbooks } from "../../scenarios/runbooks/index.ts";
 import type { Runbook } from "../../scenarios/runbooks/runbook.ts";
 import type { Program } from "../../scenarios/runbooks/site.ts";
+import { standardSize } from "../../scenarios/runbooks/site.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import { Interruption } from "../cluster/interruption.ts";
@@ -123,7 +124,7 @@ function list({ print, json }: RunbookFlags): number {
   const lines =
     json === true
       ? runbooks.map(({ name, purpose, roles, ownMembersWhy }) =>
-          JSON.stringify({ name, purpose, roles, ownMembersWhy }),
+          JSON.stringify({ name, purpose, roles: roles(standardSize), ownMembersWhy }),
         )
       : tableLines(
           runbooks.map(({ name, purpose, ownMembersWhy }) => [

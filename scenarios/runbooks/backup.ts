@@ -26,14 +26,14 @@ import {
   withFlags,
   writeFile,
 } from "./service-steps.ts";
-import { etcdctl, firstThree, type Machine, type Site, threeMembers, toolOf } from "./site.ts";
+import { etcdctl, type Machine, membersOf, type Site, sparesOf, toolOf, withRole } from "./site.ts";
 
 export const backupDataDirectory: Runbook = {
   name: "backup-data-directory",
   purpose: "Back up the data directories of a stopped cluster, and restore them",
-  roles: threeMembers,
+  roles: withRole,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const archiveOf = ({ backupDir, name }: Machine): string => `${backupDir}/${name}.tar.gz`;
     return [
       ...runningCluster(site, members),
@@ -64,10 +64,10 @@ export const backupDataDirectory: Runbook = {
 
 export const restoreSnapshot: Runbook = {
   name: "restore-snapshot",
-  purpose: "Save a snapshot and restore it into three new members",
-  roles: ["old member", "old member", "old member", "new member", "new member", "new member"],
+  purpose: "Save a snapshot and restore it into new members",
+  roles: (size) => [...withRole(size, "old member"), ...withRole(size, "new member")],
   steps: (site) => {
-    const [old, fresh] = [firstThree(site), site.machines.slice(3)];
+    const [old, fresh] = [membersOf(site), sparesOf(site)];
     return [
       ...runningCluster(site, old),
       ...saveSnapshot(site, "in-snapshot"),
@@ -84,10 +84,10 @@ export const restoreSnapshot: Runbook = {
 export const migrate: Runbook = {
   name: "migrate",
   purpose: "Move a cluster from stock etcd to Faultline, and back",
-  roles: threeMembers,
+  roles: withRole,
   program: "etcd",
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const dropInOf = ({ unitFile }: Machine): string => `${unitFile}.d/faultline.conf`;
     return [
       ...runningCluster(site, members),
@@ -98,10 +98,16 @@ export const migrate: Runbook = {
       write(site, members, "from-etcd"),
       ...compare(site, members),
       ...members.map((on) => stop(site, on)),
+      ...members.map((on) => ({
+        title: `Try the conversion on ${on.name}`,
+        note: "All members must print the same revision and hash. If they differ, start etcd again and repeat the steps from the comparison on. Never choose a member by its revision: a leader that was cut off can have the highest one and lack acknowledged writes.",
+        on,
+        command: `faultline-etcdutl convert --dry-run --data-dir=${on.dataDir}`,
+        answer: [`Would convert member ${on.name}: revision … with hash …`, "Last log entry: term …, index …"],
+      })),
       ...members.flatMap((on) => [
         {
           title: `Convert the data directory of ${on.name}`,
-          note: "All members must print the same revision and hash.",
           on,
           command: `faultline-etcdutl convert --data-dir=${on.dataDir}`,
           answer: [`Converted member ${on.name}: revision … with hash …`],

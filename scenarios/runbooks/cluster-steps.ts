@@ -7,7 +7,7 @@ import { rehearsal, type Step } from "./runbook.ts";
 import { install, type Settings, settingsOf } from "./service-steps.ts";
 import { clientUrl, etcdctl, type Machine, peerUrl, type Site } from "./site.ts";
 
-const namesOf = (members: readonly Machine[]): string => members.map(({ name }) => name).join(", ");
+export const namesOf = (members: readonly Machine[]): string => members.map(({ name }) => name).join(", ");
 
 export const startApplications: Step = { title: "Start your applications", local: { type: "startLoad" } };
 export const stopApplications: Step = { title: "Stop your applications", local: { type: "stopLoad" } };

@@ -6,30 +6,33 @@ import {
   curl,
   healthy,
   makeLeader,
+  namesOf,
   read,
   runningCluster,
   startApplications,
   stopApplications,
   write,
 } from "./cluster-steps.ts";
-import { join } from "./membership.ts";
+import { joinAll } from "./membership.ts";
 import { type Runbook, rehearsal } from "./runbook.ts";
 import { configure, crash, moveDataAside, start, stop } from "./service-steps.ts";
-import { firstThree } from "./site.ts";
+import { membersOf, sparesOf, withRole } from "./site.ts";
 
 export const lostQuorum: Runbook = {
   name: "lost-quorum",
   purpose: "Rebuild a cluster from one survivor after the permanent loss of its quorum",
-  roles: ["survivor", "lost member", "lost member", "new member", "new member"],
+  roles: (size) => ["survivor", ...withRole(size - 1, "lost member"), ...withRole(size - 1, "new member")],
+  sizeMin: 2,
   steps: (site) => {
-    const [on, second, third, fourth, fifth] = site.machines;
+    const [on] = site.machines;
+    const [lost, added] = [membersOf(site).slice(1), sparesOf(site).slice(0, -1)];
     return [
-      ...runningCluster(site, firstThree(site)),
+      ...runningCluster(site, membersOf(site)),
       // The checks allow no lost write, so the survivor must have all of them.
-      ...rehearsal(stopApplications, write(site, [on], "survives"), crash(second), crash(third)),
+      ...rehearsal(stopApplications, write(site, [on], "survives"), ...lost.map(crash)),
       {
         title: `Check that ${on.name} has no leader`,
-        note: `Continue only if ${second.name} and ${third.name} can never run again. Writes that ${on.name} did not receive are lost.`,
+        note: `Continue only if ${namesOf(lost)} can never run again. Writes that ${on.name} did not receive are lost. Of several survivors, keep the one whose last entry in \`faultline-etcdutl inspect log\` has the highest term, then the highest index, and stop the others for good.`,
         command: `${curl(site, on, "/metrics")} | grep ^etcd_server_has_leader`,
         answer: ["etcd_server_has_leader 0"],
         repeats: true,
@@ -48,9 +51,7 @@ export const lostQuorum: Runbook = {
         note: "Do not skip this step: the next start would remove all other members again.",
       },
       ...rehearsal(read(site, on, "survives"), startApplications),
-      ...join(site, [on], fourth),
-      ...join(site, [on, fourth], fifth),
-      ...compare(site, [on, fourth, fifth]),
+      ...joinAll(site, [on], added),
     ];
   },
 };
@@ -58,10 +59,11 @@ export const lostQuorum: Runbook = {
 export const oldMachineImage: Runbook = {
   name: "old-machine-image",
   purpose: "Bring back a member whose machine was reset to an old image",
-  roles: ["member with the old image", "member", "member"],
+  roles: (size) => ["member with the old image", ...withRole(size - 1)],
+  sizeMin: 3,
   ownMembersWhy: "etcd does not recover a member that lost acknowledged entries; follow replace-member instead",
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const [on, second, third] = site.machines;
     const image = `${on.backupDir}/image`;
     return [
@@ -78,8 +80,8 @@ export const oldMachineImage: Runbook = {
         moveDataAside(on),
         { title: "Reset its disk to the image", on, command: `mv ${image} ${on.dataDir}` },
       ),
-      { ...healthy(site, [second, third]), note: `${on.name} needs both other members for its recovery.` },
-      write(site, [second, third], "while-away"),
+      { ...healthy(site, members.slice(1)), note: `${on.name} needs the other members for its recovery.` },
+      write(site, members.slice(1), "while-away"),
       start(site, on),
       {
         title: `Check that ${on.name} has detected the old disk and recovered`,

@@ -4,16 +4,17 @@
 import { compare, healthy, makeLeader, probeKey, read, runningCluster, write } from "./cluster-steps.ts";
 import type { Runbook, Step } from "./runbook.ts";
 import { start, stop } from "./service-steps.ts";
-import { etcdctl, firstThree, type Machine } from "./site.ts";
+import { etcdctl, type Machine, membersOf, withRole } from "./site.ts";
 
-const roles = ["member that leads and fails", "member", "member"];
+const roles = (size: number) => ["member that leads and fails", ...withRole(size - 1)];
 
 export const stopLeader: Runbook = {
   name: "stop-leader",
   purpose: "Stop the leader's service, write elsewhere, and start it again",
   roles,
+  sizeMin: 3,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const [leader] = site.machines;
     return [
       ...runningCluster(site, members),
@@ -32,8 +33,9 @@ export const isolateLeader: Runbook = {
   name: "isolate-leader",
   purpose: "Cut the leader's network, write elsewhere, reconnect, and compare",
   roles,
+  sizeMin: 3,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const [leader] = site.machines;
     const others = members.slice(1);
     const get = `${etcdctl(site, [leader])} get ${probeKey}`;

@@ -13,6 +13,7 @@ import { standardChecks } from "../plan/checks.ts";
 import type { Plan } from "../plan/plan.ts";
 import { scenario } from "../plan/scenario.ts";
 import type { Runbook } from "./runbook.ts";
+import { standardSize } from "./site.ts";
 
 /** The load ends with the last step. This is an upper bound, without the times in which the load is stopped. */
 const loadMsMax = 15 * 60_000;
@@ -28,7 +29,7 @@ export function loadPlan(runbook: Runbook, options: { readonly seed: number; rea
     name: `runbook-${runbook.name}`,
     why: runbook.purpose,
     worlds: ["real"],
-    cluster: { voters: runbook.roles.length, swarm: false },
+    cluster: { voters: runbook.roles(standardSize).length, swarm: false },
     workload: mix({ clients: 3, operationsPerSecond: 30, keys: 5, watchers: 0, sources, swarm: false }),
     faults: [],
     healAllAtOnce: true,

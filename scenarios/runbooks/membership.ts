@@ -6,10 +6,10 @@ import { certifyMember } from "./certificate-steps.ts";
 import { compare, healthy, listVoters, runningCluster, saveId } from "./cluster-steps.ts";
 import { type Runbook, rehearsal, type Step } from "./runbook.ts";
 import { crash, install, settingsOf } from "./service-steps.ts";
-import { etcdctl, firstThree, type Machine, peerUrl, type Site, threeMembers } from "./site.ts";
+import { etcdctl, type Machine, membersOf, peerUrl, type Site, sparesOf, withRole } from "./site.ts";
 
 /** Adds a member on a machine without data, and promotes it. */
-export function join(site: Site, members: readonly Machine[], added: Machine): Step[] {
+function join(site: Site, members: readonly Machine[], added: Machine): Step[] {
   const all = [...members, added];
   return [
     ...certifyMember(site, added),
@@ -34,15 +34,22 @@ export function join(site: Site, members: readonly Machine[], added: Machine): S
   ];
 }
 
+/** Adds the members one after the other, then compares all. */
+export const joinAll = (site: Site, members: readonly Machine[], added: readonly Machine[]): Step[] => [
+  ...added.flatMap((each, position) => join(site, [...members, ...added.slice(0, position)], each)),
+  ...compare(site, [...members, ...added]),
+];
+
 export const replaceMember: Runbook = {
   name: "replace-member",
   purpose: "Replace a dead member by a new one",
-  roles: ["member", "member", "dead member", "new member"],
+  roles: (size) => [...withRole(size - 1), "dead member", "new member"],
+  sizeMin: 3,
   steps: (site) => {
-    const [first, second, dead, added] = site.machines;
-    const alive = [first, second];
+    const alive = membersOf(site).slice(0, -1);
+    const [dead = site.machines[0]] = membersOf(site).slice(-1);
     return [
-      ...runningCluster(site, firstThree(site)),
+      ...runningCluster(site, membersOf(site)),
       ...rehearsal(crash(dead)),
       healthy(site, alive),
       saveId(site, alive, dead),
@@ -53,8 +60,7 @@ export const replaceMember: Runbook = {
         answer: ["Member … removed from cluster …"],
         repeats: true,
       },
-      ...join(site, alive, added),
-      ...compare(site, [...alive, added]),
+      ...joinAll(site, alive, sparesOf(site).slice(0, 1)),
     ];
   },
 };
@@ -62,24 +68,20 @@ export const replaceMember: Runbook = {
 export const addLearner: Runbook = {
   name: "add-learner",
   purpose: "Add a learner, and promote it when it has caught up",
-  roles: [...threeMembers, "new member"],
+  roles: (size) => [...withRole(size), "new member"],
   steps: (site) => {
-    const [members, added] = [firstThree(site), site.machines[3]];
-    return [...runningCluster(site, members), ...join(site, members, added), ...compare(site, [...members, added])];
+    const members = membersOf(site);
+    return [...runningCluster(site, members), ...joinAll(site, members, sparesOf(site).slice(0, 1))];
   },
 };
 
 export const growCluster: Runbook = {
   name: "grow-cluster",
-  purpose: "Grow a cluster from one member to two, then to three",
-  roles: ["sole member", "new member", "new member"],
+  purpose: "Grow a cluster from one member, one new member at a time",
+  roles: (size) => ["sole member", ...withRole(size - 1, "new member")],
+  sizeMin: 2,
   steps: (site) => {
-    const [first, second, third] = site.machines;
-    return [
-      ...runningCluster(site, [first]),
-      ...join(site, [first], second),
-      ...join(site, [first, second], third),
-      ...compare(site, firstThree(site)),
-    ];
+    const [first] = site.machines;
+    return [...runningCluster(site, [first]), ...joinAll(site, [first], membersOf(site).slice(1))];
   },
 };

@@ -1,21 +1,21 @@
 /*
- * Four ways to start a new cluster of three with the same settings.
+ * Four ways to start a new cluster with the same settings.
  */
 import { certifyCluster } from "./certificate-steps.ts";
 import { curl, healthy, listVoters, read, startApplications, write } from "./cluster-steps.ts";
 import type { Runbook, Step } from "./runbook.ts";
 import { flagsOf, install, type Settings, settingsOf, tlsSettings, withFlags, writeFile } from "./service-steps.ts";
-import { firstThree, type Machine, type Site, threeMembers, toolOf } from "./site.ts";
+import { type Machine, membersOf, type Site, toolOf, withRole } from "./site.ts";
 
 type StartMember = (site: Site, on: Machine, members: readonly Machine[]) => readonly Step[];
 
 const newCluster = (name: string, source: string, startMember: StartMember): Runbook => ({
   name,
-  purpose: `Start a new cluster of three from ${source}`,
-  roles: threeMembers,
+  purpose: `Start a new cluster from ${source}`,
+  roles: withRole,
   steps: (site) => {
-    const members = firstThree(site);
-    const [first, , third] = site.machines;
+    const members = membersOf(site);
+    const [first] = site.machines;
     return [
       ...certifyCluster(site, members),
       ...members.flatMap((on) => startMember(site, on, members)),
@@ -29,7 +29,7 @@ const newCluster = (name: string, source: string, startMember: StartMember): Run
       },
       startApplications,
       write(site, [first], "hello"),
-      read(site, third, "hello"),
+      ...members.slice(-1).map((last) => read(site, last, "hello")),
     ];
   },
 });

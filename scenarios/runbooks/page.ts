@@ -6,11 +6,11 @@ import { clientUrl, peerUrl, type Site, workstationVariables } from "./site.ts";
 
 export function pageOf(runbook: Runbook, site: Site): string {
   const steps = runbook.steps(site).filter(({ isRehearsal }) => isRehearsal !== true);
+  const roles = runbook.roles(site.size);
   const rows = site.machines
-    .slice(0, runbook.roles.length)
+    .slice(0, roles.length)
     .map(
-      (each, position) =>
-        `| ${each.name} | ${runbook.roles[position]} | ${clientUrl(site, each)} | ${peerUrl(site, each)} |`,
+      (each, position) => `| ${each.name} | ${roles[position]} | ${clientUrl(site, each)} | ${peerUrl(site, each)} |`,
     );
   const paragraphs = [
     `# ${runbook.purpose}`,

@@ -4,11 +4,11 @@
 import { compare, curl, healthy, runningCluster, write } from "./cluster-steps.ts";
 import { type Runbook, rehearsal, type Step } from "./runbook.ts";
 import { configure, start, stop } from "./service-steps.ts";
-import { firstThree, type Machine, type Site, threeMembers } from "./site.ts";
+import { type Machine, membersOf, type Site, withRole } from "./site.ts";
 
-/** Restarts one member of three, and waits until the next one may follow. */
+/** Restarts one member, and waits until the next one may follow. */
 export function restart(site: Site, on: Machine): Step[] {
-  const members = firstThree(site);
+  const members = membersOf(site);
   const others = members.filter((member) => member !== on);
   return [
     stop(site, on),
@@ -19,7 +19,7 @@ export function restart(site: Site, on: Machine): Step[] {
 }
 
 function rolling(site: Site, stepsOf: (on: Machine) => readonly Step[]): Step[] {
-  const members = firstThree(site);
+  const members = membersOf(site);
   const note =
     "Clients need the endpoints of all members. The order does not matter: a leader transfers its leadership before it stops.";
   return [
@@ -33,7 +33,8 @@ function rolling(site: Site, stepsOf: (on: Machine) => readonly Step[]): Step[] 
 export const rollingRestart: Runbook = {
   name: "rolling-restart",
   purpose: "Restart all members without a failed request",
-  roles: threeMembers,
+  roles: withRole,
+  sizeMin: 3,
   failsNoRequest: true,
   steps: (site) => rolling(site, (on) => restart(site, on)),
 };
@@ -43,7 +44,8 @@ const quotaBytes = "4294967296";
 export const changeSettings: Runbook = {
   name: "change-settings",
   purpose: "Change a setting of all members without a failed request",
-  roles: threeMembers,
+  roles: withRole,
+  sizeMin: 3,
   failsNoRequest: true,
   steps: (site) =>
     rolling(site, (on) => [

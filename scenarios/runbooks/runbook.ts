@@ -10,8 +10,10 @@ export interface Runbook {
   readonly name: string;
   /** One line that begins with a verb. */
   readonly purpose: string;
-  /** The role of each machine that the steps use, in the order of the site's machines. */
-  readonly roles: readonly string[];
+  /** The role of each machine that the steps use for a cluster of that size, in the order of the site's machines. */
+  readonly roles: (size: number) => readonly string[];
+  /** The smallest cluster for which the steps work. Absent: one member. */
+  readonly sizeMin?: number;
   /** Whether the cluster must, or must not, use TLS at the start. Absent: both work. */
   readonly tls?: boolean;
   /** The program that the members run at the start. Absent: the user selects it. */

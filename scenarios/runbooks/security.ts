@@ -6,16 +6,16 @@ import { compare, healthy, listVoters, probeKey, read, runningCluster, saveId, w
 import { restart } from "./rolling.ts";
 import { type Runbook, rehearsal, type Step } from "./runbook.ts";
 import { configure, copyTo, tlsSettings } from "./service-steps.ts";
-import { etcdctl, firstThree, type Machine, peerUrl, threeMembers, urlOf } from "./site.ts";
+import { etcdctl, type Machine, membersOf, peerUrl, urlOf, withRole } from "./site.ts";
 
 export const renewCertificates: Runbook = {
   name: "renew-certificates",
   purpose: "Renew the certificates of all members without a restart",
-  roles: threeMembers,
+  roles: withRole,
   tls: true,
   failsNoRequest: true,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     return [
       ...runningCluster(site, members),
       ...members.flatMap(renew),
@@ -45,10 +45,11 @@ function renew(on: Machine): Step[] {
 export const enablePeerTls: Runbook = {
   name: "enable-peer-tls",
   purpose: "Encrypt the traffic between members without losing the quorum",
-  roles: threeMembers,
+  roles: withRole,
+  sizeMin: 3,
   tls: false,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const secure = { ...site, peerTls: true };
     return [
       ...runningCluster(site, members),
@@ -87,10 +88,10 @@ export const enablePeerTls: Runbook = {
 export const enableAuthentication: Runbook = {
   name: "enable-authentication",
   purpose: "Enable authentication while applications use the cluster",
-  roles: threeMembers,
+  roles: withRole,
   tls: true,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const [first] = site.machines;
     const ctl = etcdctl(site, [first]);
     const asApplication = `ETCDCTL_CERT=app.crt ETCDCTL_KEY=app.key ${ctl}`;

@@ -71,6 +71,9 @@ export const unitLines = (site: Site, on: Machine): readonly string[] => [
   "TimeoutStartSec=infinity",
   "Restart=on-failure",
   "RestartSec=5",
+  ...(site.program === "faultline"
+    ? ["# 74: the disk failed, and a restart alone does not help.", "RestartPreventExitStatus=74"]
+    : []),
   "LimitNOFILE=65536",
   "NoNewPrivileges=true",
   "ProtectSystem=full",

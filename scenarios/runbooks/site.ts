@@ -28,7 +28,9 @@ export interface Machine {
 
 export interface Site {
   /** A runbook uses as many of them as it has roles. */
-  readonly machines: readonly [Machine, Machine, Machine, Machine, Machine, Machine];
+  readonly machines: readonly [Machine, Machine, Machine, ...Machine[]];
+  /** Number of members of the cluster. */
+  readonly size: number;
   readonly program: Program;
   /** Name of the systemd service, and the user that runs it. */
   readonly service: string;
@@ -39,17 +41,24 @@ export interface Site {
   readonly keyPrefix: string;
 }
 
-export const machinesOf = (at: (position: number) => Machine): Site["machines"] => [
+/** The size of the cluster in a run, and on a page without --members. */
+export const standardSize = 3;
+export const sizeMax = 9;
+
+/** Returns enough machines for every runbook: at most, one replaces each member of its cluster. */
+export const machinesOf = (size: number, at: (position: number) => Machine): Site["machines"] => [
   at(0),
   at(1),
   at(2),
-  at(3),
-  at(4),
-  at(5),
+  ...Array.from({ length: Math.max(0, 2 * size - 3) }, (_none, more) => at(3 + more)),
 ];
 
-export const firstThree = (site: Site): readonly Machine[] => site.machines.slice(0, 3);
-export const threeMembers: readonly string[] = ["member", "member", "member"];
+/** The members of the cluster that a runbook is about. */
+export const membersOf = (site: Site): readonly Machine[] => site.machines.slice(0, site.size);
+/** The machines on which a runbook can start new members. */
+export const sparesOf = (site: Site): readonly Machine[] => site.machines.slice(site.size, 2 * site.size);
+export const withRole = (count: number, role = "member"): readonly string[] =>
+  Array.from({ length: count }, () => role);
 
 export const urlOf = (address: string, tls: boolean): string => `${tls ? "https" : "http"}://${address}`;
 export const clientUrl = (site: Site, { client }: Machine): string => urlOf(client, site.clientTls);
@@ -80,13 +89,15 @@ export interface OperatorChoices {
   readonly tls: boolean;
   /** Machines beyond these get addresses that are reserved for documentation (RFC 5737). */
   readonly members: readonly MemberAddress[];
+  readonly size?: number;
   readonly service?: string | undefined;
   readonly dataDir?: string | undefined;
 }
 
 /** Returns a site with one member on each machine. The default paths are those of Debian's etcd package. */
-export function operatorSite({ program, tls, members, service = program, dataDir }: OperatorChoices): Site {
-  const machines = machinesOf((position) => {
+export function operatorSite(choices: OperatorChoices): Site {
+  const { program, tls, members, size = standardSize, service = program, dataDir } = choices;
+  const machines = machinesOf(size, (position) => {
     const example = { name: `m${position + 1}`, host: `192.0.2.${position + 1}`, clientPort: 2379, peerPort: 2380 };
     const { name, host, clientPort, peerPort } = members[position] ?? example;
     // A member binds only IP addresses.
@@ -107,5 +118,5 @@ export function operatorSite({ program, tls, members, service = program, dataDir
       logCommand: `journalctl --boot --unit ${service}`,
     };
   });
-  return { machines, program, service, user: service, clientTls: tls, peerTls: tls, keyPrefix: "/app/" };
+  return { machines, size, program, service, user: service, clientTls: tls, peerTls: tls, keyPrefix: "/app/" };
 }

@@ -3,10 +3,10 @@
  */
 import { compare, healthy, runningCluster, saveRevision, write } from "./cluster-steps.ts";
 import { type Runbook, rehearsal, type Step } from "./runbook.ts";
-import { clientUrl, etcdctl, firstThree, type Site, threeMembers } from "./site.ts";
+import { clientUrl, etcdctl, membersOf, type Site, withRole } from "./site.ts";
 
 function freeSpace(site: Site): Step[] {
-  const members = firstThree(site);
+  const members = membersOf(site);
   return [
     saveRevision(site, members),
     {
@@ -27,9 +27,9 @@ function freeSpace(site: Site): Step[] {
 export const compactAndDefragment: Runbook = {
   name: "compact-and-defragment",
   purpose: "Compact the history and defragment each member under load",
-  roles: threeMembers,
+  roles: withRole,
   failsNoRequest: true,
-  steps: (site) => [...runningCluster(site, firstThree(site)), ...freeSpace(site), ...compare(site, firstThree(site))],
+  steps: (site) => [...runningCluster(site, membersOf(site)), ...freeSpace(site), ...compare(site, membersOf(site))],
 };
 
 const quotaBytes = 1_500_000;
@@ -38,9 +38,9 @@ const fillerBytes = 100_000;
 export const recoverNoSpace: Runbook = {
   name: "recover-nospace",
   purpose: "Make a cluster writable again after the alarm NOSPACE",
-  roles: threeMembers,
+  roles: withRole,
   steps: (site) => {
-    const members = firstThree(site);
+    const members = membersOf(site);
     const ctl = etcdctl(site, members);
     const alarm = ["memberID:… alarm:NOSPACE"];
     return [

@@ -23,13 +23,19 @@ test("the list and the manual name every runbook", async () => {
   expect(names.filter((name) => !manual.includes(`\`${name}\``))).toEqual([]);
 });
 
-test.each(runbooks)("the page of $name is valid bash with only the user's values", async ({ name, roles, tls }) => {
+const pages = runbooks.flatMap((each) => [each.sizeMin ?? 1, 5].map((size) => ({ ...each, size })));
+
+test.each(pages)("the page of $name for $size is valid bash with only the user's values", async (page) => {
+  const { name, tls } = page;
+  const roles = page.roles(page.size);
   const members = roles.map((_, number) => `db${number}=db${number}.example:4001:7001`).join(",");
   const flags = ["--members", members, "--data-dir=/srv/kv/", "--service=kv", ...(tls === false ? [] : ["--tls"])];
   const { code, stdout } = await runbook(name, "--print", ...flags);
   expect(code).toBe(0);
   expect(stdout).not.toMatch(/192\.0\.2|127\.0|\bm[1-6]\b|2379|2380|\/var\/lib|undefined|Crash|rm -r/);
   const input = [...stdout.matchAll(/^```bash\n([^`]*)```/gm)].map(([, lines]) => lines).join("");
+  const steps = stdout.slice(stdout.indexOf("## 1."));
+  for (const number of roles.keys()) expect(steps).toContain(`db${number}`);
   expect(input).toContain("db0.example:4001");
   expect(spawnSync("bash", ["-n"], { input, encoding: "utf8" })).toMatchObject({ status: 0, stderr: "" });
   for (const variable of ["ID", "REVISION"]) {
@@ -54,6 +60,7 @@ test.each([
   ["--print", "needs the name"],
   ["stop-leader --members a=h", "need --print"],
   ["replace-member --print --members a=h", "needs 4, in this order: member, member, dead member, new member"],
+  ["rolling-restart --print --members a=h,b=i", "is for clusters of 3 to 9 members"],
   ["stop-leader --print --members a=h,a=i,c=j", "the name a twice"],
   ["stop-leader --print --members a=$(id)", "is not NAME=HOST"],
   ["stop-leader --print --members a=10.0.0.256", "invalid IP address"],
