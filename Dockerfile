@@ -19,8 +19,9 @@ COPY --from=build /usr/local/bin/node /usr/local/bin/node
 COPY --from=build /opt/faultline /opt/faultline
 COPY --from=build /opt/lib /opt/lib
 COPY --from=build /opt/bin /opt/bin
+COPY chaos/member/container-entry.sh /opt/
 ENV PATH=/opt/bin:$PATH
-RUN install -d -m 700 -o 10001 -g 10001 /var/lib/faultline
+RUN chmod a+r /opt/container-entry.sh && install -d -m 700 -o 10001 -g 10001 /var/lib/faultline
 USER 10001:10001
 # Without --data-dir, the data is in <name>.etcd below this directory.
 WORKDIR /var/lib/faultline
@@ -28,4 +29,4 @@ VOLUME /var/lib/faultline
 EXPOSE 2379 2380
 # For another port, TLS or authentication, give the container the ETCDCTL_ variables.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD faultline-etcdctl endpoint health || exit 1
-CMD ["faultline-etcd", "--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://localhost:2379"]
+ENTRYPOINT ["/bin/sh", "/opt/container-entry.sh"]
