@@ -10,6 +10,7 @@ import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import { messageOf } from "../../core/text.ts";
+import { addressOfEndpoint } from "./endpoints.ts";
 import { pemText } from "./text-file.ts";
 
 export interface TransportFlags {
@@ -90,9 +91,8 @@ export class Transport {
         credentials: this.isSecure(endpoint) ? this.#secure : credentials.createInsecure(),
       };
     }
-    // A URL that was copied from a browser ends with a slash.
-    const target = endpoint.replace(/^https?:\/\//, "").replace(/\/$/, "");
-    if (!/^(\[[0-9a-fA-F:.%]+\]|[^\s:/]+):\d{1,5}$/.test(target)) {
+    const target = addressOfEndpoint(endpoint);
+    if (target === undefined) {
       throw new TransportError(
         `${this.#prefix}endpoints: "${endpoint}" is not an endpoint; use host:port, http://host:port, https://host:port, unix://path or unixs://path`,
       );
@@ -129,7 +129,7 @@ export class Transport {
   }
 
   isSecure(endpoint: string): boolean {
-    return /^(https|unixs):/.test(endpoint) || (!/^(http|unix):/.test(endpoint) && this.#isSecureByDefault);
+    return /^(https|unixs):/i.test(endpoint) || (!/^(http|unix):/i.test(endpoint) && this.#isSecureByDefault);
   }
 }
 

@@ -5,8 +5,8 @@ import { type Command, Option } from "commander";
 import { hexOf } from "../../../core/index.ts";
 import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
+import { endpointsOf } from "../../client/endpoints.ts";
 import { findMember } from "../../client/member-names.ts";
-import { listOf } from "../../member/flags/urls.ts";
 import type { MemberSetup, RunningMember } from "../../member/lifecycle.ts";
 import { StartError } from "../../member/start-error.ts";
 import { AdminClient, type CallError, within } from "../admin-client.ts";
@@ -51,7 +51,7 @@ export function run(argv: readonly string[], serve: Serve): Promise<number> {
       .action(async (urls: string, memberFlags: string[], flags: Flags) => {
         if (urls.startsWith("-")) throw new UsageError(`give the URL first: faultline etcd join URL ${urls} …`);
         const joined = (client: AdminClient) =>
-          serve(memberFlags, (setup) => join(setup, { client, endpoints: listOf(urls) }, flags));
+          serve(memberFlags, (setup) => join(setup, { client, endpoints: endpointsOf(urls) }, flags));
         setExit(await withClient(flags, joined));
       });
     withClientOptions(program.command("leave"))
@@ -62,7 +62,7 @@ export function run(argv: readonly string[], serve: Serve): Promise<number> {
         const [name, urls] = member?.includes(":") ? [undefined, member] : [member, flags.endpoints];
         const left = (client: AdminClient) =>
           within({ timeoutMs: flags.timeout * 1_000 }, (signal) =>
-            leave(name, { client, endpoints: listOf(urls), signal }),
+            leave(name, { client, endpoints: endpointsOf(urls), signal }),
           );
         setExit(await withClient(flags, left));
       });

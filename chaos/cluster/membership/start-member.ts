@@ -4,9 +4,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { hexOf } from "../../../core/index.ts";
+import { endpointsOf } from "../../client/endpoints.ts";
 import { tryLock } from "../../member/bootstrap/lock.ts";
 import type { MemberFlags } from "../../member/flags/flags.ts";
-import { listOf } from "../../member/flags/urls.ts";
 import { type MemberSetup, RunningMember } from "../../member/lifecycle.ts";
 import { type Log, type LogFields, openLog, silentLog } from "../../member/log/log.ts";
 import { StartError } from "../../member/start-error.ts";
@@ -52,7 +52,7 @@ export async function startMember(options: MemberOptions): Promise<EmbeddedMembe
   const { log, failure } = recordingLog(options.log ?? configuredLog(flags));
   for (const warning of warnings) log.warn(warning);
   const client = new AdminClient(options.credentials ?? {});
-  const endpoints = [options.join ?? []].flat().flatMap(listOf);
+  const endpoints = [options.join ?? []].flat().flatMap(endpointsOf);
   const files = new Supervisor();
   const release = (): Promise<void> => {
     client.close();

@@ -258,7 +258,7 @@ function statusRow({
 }): string[] {
   const id = message.header?.memberId ?? 0n;
   const [size, inUse] = [Number(message.dbSize), Number(message.dbSizeInUse)];
-  const unused = size === 0 ? 0 : Math.round((1 - inUse / size) * 100);
+  const unused = size === 0 ? 0 : 100 - Math.floor((inUse * 100) / size);
   return [
     endpoint,
     idText(id),
@@ -297,7 +297,6 @@ function statusFields({
     fieldLine("Leader", message.leader),
     fieldLine("IsLearner", message.isLearner),
     fieldLine("RaftIndex", message.raftIndex),
-    fieldLine("RaftTerm", message.raftTerm),
     fieldLine("RaftAppliedIndex", message.raftAppliedIndex),
     fieldLine("Errors", `[${message.errors.map(quoted).join(" ")}]`),
     fieldLine("Endpoint", quoted(endpoint)),

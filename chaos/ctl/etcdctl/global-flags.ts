@@ -3,9 +3,9 @@
  * user, output format and TLS.
  */
 import { type Command, Option } from "commander";
+import { endpointsOf } from "../../client/endpoints.ts";
 import { Transport, TransportError } from "../../client/transport.ts";
 import { durationMs } from "../../member/flags/durations.ts";
-import { listOf } from "../../member/flags/urls.ts";
 import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { switchOf } from "./arguments.ts";
 import { type Format, formats, type GlobalFlags } from "./session.ts";
@@ -82,7 +82,7 @@ export const variablesText = (program: Command): string =>
 function lists(): (text: string, before: readonly string[]) => string[] {
   let isFirst = true;
   return (text, before) => {
-    const added = listOf(text);
+    const added = endpointsOf(text);
     if (added.length === 0) throw badArguments(`--endpoints: "${text}" names no endpoint`);
     const kept = isFirst ? [] : before;
     isFirst = false;

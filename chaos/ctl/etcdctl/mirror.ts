@@ -15,6 +15,7 @@ import {
 import { type Event, Event_EventType as EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, rawText } from "../raw-text.ts";
+import { switchOf } from "./arguments.ts";
 import type { CommandContext } from "./command-context.ts";
 import { newTransport } from "./global-flags.ts";
 import { countFrom, rangeOf } from "./operands.ts";
@@ -29,6 +30,7 @@ interface MirrorFlags {
   readonly destCacert?: string;
   readonly destCert?: string;
   readonly destKey?: string;
+  readonly destInsecureTransport: string;
   readonly destUser?: string;
   readonly destPassword?: string;
 }
@@ -49,6 +51,7 @@ export function addMirrorVerb({ program, act }: CommandContext): void {
     .option("--dest-cacert <file>", "PEM file with the certificate authority of the destination")
     .option("--dest-cert <file>", "PEM file with the client certificate for the destination")
     .option("--dest-key <file>", "PEM file with the key of that certificate")
+    .option("--dest-insecure-transport <bool>", "use plain text for a destination without a scheme", "true")
     .option("--dest-user <user>", "user name at the destination, or name:password")
     .option("--dest-password <password>", "password of the user at the destination")
     .action((destination: string, flags: MirrorFlags) =>
@@ -57,6 +60,7 @@ export function addMirrorVerb({ program, act }: CommandContext): void {
           ...given("cacert", flags.destCacert),
           ...given("cert", flags.destCert),
           ...given("key", flags.destKey),
+          insecureTransport: String(switchOf("--dest-insecure-transport", flags.destInsecureTransport)),
         };
         const target = new Session(
           {

@@ -1,7 +1,7 @@
 /*
  * Compares V8's heap limit with the memory that the keys need. Every key is in the JavaScript heap, and V8 limits the
- * heap to 2 or 4 GB, however much memory the machine has. At the limit the process crashes, on all members at about the
- * same time because all hold the same keys.
+ * heap to at most 4 GB, and to far less in a small container. At the limit the process crashes, on all members at about
+ * the same time because all hold the same keys.
  */
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, type HeapInfo } from "node:v8";

@@ -2,7 +2,7 @@
  * All metrics of a member, with etcd's names. Most are read from the member for each scrape; durations are recorded
  * here. prom-client measures the process.
  */
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import type { MemberId } from "../../../core/index.ts";
 import { type Probe, probeChecks } from "../calls/health.ts";
@@ -287,5 +287,22 @@ function handleFamilies(): Family[] {
     plain("gauge", "process_virtual_memory_max_bytes", "Limit of virtual memory.", () => memory),
     plain("gauge", "os_fd_limit", "Limit of file descriptors.", () => limit),
     plain("gauge", "os_fd_used", "Open file descriptors.", () => readdirSync("/proc/self/fd").length),
+    ...networkFamilies(),
+  ];
+}
+
+const netstatPath = "/proc/self/net/netstat";
+
+/** As in Go's client, these count the traffic of the whole network namespace. */
+function networkFamilies(): Family[] {
+  if (!existsSync(netstatPath)) return [];
+  const counter = (name: string) => (): number => {
+    const lines = readFileSync(netstatPath, "utf8").match(/^IpExt:.*/gm) ?? [];
+    const [names = [], values = []] = lines.map((line) => line.split(" "));
+    return Number(values[names.indexOf(name)] ?? 0);
+  };
+  return [
+    plain("counter", "process_network_receive_bytes_total", "Bytes received over the network.", counter("InOctets")),
+    plain("counter", "process_network_transmit_bytes_total", "Bytes sent over the network.", counter("OutOctets")),
   ];
 }

@@ -8,6 +8,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { run } from "../../../chaos/ctl/etcdctl.ts";
+import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
@@ -33,15 +34,19 @@ test("metric labels are sorted by name, and a sole member has a sample of known 
     '{grpc_code="OK",grpc_method="RangeStream",grpc_service="etcdserverpb.KV",grpc_type="server_stream"} 0',
   );
   expect(metrics).toMatch(/^etcd_network_known_peers\b/m);
+  expect(metrics).toMatch(/^process_network_receive_bytes_total [1-9].*^process_network_transmit_bytes_total [1-9]/ms);
 });
 
-test.each(["@,", "@,,@", "http://@/"])("the endpoints %s work", async (form) => {
-  expect(await ctlAt(form.replaceAll("@", cluster.endpoints), "put k v")).toEqual({
-    code: 0,
-    stdout: "OK\n",
-    stderr: "",
-  });
-});
+test.each(["@,", "@,,@", "http://@/", '"http://@","@"', "HTTP://@/v3", "http://user:secret@@"])(
+  "the endpoints %s work",
+  async (form) => {
+    expect(await ctlAt(form.replaceAll(/@(?!@)/g, cluster.endpoints), "put k v")).toEqual({
+      code: 0,
+      stdout: "OK\n",
+      stderr: "",
+    });
+  },
+);
 
 test.each([
   ["json", /^\{"header":\{"cluster_id":\d+,.*\}\}\n$/],
@@ -58,6 +63,41 @@ test.each([
     "user delete u",
   ];
   for (const typed of commands) expect(await printed(`-w ${format} ${typed}`), typed).toMatch(header);
+});
+
+test("an endpoint without a host is on this machine", async () => {
+  expect((await ctlAt(cluster.endpoints.replace(/^[^:]*/, ""), "put k v")).stdout).toBe("OK\n");
+});
+
+test("a status names the term once, and rounds the unused share up", async () => {
+  expect((await printed("-w fields endpoint status")).match(/RaftTerm/g)).toHaveLength(1);
+  await expect
+    .poll(async () => {
+      const [{ Status: status }] = JSON.parse(await printed("-w json endpoint status"));
+      const unused = Math.ceil((100 * (status.dbSize - status.dbSizeInUse)) / status.dbSize);
+      return (await printed("endpoint status")).includes(`, ${unused}%, `);
+    })
+    .toBe(true);
+});
+
+test("make-mirror accepts --dest-insecure-transport", async () => {
+  const { stderr } = await ctlAt(cluster.endpoints, `make-mirror --dest-insecure-transport=maybe ${cluster.endpoints}`);
+  expect(stderr).toContain('invalid argument "maybe" for "--dest-insecure-transport"');
+});
+
+test("a snapshot is restored from a data directory, under each name of its backend", async () => {
+  await printed("put unsaved 1");
+  const utl = (typed: string) => printedBy(() => etcdutl(typed.split(" ")));
+  const data = join(cluster.directory, "m1");
+  await expect.poll(async () => (await utl(`inspect keys ${data}`)).stdout).toContain("unsaved");
+  for (const [number, path] of ["", "member/snap/db", "member/snap/db-1", "member/snap/db-1/data.mdb"].entries()) {
+    const [from, to] = [join(data, path), join(cluster.directory, `restored-${number}`)];
+    expect((await utl(`snapshot restore ${from} --data-dir ${to}`)).stderr).toContain("--skip-hash-check=false");
+    expect((await utl(`snapshot restore ${from} --data-dir ${to} --skip-hash-check`)).code).toBe(0);
+    expect((await utl(`inspect keys ${to}`)).stdout).toContain("unsaved");
+    expect((await utl(`hashkv ${from}`)).stdout).toBe((await utl(`hashkv ${to}`)).stdout);
+    expect((await utl(`snapshot status ${from}`)).code).toBe(0);
+  }
 });
 
 test("roles, leases and health can be printed as fields", async () => {
