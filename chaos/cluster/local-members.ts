@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { type Certificates, makeCertificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
 import { logExcerpt } from "./crash-reason.ts";
-import { whySendersAreUnknown } from "./link/connection-owner.ts";
+import { hasSocketTable, whySendersAreUnknown } from "./link/connection-owner.ts";
 import { freePorts } from "./link/free-ports.ts";
 import type { Link } from "./link/links.ts";
 import { type LinkState, linkName } from "./link/proxy.ts";
@@ -28,6 +28,7 @@ export class LocalMembers {
   certificates: Certificates | undefined;
   readonly #settings: ClusterSettings;
   readonly #linkStates = new Map<string, LinkState>();
+  readonly #dialFlags = new Map<string, string>();
   #proxies: ProxyThread | undefined;
 
   constructor(settings: ClusterSettings) {
@@ -39,7 +40,7 @@ export class LocalMembers {
     const { members, tls, linkFaults } = this.#settings;
     if (linkFaults && members.length > 1) this.#proxies = new ProxyThread();
     if (tls) this.certificates = await makeCertificates(this.directory, ["127.0.0.1"]);
-    const urlOf = (port: number): string => `${tls ? "https" : "http"}://127.0.0.1:${port}`;
+    const urlOf = (port: number | string): string => `${tls ? "https" : "http"}://127.0.0.1:${port}`;
     const ports = await freePorts(2 * members.length);
     for (const { name, flags } of members) {
       const [clientPort = 0, port = 0] = ports.splice(0, 2);
@@ -53,6 +54,10 @@ export class LocalMembers {
         peerUrl: urlOf((await this.#proxies?.request({ type: "member", name, port })) ?? port),
       });
     }
+    if (this.#proxies !== undefined && this.#settings.program.kind === "faultline" && !hasSocketTable()) {
+      for (const { name } of members)
+        this.#dialFlags.set(name, `${await this.#proxies.request({ type: "sender", name })}`);
+    }
     await Promise.all(this.all.map((member) => this.start(member)));
   }
 
@@ -60,7 +65,10 @@ export class LocalMembers {
     const { name, logFile, flags } = member;
     const { all: members, certificates, supervisor } = this;
     const place = memberFlags(member, { members, state: "new", token: basename(this.directory), certificates });
-    const command = etcdCommand(this.#settings.program, [...place, ...jsonLogFlags, ...flags]);
+    const command = etcdCommand(
+      this.#settings.program,
+      [...place, ...jsonLogFlags, ...flags].concat(this.#dialFlags.get(name) ?? []),
+    );
     await Promise.all([
       supervisor.start({ name, ...command, env: memberEnvironment(), logFile }),
       this.#proxies?.request({ type: "process", name, pid: supervisor.pidOf(name) }),
@@ -89,7 +97,9 @@ export class LocalMembers {
 
   #whyNoLinkFaults(): string | undefined {
     if (this.all.length === 1) return "a single member has none; start more members, or use pause()";
-    return this.#proxies === undefined ? "the cluster was started with linkFaults: false" : whySendersAreUnknown();
+    return this.#proxies === undefined
+      ? "the cluster was started with linkFaults: false"
+      : whySendersAreUnknown(this.#settings.program.kind === "faultline");
   }
 
   /**

@@ -1,9 +1,9 @@
 /*
  * Finds the member whose process opened a connection that a proxy accepted. `/proc/net/tcp` maps the client's address
  * to the inode of its socket, and the process has that inode among its open files. So it works for any server, with or
- * without TLS. Linux only; on other systems no member is found.
+ * without TLS. Only Linux has that file. Elsewhere each Faultline member gets proxies of its own (`addSender`).
  */
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 
 /** Both ends of a connection from the client's side; IPv4 only. */
 export interface DialledConnection {
@@ -13,15 +13,13 @@ export interface DialledConnection {
   readonly remotePort: number;
 }
 
+export const hasSocketTable = (): boolean => existsSync("/proc/net/tcp");
+
 /** Why this machine cannot identify the sender of a connection; undefined if it can. */
-export function whySendersAreUnknown(): string | undefined {
-  try {
-    readFileSync("/proc/net/tcp", "utf8");
-    return undefined;
-  } catch {
-    return "the sender of a connection cannot be identified: this system has no /proc/net/tcp";
-  }
-}
+export const whySendersAreUnknown = (areOurMembers: boolean): string | undefined =>
+  areOurMembers || hasSocketTable()
+    ? undefined
+    : "this system has no /proc/net/tcp, which shows the sender of a connection of a stock etcd";
 
 /**
  * @param processes members without a process are skipped
@@ -54,7 +52,7 @@ function inodeOf(connection: DialledConnection): string | undefined {
     try {
       table = { text: readFileSync("/proc/net/tcp", "latin1"), readMs: performance.now() };
     } catch {
-      return undefined; // whySendersAreUnknown reports this
+      return undefined; // this system has no such table
     }
   }
   // The inode is the seventh field after the addresses. It is 0 for a closed socket.

@@ -1,11 +1,11 @@
 /*
  * Links through TCP proxies in this process, on the machine's loopback interface. They need no privileges and no tools.
- * The kernel's socket table shows which member opened a connection. Where that table cannot be read, links cannot be
- * cut.
+ * The kernel's socket table shows which member opened a connection. Without that table, only the links of
+ * Faultline members can be cut.
  */
 import type { Random } from "../../../core/index.ts";
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
-import { connectionOwner } from "./connection-owner.ts";
+import { connectionOwner, hasSocketTable } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
 import { type Command, type Link, type Links, type MemberEndpoints, unsupportedParts } from "./links.ts";
 import { LinkProxy } from "./proxy.ts";
@@ -13,6 +13,7 @@ import { LinkProxy } from "./proxy.ts";
 export class ProxyLinks implements Links {
   readonly #proxy: LinkProxy;
   #names: readonly string[] = [];
+  readonly #dialFlags = new Map<string, string>();
 
   /** @param options.pidOf returns the current process id of a member */
   constructor(options: { readonly pidOf: (name: string) => number | undefined; readonly random: Random }) {
@@ -40,11 +41,13 @@ export class ProxyLinks implements Links {
         peer: `${loopback}:${proxyPort}`,
       });
     }
+    if (!hasSocketTable()) for (const name of names) this.#dialFlags.set(name, await this.#proxy.addSender(name));
     return endpoints;
   }
 
-  commandAt(_name: string, command: Command): Command {
-    return command;
+  commandAt(name: string, command: Command): Command {
+    const flag = command.command === process.execPath ? this.#dialFlags.get(name) : undefined;
+    return flag === undefined ? command : { ...command, args: [...command.args, flag] };
   }
 
   async cut(links: readonly Link[]): Promise<void> {

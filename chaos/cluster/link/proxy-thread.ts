@@ -8,17 +8,17 @@ import type { ProxyRequest } from "./proxy-worker.ts";
 
 export class ProxyThread {
   readonly #worker = new Worker(compiledFile("chaos/cluster/link/proxy-worker.js"), { execArgv: [], env: {} });
-  readonly #waiting: { resolve(answer: number): void; reject(error: Error): void }[] = [];
+  readonly #waiting: { resolve(answer: number | string): void; reject(error: Error): void }[] = [];
   #failure: Error | undefined;
 
   constructor() {
-    this.#worker.on("message", (answer: number) => this.#waiting.shift()?.resolve(answer));
+    this.#worker.on("message", (answer: number | string) => this.#waiting.shift()?.resolve(answer));
     this.#worker.on("error", (error: Error) => this.#fail(error));
     this.#worker.on("exit", () => this.#fail(new Error("the proxies of the cluster are closed")));
   }
 
   /** Resolves when the request has taken effect. */
-  request(request: ProxyRequest): Promise<number> {
+  request(request: ProxyRequest): Promise<number | string> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     this.#worker.postMessage(request);
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));

@@ -11,6 +11,8 @@ import { LinkProxy, type LinkState } from "./proxy.ts";
 export type ProxyRequest =
   /** Answered with the port of the member's proxy. */
   | { readonly type: "member"; readonly name: string; readonly port: number }
+  /** Answered with the flag that sends the member to proxies of its own. */
+  | { readonly type: "sender"; readonly name: string }
   | { readonly type: "process"; readonly name: string; readonly pid: number | undefined }
   | { readonly type: "links"; readonly links: readonly Link[]; readonly state: LinkState };
 
@@ -21,7 +23,8 @@ const proxy = new LinkProxy({
   random: { below: (bound) => randomInt(bound) },
 });
 
-async function handle(request: ProxyRequest): Promise<number> {
+async function handle(request: ProxyRequest): Promise<number | string> {
+  if (request.type === "sender") return proxy.addSender(request.name);
   if (request.type === "member") return proxy.addMember(request.name, { at: host, to: { host, port: request.port } });
   if (request.type === "process") {
     processes.set(request.name, request);

@@ -35,6 +35,7 @@ export class LinkProxy {
   readonly #random: Pick<Random, "below">;
   readonly #senderOf: (dialled: DialledConnection) => string | undefined;
   readonly #servers: Server[] = [];
+  readonly #members: { readonly name: string; readonly proxy: Address; readonly own: Address }[] = [];
   readonly #connections = new Set<Connection>();
   /** By `linkName`; absent: up. */
   readonly #states = new Map<string, LinkState>();
@@ -59,13 +60,25 @@ export class LinkProxy {
 
   /** Starts the proxy of one member on that host; it forwards to the member's own address. Returns the proxy's port. */
   async addMember(name: string, { at, to }: { readonly at: string; readonly to: Address }): Promise<number> {
-    const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket, name, to));
-    this.#servers.push(server);
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen({ host: at, port: 0 }, resolve);
-    });
-    return (server.address() as AddressInfo).port;
+    const port = await this.#listen(at, (near) => this.#accept(near, this.#senderOf(clientEndOf(near)), name, to));
+    this.#members.push({ name, proxy: { host: at, port }, own: to });
+    return port;
+  }
+
+  /**
+   * Starts proxies that only this member uses, so that its connections are known without `senderOf`. Call it after all
+   * members are added.
+   *
+   * @returns the flag that sends a Faultline member to these proxies
+   */
+  async addSender(sender: string): Promise<string> {
+    const pairs: string[] = [];
+    for (const { name, proxy, own } of this.#members) {
+      const port = await this.#listen(proxy.host, (near) => this.#accept(near, sender, name, own));
+      for (const scheme of ["http", "https"])
+        pairs.push(`${scheme}://${proxy.host}:${proxy.port}=${proxy.host}:${port}`);
+    }
+    return `--peer-dial=${pairs.join(",")}`;
   }
 
   /** Loses all bytes from `from` to `to`. */
@@ -111,8 +124,17 @@ export class LinkProxy {
     await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
-  #accept(near: Socket, to: string, { host, port }: Address): void {
-    const from = this.#senderOf(clientEndOf(near));
+  async #listen(host: string, accept: (socket: Socket) => void): Promise<number> {
+    const server = createServer({ noDelay: true, pauseOnConnect: true }, accept);
+    this.#servers.push(server);
+    await new Promise<void>((resolve, reject) => {
+      server.once("error", reject);
+      server.listen({ host, port: 0 }, resolve);
+    });
+    return (server.address() as AddressInfo).port;
+  }
+
+  #accept(near: Socket, from: string | undefined, to: string, { host, port }: Address): void {
     if (from === undefined) this.#unknownSenders += 1;
     const far = dial({ host, port, noDelay: true });
     const connection = new Connection({

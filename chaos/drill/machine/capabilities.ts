@@ -30,7 +30,7 @@ export async function probeCapabilities(options: {
   const faultPoint = { how: "a fault point of the member" };
   const found: Partial<Capabilities> = {
     processes: { how: "signals" },
-    ...(network === "netns" ? await probeNamespaces() : proxyAnswers()),
+    ...(network === "netns" ? await probeNamespaces() : proxyAnswers(isOurs)),
     ...(isOurs ? { clockJump: await probeWallClock(target, scratch) } : {}),
     clockDrift: faultPoint,
     powerLoss: { how: "the member records what it synced; the rest is deleted after the kill" },
@@ -56,8 +56,8 @@ const fullWithoutMounts = (isOurs: boolean): Answer =>
         whyNot: "needs --network netns, where each member has a small disk of its own",
       };
 
-function proxyAnswers(): { readonly [Name in "cut" | "loss" | "delay" | "clog"]: Answer } {
-  const unknown = whySendersAreUnknown();
+function proxyAnswers(isOurs: boolean): { readonly [Name in "cut" | "loss" | "delay" | "clog"]: Answer } {
+  const unknown = whySendersAreUnknown(isOurs);
   const known = (how: string): Answer => (unknown === undefined ? { how } : { whyNot: unknown });
   return {
     cut: known("a proxy in front of each member drops bytes"),
