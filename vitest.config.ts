@@ -6,7 +6,7 @@ import { waitMsMax } from "./test/kit/wait-until.ts";
 /** Tests that start processes, simulate whole clusters or search exhaustively. All others are quick. */
 const slow = [
   "test/*.test.ts",
-  "test/{chaos,compat,contract,differential,exhaustive,planted}/**/*.test.ts",
+  "test/{chaos,compat,contract,differential,exhaustive,package,planted}/**/*.test.ts",
   "test/sim/**/*.test.ts",
   "test/reports/**/*.test.ts",
 ];

@@ -1,6 +1,7 @@
 /*
- * Exit codes, and the start of every program. All commands load this file, so it imports nothing.
+ * Exit codes, and the start of every program. All commands load this file, so it imports almost nothing.
  */
+import { nativeLibraryProblem } from "./native-library.ts";
 
 /** `failed`: a check does not hold. `broken`: Faultline itself failed. `interrupted`: by Ctrl-C, as in shells. */
 export const exitCodes = { passed: 0, failed: 1, usage: 2, broken: 3, interrupted: 130 } as const;
@@ -20,9 +21,8 @@ export function exitCodeOf(error: unknown): number {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;
   }
-  process.stderr.write(
-    `faultline: internal error\n${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
-  );
+  const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  process.stderr.write(`faultline: ${nativeLibraryProblem(error) ?? `internal error\n${stack}`}\n`);
   return exitCodes.broken;
 }
 

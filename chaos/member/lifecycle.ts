@@ -3,10 +3,10 @@
  * signal handlers and never ends the process.
  */
 import type { MemberId, MemberRecord } from "../../core/index.ts";
+import { nativeLibraryProblem } from "../../reports/native-library.ts";
 import type { Environment } from "./flags/flag-sources.ts";
 import type { MemberFlags } from "./flags/flags.ts";
 import type { Log } from "./log/log.ts";
-import { nativeLibraryProblem } from "./native-library.ts";
 import { ClientAddresses } from "./ports/client-addresses.ts";
 import { descriptorLimit, descriptorProblem } from "./ports/file-descriptors.ts";
 import type { MemberProcess } from "./process.ts";

@@ -61,7 +61,7 @@ function violations(file: SourceFile): string[] {
         ? []
         : [`${file.path} imports ${target}`];
     }
-    if (target === "core/text.ts") return [];
+    if (target === "core/text.ts" || (folder === "chaos" && target === "reports/native-library.ts")) return [];
     const other = target.split("/")[0] as string;
     const allowed = other === folder || rule.may.includes(other) || (isCli(file) && rule.cliMay.includes(other));
     return allowed ? [] : [`${file.path} imports ${target}`];

@@ -81,7 +81,7 @@ async function network(): Promise<{
 }
 
 // On other systems no sender can be identified, and drills do not cut links.
-describe.skipIf(whySendersAreUnknown() !== undefined)("a proxy in front of a member", () => {
+describe.skipIf(whySendersAreUnknown(false) !== undefined)("a proxy in front of a member", () => {
   test("forwards bytes in both directions while nothing is cut", async () => {
     const { links, echo, port } = await network();
     const a = await dial(port);
