@@ -12,9 +12,11 @@ import { parseTarget } from "./chaos/drill/target.ts";
 import { tableLines } from "./core/text.ts";
 import { Progress, runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { exitCodes } from "./reports/exit-code.ts";
-import { exitCodeOfRuns, linesOfRun } from "./reports/explain/verdict.ts";
-import { type CampaignRun, writeCampaign } from "./reports/files/campaign.ts";
-import { runNameOf, summaryOf } from "./reports/files/run-directory.ts";
+import type { ListedRun } from "./reports/explain/causes.ts";
+import { ToldCauses } from "./reports/explain/causes.ts";
+import { exitCodeOfRuns } from "./reports/explain/verdict.ts";
+import { writeCampaign } from "./reports/files/campaign.ts";
+import { explainedSummaryOf, summaryOf } from "./reports/files/run-directory.ts";
 import { requireWritableDirectory } from "./reports/files/text-file.ts";
 import { countText, durationText } from "./reports/html.ts";
 import { scenarioNamed, simulatedScenarios } from "./scenarios/catalog/index.ts";
@@ -25,7 +27,9 @@ import { at } from "./scenarios/plan/timeline.ts";
 import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";
-import { writeRun } from "./sim/commands/write-run-command.ts";
+import { shrinkLimitsOf } from "./sim/commands/choose-campaign.ts";
+import { FailedRuns, type ShrinkLimits } from "./sim/commands/failed-runs.ts";
+import { shrinkSDefault } from "./sim/commands/write-run-command.ts";
 import { defaultMode } from "./sim/scope.ts";
 import { scenarioScope } from "./sim/scopes.ts";
 
@@ -33,6 +37,8 @@ interface Flags {
   readonly seeds: number;
   readonly seed: number;
   readonly out: string;
+  readonly shrinkS?: number;
+  readonly shrink: boolean;
 }
 
 const drilled = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
@@ -64,6 +70,12 @@ export function run(argv: readonly string[]): Promise<number> {
         wholeNumber({ min: 0, max: 2 ** 40 }),
         1,
       )
+      .option(
+        "--shrink-s <N>",
+        `seconds for shrinking each cause of failure (default: ${shrinkSDefault})`,
+        wholeNumber({ min: 0, max: 86_400 }),
+      )
+      .option("--no-shrink", "explain failed runs as they are")
       .option("--out <DIR>", "directory for the report and for runs", join("reports", "out"))
       .action(async (flags: Flags) => setExit(await mainJob(flags)));
   });
@@ -71,13 +83,14 @@ export function run(argv: readonly string[]): Promise<number> {
 
 async function mainJob(flags: Flags): Promise<number> {
   requireWritableDirectory("--out", flags.out);
+  const limits = shrinkLimitsOf(flags);
   const interruption = new Interruption();
   const { signal } = interruption;
-  const rows: CampaignRun[] = [];
+  const rows: ListedRun[] = [];
   const planned = flags.seeds + drilled.length;
   let errorCode: number | undefined;
   try {
-    await simulate(flags, signal, rows);
+    await simulate({ ...flags, limits }, signal, rows);
     if (!signal.aborted) await drill(flags, signal, rows);
   } catch (error) {
     errorCode = exitCodeOfDrillError(error, signal);
@@ -95,7 +108,11 @@ async function mainJob(flags: Flags): Promise<number> {
   return errorCode ?? exitCodeOfRuns(rows.map(({ summary }) => summary));
 }
 
-async function simulate(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Promise<void> {
+async function simulate(
+  flags: Flags & { readonly limits: ShrinkLimits },
+  signal: AbortSignal,
+  rows: ListedRun[],
+): Promise<void> {
   const total = simulatedScenarios.length;
   const seeds = { from: flags.seed, to: flags.seed + flags.seeds - 1 };
   const tasks = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined }).map(
@@ -108,25 +125,23 @@ async function simulate(flags: Flags, signal: AbortSignal, rows: CampaignRun[]):
   const progress = new Progress();
   const jobs = availableParallelism();
   const pool = new Pool({ jobs, mode: defaultMode, signal, plannedRuns: tasks.length });
+  const failed = new FailedRuns({ out: flags.out, mode: defaultMode, progress });
   try {
     for await (const { result } of pool.run(tasks.map((task) => [task]))) {
       const { plan } = result;
-      const directory = plan && join(flags.out, runNameOf(result));
-      rows.push({ summary: summaryOf(result), directory });
-      const failed = rows.filter(({ summary }) => summary.verdict !== "holds").length;
-      progress.show(`${rows.length}/${tasks.length} runs simulated, ${failed} failed`);
-      if (plan === undefined || directory === undefined) continue;
-      await writeRun(directory, { ...result, plan });
-      progress.clear();
-      process.stderr.write(`${linesOfRun(result, directory).join("\n")}\n`);
+      if (plan === undefined) rows.push({ summary: summaryOf(result), directory: undefined });
+      else failed.add({ ...result, plan }, false);
+      progress.show(`${rows.length + failed.runs.length}/${tasks.length} runs simulated, ${failed.runs.length} failed`);
     }
+    await failed.explain(flags.limits, signal);
   } finally {
+    rows.push(...failed.runs);
     progress.clear();
     await pool.close();
   }
 }
 
-async function drill(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Promise<void> {
+async function drill(flags: Flags, signal: AbortSignal, rows: ListedRun[]): Promise<void> {
   const target = parseTarget("faultline");
   if ("problem" in target) throw new Error(target.problem);
   const chosen = drilled
@@ -136,21 +151,22 @@ async function drill(flags: Flags, signal: AbortSignal, rows: CampaignRun[]): Pr
     .map((scenario) => ({ ...scenario, faults: drillFaults[scenario.name] ?? scenario.faults }))
     .map((scenario) => generateDrill(scenario, flags.seed));
   process.stderr.write(`drilling real processes: ${drilled.join(", ")}\n`);
+  const told = new ToldCauses();
   await drillSideBySide(chosen, {
     target,
     machine: await probeMachine(target, "proxy"),
     out: flags.out,
     signal,
     onRun: ({ run: result, directory }) => {
-      rows.push({ summary: summaryOf(result), directory });
-      if (result.verdict !== "holds") process.stderr.write(`${linesOfRun(result, directory).join("\n")}\n`);
+      rows.push({ summary: explainedSummaryOf(result), directory });
+      if (result.verdict !== "holds") process.stderr.write(`${told.linesOf(result, directory).join("\n")}\n`);
     },
   });
 }
 
 /** A table with one line for each scenario, simulated and on real processes. */
-function tableOf(rows: readonly CampaignRun[]): string {
-  const groups = new Map<string, CampaignRun[]>();
+function tableOf(rows: readonly ListedRun[]): string {
+  const groups = new Map<string, ListedRun[]>();
   for (const row of rows) {
     const name = `${row.summary.world === "sim" ? "simulated" : "processes"}  ${row.summary.scenario}`;
     groups.set(name, [...(groups.get(name) ?? []), row]);

@@ -40,16 +40,29 @@ export interface RunResult<Kind = Plan> {
   readonly tooBusy?: string;
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
-  /** For a failed program: its faults and the operations that most likely explain the failure, in the order of time. */
+  /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */
   readonly story?: readonly StoryStep[];
+  /** For the run of a shrunk plan: its number of parts, and that of the original plan. */
+  readonly shrinking?: { readonly parts: number; readonly partsBefore: number };
+  /** The event at which a member of a simulated cluster broke a rule. The history ends before it. */
+  readonly lastStep?: StoryStep;
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
 }
 
+/** One line of the explanation of a failure. */
 export interface StoryStep {
-  readonly atMs: number;
-  readonly kind: "fault" | "call" | "watch" | "lease" | "error";
+  /** Absent in a small scope, which has no timeline. */
+  readonly atMs?: number;
+  /** In a small scope: the number of the plan's step, from 1. */
+  readonly planStep?: number;
+  /** "member": a member acts by itself, as in an election. "step": any other step of a small scope. */
+  readonly kind: "fault" | "call" | "watch" | "lease" | "member" | "step" | "error";
   readonly text: string;
+  /** The role and term of each member after the step. */
+  readonly beliefs?: string;
+  /** The step is part of the contradiction. */
+  readonly isEvidence?: true;
   /** The call or watch of the history that the step describes. */
   readonly call?: number;
   readonly watch?: number;

@@ -165,7 +165,7 @@ export class Invariants {
   #checkLeader(slot: number, raft: RaftView): void {
     const before = this.#leaders[raft.term];
     if (before !== undefined && before !== slot) {
-      this.#break("two-leaders", slot, before, slot, `both lead term ${raft.term}`);
+      this.#break("two-leaders", slot, before, slot, `${this.#names[before]} also leads term ${raft.term}`);
     }
     this.#leaders[raft.term] = slot;
     this.#checked += 1;
@@ -181,7 +181,7 @@ export class Invariants {
     // A compacted prefix was committed, and its terms are no longer known.
     if (found === undefined && index < raft.firstIndex) return;
     if (found !== expected) {
-      this.#break("leader-incomplete", slot, expected, found ?? 0, `term of committed entry ${index}`);
+      this.#break("leader-incomplete", slot, expected, found ?? 0, `at the committed index ${index}`);
     }
   }
 
@@ -201,13 +201,7 @@ export class Invariants {
         committed[index] = entry;
         this.#committedIn[index] = raft.term;
       } else if (known !== entry && !sameEntry(known, entry)) {
-        this.#break(
-          "committed-differs",
-          slot,
-          known.term,
-          entry.term,
-          `entry ${index}: terms, or the same and its data`,
-        );
+        this.#break("committed-differs", slot, known.term, entry.term, `the entries at index ${index} differ`);
         return;
       }
     }
@@ -251,7 +245,7 @@ export class Invariants {
     this.#checked += 1;
     const here = a.authHash();
     const there = b.authHash();
-    if (here !== there) this.#break("users-differ", slot, here, there, `against ${this.#names[other]}`);
+    if (here !== there) this.#break("users-differ", slot, here, there, `than ${this.#names[other]}`);
   }
 
   #checkHashes(slot: number, member: Hashed | undefined, other: number, peer: Hashed | undefined): void {
@@ -262,11 +256,8 @@ export class Invariants {
     this.#break("hashes-differ", slot, member.hash, peer.hash, where);
   }
 
-  #break(rule: string, slot: number, expected: number, found: number, more = ""): void {
-    this.#broken ??= {
-      rule,
-      text: `${this.#names[slot]}: ${ruleTexts[rule] ?? rule} (${expected}, ${found}${more === "" ? "" : `; ${more}`})`,
-    };
+  #break(rule: keyof typeof ruleTexts, slot: number, expected: number, found: number, more = ""): void {
+    this.#broken ??= { rule, text: `${this.#names[slot]} ${ruleTexts[rule](expected, found)} ${more}`.trimEnd() };
   }
 }
 
@@ -305,26 +296,28 @@ function hashedOf(member: Watched, whole: boolean): Hashed | undefined {
   return hashed.ok ? hashed : undefined;
 }
 
-const ruleTexts: { readonly [rule: string]: string } = {
-  "applied-beyond-commit": "it applied uncommitted entries: applied, committed",
-  "applied-beyond-disk": "it applied entries that are not durable on its own disk: applied, durable",
-  "applied-fell": "its applied index decreased: before, after",
-  "commit-beyond-log": "it committed beyond the end of its log: committed, last",
-  "commit-fell": "its commit index decreased: before, after",
-  "committed-differs": "it committed another entry than an earlier member: terms there, here",
-  "configurations-differ":
-    "two members that applied the same entries have different configurations: committed here, there",
-  "users-differ":
-    "two members that applied the same entries have different users, roles or permissions: hashes here, there",
-  "hashes-differ": "two members that applied the same entries have different data: hashes here, there",
-  "leads-without-vote": "it leads although it is not a voter in its own configuration: term, applied index",
-  "leader-incomplete": "a leader lacks a committed entry: term committed, term here",
-  "logs-differ": "two logs agree at an index and differ below it: terms here, there",
-  "revision-differs": "its revision differs from another member's at the same index: here, there",
-  "term-fell": "its term decreased: before, after",
-  "two-leaders": "one term has two leaders: positions of the first and the second",
-  "voted-twice": "it voted twice in one term: first for, then for",
-};
+/** Each text continues a sentence that begins with the name of the member. */
+const ruleTexts = {
+  "applied-beyond-commit": (applied, committed) => `applied entry ${applied}, but has committed only ${committed}`,
+  "applied-beyond-disk": (applied, durable) => `applied entry ${applied}, but its log is durable only up to ${durable}`,
+  "applied-fell": (before, after) => `lowered its applied index from ${before} to ${after}`,
+  "commit-beyond-log": (committed, last) => `committed entry ${committed}, but its log ends at ${last}`,
+  "commit-fell": (before, after) => `lowered its commit index from ${before} to ${after}`,
+  "committed-differs": (there, here) =>
+    `committed an entry of term ${here} where another member committed one of term ${there}:`,
+  "configurations-differ": (here, there) =>
+    `has committed ${here} and its peer ${there}, but their configurations differ:`,
+  "users-differ": () => "applied the same entries, but has different users, roles or permissions",
+  "hashes-differ": (here, there) => `applied the same entries, but its data has the hash ${here} instead of ${there}:`,
+  "leads-without-vote": (term, applied) => `leads term ${term}, but is no voter after it applied entry ${applied}`,
+  "leader-incomplete": (committed, here) =>
+    `leads, but has ${here === 0 ? "nothing" : `term ${here}`} instead of term ${committed}`,
+  "logs-differ": (here, there) => `has term ${here} instead of ${there} below an index at which the logs agree:`,
+  "revision-differs": (here, there) => `is at revision ${here}, but another member was at ${there}`,
+  "term-fell": (before, after) => `lowered its term from ${before} to ${after}`,
+  "two-leaders": () => "is a second leader:",
+  "voted-twice": (first, then) => `voted for member ${first} and then for member ${then}`,
+} satisfies { readonly [rule: string]: (expected: number, found: number) => string };
 
 const sameEntry = (a: Entry, b: Entry): boolean =>
   a.term === b.term && a.kind === b.kind && (a.data === b.data || equalBytes(a.data, b.data));

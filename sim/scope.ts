@@ -30,8 +30,12 @@ export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> {
   sizeOf(plan: Kind): number;
   /** Returns the smallest plan found that still fails; the given plan if nothing can be removed. */
   shrink(plan: Kind, options: ShrinkOptions<Kind>): Promise<Kind>;
+  /** As {@link run}, but the result also has what only the simulator can tell about a failure. */
+  explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
   /** Runs the plan and describes each of its events. */
   trace(plan: Kind, options: TraceOptions): Trace;
+  /** One step of a small scope's plan in plain words. */
+  stepText?(step: unknown): string;
   /** The first mistake in a plan file that `parseAnyPlan` cannot find, because only the scope knows its steps. */
   issueOf?(plan: Kind): ValidationIssue | undefined;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */

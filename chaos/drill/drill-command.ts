@@ -2,10 +2,12 @@
  * `faultline drill`: runs scenarios on real processes, one after the other. It first tests and prints which faults this
  * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
  */
+
 import { existsSync } from "node:fs";
 import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { exitCodeOfRuns, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
+import { ToldCauses } from "../../reports/explain/causes.ts";
+import { exitCodeOfRuns, jsonOfRun } from "../../reports/explain/verdict.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
@@ -238,13 +240,14 @@ async function reportDrills(
   json: boolean,
 ): Promise<number> {
   const results: DrilledRun[] = [];
+  const told = new ToldCauses();
   try {
     await drillPlans(plans, {
       ...options,
       onRun: (done) => {
         const { run, directory } = done;
         results.push(done);
-        const text = json ? JSON.stringify(jsonOfRun(run, directory)) : linesOfRun(run, directory).join("\n");
+        const text = json ? JSON.stringify(jsonOfRun(run, directory)) : told.linesOf(run, directory).join("\n");
         process.stdout.write(`${text}\n`);
       },
     });

@@ -8,7 +8,7 @@ import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
-import { fileNameOf, RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { explainedSummaryOf, fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -209,6 +209,6 @@ const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network
  */
 export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): void {
   if (planned < 2) return;
-  const runs = results.map(({ run, directory }) => ({ summary: summaryOf(run), directory }));
+  const runs = results.map(({ run, directory }) => ({ summary: explainedSummaryOf(run), directory }));
   process.stderr.write(`report   ${writing(out, () => writeCampaign(out, runs, { planned }))}\n`);
 }

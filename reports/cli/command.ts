@@ -84,6 +84,12 @@ export class Progress {
     this.#timer = undefined;
   }
 
+  /** Prints lines to standard error in place of the progress. */
+  print(lines: readonly string[]): void {
+    this.clear();
+    for (const line of lines) process.stderr.write(`${line}\n`);
+  }
+
   /** Repeats an unchanged text too: one long step must not look like the end. */
   #printLater(): void {
     this.#timer ??= setTimeout(

@@ -8,9 +8,10 @@ import { join } from "node:path";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
 import { exitCodes, UsageError } from "../exit-code.ts";
+import { causesOf, linesOfCause } from "../explain/causes.ts";
 import { linesOfCoverage, missedPoints } from "../explain/coverage.ts";
 import { runsIn, verdictsOf } from "../explain/totals.ts";
-import { exitCodeOfVerdict, repeatLine } from "../explain/verdict.ts";
+import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { KnownFailures, lineOfFailure } from "../files/known-failures.ts";
@@ -24,7 +25,6 @@ interface Flags {
   readonly json?: true;
 }
 
-const failuresShownMax = 20;
 const help = `
 Exit codes: 0 all runs hold, 1 a run failed, 2 wrong usage, or no run failed but shards are missing.
 
@@ -71,8 +71,7 @@ function merge(paths: readonly string[], flags: Flags): number {
     ? [JSON.stringify({ verdict, runs: total, failures, unseen, page, missingShards: missing, known })]
     : [
         `${verdict} ${countText(total)} runs of ${files.length} shards, ${failed.length} failed`,
-        ...failed.slice(0, failuresShownMax).map((run) => `  ${run.verdict} ${repeatLine(run)}`),
-        ...(failed.length > failuresShownMax ? [`  … and ${failed.length - failuresShownMax} more`] : []),
+        ...causesOf(runs).flatMap(linesOfCause),
         ...unseen.map((text) => `  violated ${text}`),
         ...linesOfCoverage(coverage).map((line) => `  ${line}`),
         ...known.map((failure) => `  ${lineOfFailure(failure)}`),

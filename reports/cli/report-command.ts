@@ -2,10 +2,8 @@
  * faultline report writes the report of one run again.
  */
 
-import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
-import { RunDirectory, readRunDirectory } from "../files/run-directory.ts";
-import { isStepDirectory, rewriteStepReport } from "../files/step-directory.ts";
+import { rewriteReport } from "../files/rewrite-report.ts";
 import { runVerb } from "./command.ts";
 
 /** @param argv after the command @returns the exit code of the process */
@@ -16,15 +14,9 @@ export function runReport(argv: readonly string[]): Promise<number> {
       .argument("<RUN>", "directory of the run")
       .addHelpText("after", "\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n")
       .action((path: string) => {
-        const run = isStepDirectory(path) ? { ...rewriteStepReport(path), history: [] } : rewriteReport(path);
+        const run = rewriteReport(path);
         process.stdout.write(`${linesOfRun(run, path).join("\n")}\n`);
         setExit(exitCodeOfVerdict(run.verdict));
       });
   });
-}
-
-function rewriteReport(path: string): RunResult {
-  const run = readRunDirectory(path);
-  new RunDirectory(path).writeVerdict(run);
-  return run;
 }

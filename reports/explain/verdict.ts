@@ -1,12 +1,15 @@
 /*
- * The result of a run as lines for a terminal, as a JSON object and as an exit code, and the command that repeats it.
+ * The result of a run as lines for a terminal, as a JSON object and as an exit code.
  */
-import { shellWord } from "../../core/text.ts";
-import { type CheckResult, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
+
+import { type CheckResult, causeOf, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
 import { countText, durationText } from "../html.ts";
+import { clusterTrialText } from "./cluster-trial.ts";
+import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
+import { repeatLine } from "./repeat-line.ts";
 
 /** Only "holds" passes; "unknown" fails. */
 export const exitCodeOfVerdict = (verdict: VerdictWord): number =>
@@ -17,16 +20,6 @@ export function exitCodeOfRuns(runs: readonly Pick<RunResult, "verdict" | "tooBu
   const verdict = worstVerdict(runs.map((run) => run.verdict));
   const isDecided = runs.every((run) => run.verdict !== "unknown" || run.tooBusy === undefined);
   return verdict === "unknown" && !isDecided ? exitCodes.broken : exitCodeOfVerdict(verdict);
-}
-
-/** The command that repeats this run. */
-export function repeatLine(
-  run: Pick<RunResult, "scenario" | "seed" | "world" | "target" | "network" | "repeat">,
-): string {
-  if (run.repeat !== undefined) return run.repeat;
-  if (run.world === "sim") return `faultline sim ${run.scenario} --seed ${run.seed}`;
-  const network = run.network === undefined ? "" : ` --network ${run.network}`;
-  return `faultline drill ${run.scenario} --target ${shellWord(run.target)} --seed ${run.seed}${network}`;
 }
 
 /** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
@@ -95,22 +88,34 @@ export function jsonOfRun(
   };
 }
 
-/** A run in a few lines: verdict, failed checks with their first violations, and the command that repeats it. */
-export function linesOfRun(run: Omit<RunResult, "plan">, runDirectory: string | undefined): string[] {
-  const skipped = faultRows(run.history).filter(({ result }) => result === "skipped");
+/** The verdict of a run, its origin and its size. */
+export function headlineOf(run: Omit<RunResult, "plan" | "history">): string {
   const size = run.scope === undefined ? `operations, ${run.checks.length} checks` : "steps";
-  const lines = [
-    `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${
-      run.unavailableMs === undefined
-        ? ""
-        : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`
-    }`,
+  const gap =
+    run.unavailableMs === undefined
+      ? ""
+      : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`;
+  return `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${gap}`;
+}
+
+/** The explanation of the first violation, the names of other violated checks, and one line for each reason of `unknown`. */
+export function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation | undefined): string[] {
+  const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
+  const undecided = checks.filter(({ verdict }) => verdict === "unknown");
+  return [
+    ...(explanation === undefined ? [] : linesOfExplanation(explanation)),
+    ...also.map((check) => `  also     ${causeOf({ checks: [check] })}: ${shortened(check.detail, 160)}`),
+    ...groupBy(undecided, ({ detail }) => detail).map(
+      ([reason, group]) => `  unknown  ${group.map(({ name }) => name).join(", ")}: ${shortened(reason)}`,
+    ),
   ];
-  for (const check of worstFirst(run.checks).filter(({ verdict }) => verdict !== "holds")) {
-    if (run.scope === undefined) lines.push(`  ${check.verdict} ${check.name}: ${check.detail}`);
-    for (const violation of check.violations.slice(0, 3)) lines.push(`    ${violation.rule}: ${violation.text}`);
-    if (check.violations.length > 3) lines.push(`    … and ${check.violations.length - 3} more`);
-  }
+}
+
+/** A run in a few lines: its verdict, the explanation of a failure, and the command that repeats it. */
+export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined): string[] {
+  const skipped = faultRows(run.history ?? []).filter(({ result }) => result === "skipped");
+  const explanation = explanationOf(run);
+  const lines = [headlineOf(run), ...linesOfChecks(run.checks, explanation)];
   for (const { name, meant, detail } of run.checks)
     if (meant !== undefined) lines.push(`  expected ${name}: ${detail}`);
   if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);
@@ -121,8 +126,13 @@ export function linesOfRun(run: Omit<RunResult, "plan">, runDirectory: string | 
   for (const [reason, rows] of groupBy(skipped, ({ fault, detail }) => `${fault}: ${detail}`)) {
     lines.push(`  skipped ${reason}${rows.length > 1 ? ` (${rows.length} times)` : ""}`);
   }
-  if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);
+  if (run.shrinking !== undefined && explanation !== undefined) {
+    const { parts, partsBefore } = run.shrinking;
+    lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);
+  }
+  if (run.cluster !== undefined) lines.push(`  cluster  ${shortened(clusterTrialText(run.cluster))}`);
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
+  if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);
   return lines;
 }
 

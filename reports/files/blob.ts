@@ -2,13 +2,14 @@
  * Files with the results of one shard of a campaign, and their merge. Each shard runs its own part of the seeds. A
  * merge refuses shards of different code or settings: the total would describe a campaign that did not run.
  */
+
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { RunSummary } from "../../scenarios/run.ts";
 import { UsageError } from "../exit-code.ts";
+import type { ListedRun } from "../explain/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
+import type { ExplainedSummary } from "../explain/explanation.ts";
 import type { RunTotals } from "../explain/totals.ts";
-import type { CampaignRun } from "./campaign.ts";
 import { runNameOf } from "./run-directory.ts";
 import { readTextFile, replaceTextFile } from "./text-file.ts";
 
@@ -24,7 +25,7 @@ export interface ShardBlob {
   readonly config: string;
   /** `index` is in 1..`count`, as in `--shard index/count`. */
   readonly shard: { readonly index: number; readonly count: number };
-  readonly runs: readonly RunSummary[];
+  readonly runs: readonly ExplainedSummary[];
   /** Passed runs that are not in `runs`. */
   readonly unlisted?: readonly RunTotals[];
   readonly coverage?: Coverage;
@@ -32,7 +33,7 @@ export interface ShardBlob {
 
 export interface MergedShards {
   /** In order of scenario and seed. */
-  readonly runs: readonly CampaignRun[];
+  readonly runs: readonly ListedRun[];
   readonly unlisted: readonly RunTotals[];
   readonly coverage: Coverage;
   /** Numbers of the shards without a result, out of `count`. */
@@ -91,7 +92,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
   );
   const all = blobs.flatMap(({ path, blob }) => blob.runs.map((summary) => runBeside(path, summary)));
   // Every shard runs the known failures, but each counts once. A failed run takes precedence.
-  const unique = new Map<unknown, CampaignRun>();
+  const unique = new Map<unknown, ListedRun>();
   for (const run of all) {
     const key = run.summary.known ?? run;
     if ((unique.get(key)?.summary.verdict ?? "holds") === "holds") unique.set(key, run);
@@ -104,7 +105,7 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
 }
 
 /** Finds the directory of a failed run beside the result file of its shard. */
-function runBeside(path: string, summary: RunSummary): CampaignRun {
+function runBeside(path: string, summary: ExplainedSummary): ListedRun {
   const directory = join(dirname(path), runNameOf(summary));
   return { summary, directory: summary.verdict !== "holds" && existsSync(directory) ? directory : undefined };
 }

@@ -2,18 +2,13 @@
  * Writes what many runs have in common: one page and one JUnit file. All commands that run or merge more than one run
  * use it.
  */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
-import type { RunSummary } from "../../scenarios/run.ts";
+import type { ListedRun } from "../explain/causes.ts";
 import type { OtherRuns } from "../explain/totals.ts";
 import { junitOf } from "../page/junit.ts";
 import { overviewOf } from "../page/overview.ts";
-
-export interface CampaignRun {
-  readonly summary: RunSummary;
-  /** The run directory, to which the page links. Undefined if the run was not kept. */
-  readonly directory: string | undefined;
-}
 
 /**
  * Writes the page and `junit.xml` into the directory `out`.
@@ -24,7 +19,7 @@ export interface CampaignRun {
  */
 export function writeCampaign(
   out: string,
-  runs: readonly CampaignRun[],
+  runs: readonly ListedRun[],
   {
     planned,
     page = "overview.html",

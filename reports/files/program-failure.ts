@@ -10,9 +10,9 @@ import { messageOf } from "../../core/text.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { currentTest } from "../explain/current-test.ts";
+import { linesOfSteps } from "../explain/explanation.ts";
 import { faultSteps } from "../explain/fault-steps.ts";
 import { operationSteps } from "../explain/operation-steps.ts";
-import { secondsText } from "../html.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
 /** Operations fill the story up to this number of steps. Faults are never left out. */
@@ -27,14 +27,7 @@ export function explain(
   const { name, command } = currentTest();
   const repeat = `${seedVariable}=${failure.selection} ${command}`;
   const story = storyOf(failure);
-  const lines = [
-    failure.text,
-    "",
-    headingOf(failure),
-    ...story.map(({ atMs, kind, text }) => `${secondsText(atMs).padStart(10)}  ${kind.padEnd(5)}  ${text}`),
-    "",
-    `repeat  ${repeat}`,
-  ].join("\n");
+  const lines = [failure.text, "", headingOf(failure), ...linesOfSteps(story), "", `repeat  ${repeat}`].join("\n");
   // The hash separates tests of the same name in different files, and different plans of one seed.
   const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
   const path = resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${failure.run.seed}`));
@@ -56,7 +49,7 @@ function storyOf({ run, faults, endedMs, text }: ProgramFailure): readonly Story
   // The last digits of a lease id are enough to tell the leases of a few steps apart.
   return steps
     .map((step) => ({ ...step, text: step.text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…") }))
-    .sort((a, b) => a.atMs - b.atMs);
+    .sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
 }
 
 function headingOf({ run, faults, faultsBefore, shrinking }: ProgramFailure): string {

@@ -3,19 +3,26 @@
  * members/*.log of drills. A drill writes its history during the run, so that a crash of Faultline or of a check does
  * not lose it. `faultline report` writes the page and the JUnit file again from the other files.
  */
+
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { jsonTextsOf } from "../../scenarios/check/formats/format.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { UsageError } from "../exit-code.ts";
+import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
 import { readTextFile } from "./text-file.ts";
 
 /** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
 export const toolVersion = "faultline 0.1.0";
+
+/** What a directory of any scope has besides its plan, once its run is checked and shrunk. */
+export const resultFiles = ["verdict.json", "report.html", "junit.xml", "shrunk.json", "shrunk-run.json"];
 
 export class RunDirectory {
   readonly path: string;
@@ -29,7 +36,7 @@ export class RunDirectory {
    * be taken for its own.
    */
   static create(path: string, plan: Plan): RunDirectory {
-    for (const name of ["members", "history.jsonl", "verdict.json", "report.html", "junit.xml"]) {
+    for (const name of ["members", "history.jsonl", ...resultFiles]) {
       rmSync(join(path, name), { recursive: true, force: true });
     }
     mkdirSync(join(path, "members"), { recursive: true });
@@ -53,11 +60,13 @@ export class RunDirectory {
     writer.close();
   }
 
-  /** Writes verdict.json, report.html and junit.xml. */
-  writeVerdict(run: RunResult): void {
-    writeFileSync(join(this.path, "verdict.json"), `${JSON.stringify(summaryOf(run), undefined, 2)}\n`);
+  /** Writes verdict.json, report.html and junit.xml. @param shrunk the run of the shrunk plan */
+  writeVerdict(run: RunResult, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
+    const summary = explainedSummaryOf(run, shrunk);
+    writeFileSync(join(this.path, "verdict.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
     writeFileSync(join(this.path, "report.html"), pageOf(run));
-    writeFileSync(join(this.path, "junit.xml"), junitOf([summaryOf(run)]));
+    writeFileSync(join(this.path, "junit.xml"), junitOf([summary]));
+    return summary;
   }
 }
 
@@ -90,15 +99,43 @@ export class HistoryWriter {
   }
 }
 
-/** The content of verdict.json: the result without plan and history, which have their own files. */
+/** The result without plan and history, which have their own files. */
 export function summaryOf(run: RunResult<unknown>): RunSummary {
   const { plan: _plan, history: _history, ...rest } = run;
   return { ...rest, tool: toolVersion };
 }
 
+/** The content of verdict.json. @param shrunk the run of the shrunk plan, which is then the one explained */
+export function explainedSummaryOf(run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
+  return { ...summaryOf(run), ...explanationFieldsOf(shrunk ?? run) };
+}
+
+export function explanationFieldsOf(told: RunResult<AnyPlan>): Pick<ExplainedSummary, "explanation" | "shrinking"> {
+  const { shrinking } = told;
+  const explanation = explanationOf(told);
+  return { ...(shrinking && { shrinking }), ...(explanation && { explanation }) };
+}
+
+/** Writes shrunk.json, which is only the plan, and shrunk-run.json, from which reports explain the failure. */
+export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
+  writeFileSync(join(path, "shrunk.json"), serialisePlan(shrunk.plan));
+  writeFileSync(join(path, "shrunk-run.json"), `${JSON.stringify(shrunk)}\n`);
+}
+
+/** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */
+export function readShrunk(path: string): RunResult<AnyPlan> | undefined {
+  const file = join(path, "shrunk-run.json");
+  return existsSync(file) ? readJson(file) : undefined;
+}
+
 /** @throws UsageError when a file is missing or malformed */
 export function readRunDirectory(path: string): RunResult {
-  const { tool: _tool, ...summary } = readJson<RunSummary>(join(path, "verdict.json"));
+  const {
+    tool: _tool,
+    explanation: _told,
+    shrinking: _shrunk,
+    ...summary
+  } = readJson<ExplainedSummary>(join(path, "verdict.json"));
   if (typeof summary.scenario !== "string" || !Array.isArray(summary.checks)) {
     throw new UsageError(`${join(path, "verdict.json")} is not the verdict of a run; give the directory of a run`);
   }

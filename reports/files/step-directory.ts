@@ -1,18 +1,20 @@
 /*
  * Reads and writes the directory of a run of a small scope. It has explanation.json instead of a history.
  */
+
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
+import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { junitOf } from "../page/junit.ts";
 import { type StepExplanation, stepPageOf } from "../page/step-page.ts";
-import { readJson } from "./run-directory.ts";
+import { explanationFieldsOf, readJson, resultFiles } from "./run-directory.ts";
 
 /** Writes the plan, and deletes the results of an earlier run. */
 export function createStepDirectory(path: string, plan: StepPlan): void {
-  for (const name of ["cluster", "shrunk.json", "explanation.json", "verdict.json", "report.html", "junit.xml"]) {
+  for (const name of ["cluster", "explanation.json", ...resultFiles]) {
     rmSync(join(path, name), { recursive: true, force: true });
   }
   mkdirSync(path, { recursive: true });
@@ -29,8 +31,8 @@ export function writeStepVerdict(path: string, run: RunSummary, explanation: Ste
 export const isStepDirectory = (path: string): boolean => existsSync(join(path, "explanation.json"));
 
 /** Writes the page and the JUnit file again. @throws UsageError when a file is missing or is not JSON */
-export function rewriteStepReport(path: string): RunSummary {
-  const run = readJson<RunSummary>(join(path, "verdict.json"));
+export function rewriteStepReport(path: string, shrunk: RunResult<AnyPlan> | undefined): RunSummary {
+  const run = { ...readJson<RunSummary>(join(path, "verdict.json")), ...(shrunk && explanationFieldsOf(shrunk)) };
   writeStepVerdict(path, run, readJson<StepExplanation>(join(path, "explanation.json")));
   return run;
 }

@@ -8,8 +8,8 @@
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { missedPoints } from "../explain/coverage.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
 import { type OtherRuns, runsIn } from "../explain/totals.ts";
-import { repeatLine } from "../explain/verdict.ts";
 import { escapeXml } from "../html.ts";
 
 export type JunitRun = Pick<

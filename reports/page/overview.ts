@@ -5,8 +5,9 @@
 import { type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "../explain/coverage.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
 import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "../explain/totals.ts";
-import { findingOf, repeatLine, worstFirst } from "../explain/verdict.ts";
+import { findingOf, worstFirst } from "../explain/verdict.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { style } from "./style.ts";
 

@@ -11,9 +11,10 @@ import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
 import { operationText, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
 import { figuresOf, longestWriteGap } from "../explain/summary.ts";
 import { type OperationPair, pairOperations, type Timeline, timelineOf } from "../explain/timeline.ts";
-import { faultRows, findingOf, repeatLine, worstFirst } from "../explain/verdict.ts";
+import { faultRows, findingOf, worstFirst } from "../explain/verdict.ts";
 import { countText, durationText, escapeHtml, htmlTable, secondsText } from "../html.ts";
 import { script } from "./script.ts";
 import { style } from "./style.ts";
@@ -111,7 +112,7 @@ function storySection({ story }: RunResult): string {
     const id = call ?? watch;
     const step = id === undefined ? `<b>${escapeHtml(kind)}</b>` : linkTo(`${kind}-${id}`, `${kind} ${id}`);
     return [
-      secondsText(atMs),
+      secondsText(atMs ?? 0),
       step,
       `<span${kind === "error" ? ' class="word violated"' : ""}>${escapeHtml(text)}</span>`,
     ];
@@ -299,7 +300,7 @@ function faultSection(run: RunResult): string {
     const meaning = isFaultName(fault) && !explained.has(fault) ? faultTable[fault].meaning : undefined;
     explained.add(fault);
     return [
-      secondsText(atMs),
+      secondsText(atMs ?? 0),
       escapeHtml(fault),
       escapeHtml(member.replaceAll(",", ", ")),
       result,

@@ -6,7 +6,7 @@
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunSummary, Trace } from "../../scenarios/run.ts";
 import { type ClusterTrial, clusterTrialText } from "../explain/cluster-trial.ts";
-import { repeatLine } from "../explain/verdict.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
 import { countText, escapeHtml, htmlTable } from "../html.ts";
 import { style } from "./style.ts";
 

@@ -69,12 +69,12 @@ export function operationText(operation: Operation): string {
       ].join("");
     case "deleteRange":
       return `delete ${rangeText(operation)}`;
-    case "txn": {
-      const list = (operations: readonly Operation[]) =>
-        operations.length === 0 ? "nothing" : operations.map(operationText).join("; ");
-      const when = operation.compares.map(compareText).join(" and ");
-      return `${when === "" ? "txn" : `if ${when} then`} ${list(operation.success)}${operation.failure.length > 0 ? ` else ${list(operation.failure)}` : ""}`;
-    }
+    case "txn":
+      return txnText(
+        operation.compares.map(compareText),
+        operation.success.map(operationText),
+        operation.failure.map(operationText),
+      );
     case "compact":
       return `compact ${operation.revision}`;
     case "leaseGrant":
@@ -98,9 +98,15 @@ export function operationText(operation: Operation): string {
   }
 }
 
+/** Joins the texts of the parts of a transaction. */
+export function txnText(compares: readonly string[], success: readonly string[], failure: readonly string[]): string {
+  const opening = compares.length === 0 ? "txn" : `if ${compares.join(" and ")} then`;
+  return `${opening} ${success.join("; ") || "nothing"}${failure.length > 0 ? ` else ${failure.join("; ")}` : ""}`;
+}
+
 const compareWords = { equal: "=", greater: ">", less: "<", notEqual: "≠" } as const;
 
-function compareText(compare: CompareOperation): string {
+export function compareText(compare: CompareOperation): string {
   const operand =
     typeof compare.operand === "string" && compare.target === "value" ? quoteBytes(compare.operand) : compare.operand;
   return `${compare.target}(${rangeText(compare)}) ${compareWords[compare.result]} ${operand}`;

@@ -1,9 +1,11 @@
 /*
  * Reads the plan that a command gets as an argument: a plan file, or the directory of a run.
  */
+
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
+import { readJson } from "../../reports/files/run-directory.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
@@ -23,4 +25,12 @@ export function readPlan(path: string): AnyPlan {
     throw new UsageError(`${file} is a run of simulate() and needs its program; use the command in its report.html`);
   }
   return reading.plan;
+}
+
+/** The digest in the verdict.json of a run directory; undefined for a plan file or a drill. */
+export function recordedDigest(path: string): string | undefined {
+  const file = join(path, "verdict.json");
+  if (!statSync(path).isDirectory() || !existsSync(file)) return undefined;
+  const verdict: unknown = readJson(file);
+  return typeof verdict === "object" && verdict !== null && "digest" in verdict ? String(verdict.digest) : undefined;
 }

@@ -3,7 +3,7 @@
  */
 
 import { setImmediate } from "node:timers/promises";
-import { causeOf } from "../../scenarios/check/verdict.ts";
+import { groupOf } from "../../reports/explain/causes.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
@@ -39,7 +39,7 @@ export async function shrinkFailure(
     tries += 1;
     const result = scope.run(candidate, mode);
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    return causeOf(result) === causeOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+    return groupOf(result) === groupOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
   };
   const plan = await scope.shrink(failed.plan, { ...options, fails });
   return { plan, tries };

@@ -1,16 +1,18 @@
 /*
  * The cluster scope: whole members with their clients, network, disks and clocks.
  */
+
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
 import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
 import { defaultMode, type RunMode, type Scope, type SimulatedRun } from "../scope.ts";
 import { verifyPlan } from "./replay.ts";
-import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth, worldOf } from "./runner.ts";
+import { checkHistory, type EndedRun, endedRunOf, planOf, resultOf, resultOfBoth, worldOf } from "./runner.ts";
 import { shrinkPlan, sizeOf } from "./shrink.ts";
-import { traceOf } from "./trace.ts";
+import { lastStepOf, traceOf } from "./trace.ts";
 import type { World } from "./world.ts";
 
 export const clusterScope: Scope<Plan, Plan> = {
@@ -27,8 +29,18 @@ export const clusterScope: Scope<Plan, Plan> = {
   simulate,
   sizeOf,
   shrink: shrinkPlan,
+  explain,
   trace: (plan, options) => traceOf(worldOf(plan, options), options),
 };
+
+function explain(plan: Plan, mode = defaultMode): RunResult {
+  if (mode.verify) return simulate(plan, mode).check();
+  const startedMs = performance.now();
+  const world = worldOf(plan, mode);
+  world.run();
+  const result = resultOf(world, { startedMs });
+  return world.broken === undefined ? result : { ...result, lastStep: lastStepOf(world) };
+}
 
 function simulate(plan: Plan, { verify, invariants }: RunMode, onClock?: (now: () => number) => void) {
   const startedMs = performance.now();

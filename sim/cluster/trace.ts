@@ -4,7 +4,9 @@
  */
 
 import { describeMessage, hexOf, type PeerMessage } from "../../core/index.ts";
-import type { Trace } from "../../scenarios/run.ts";
+import { beliefsText } from "../../scenarios/history/beliefs.ts";
+import type { StoryStep, Trace } from "../../scenarios/run.ts";
+import { raftBeliefOf } from "../raft-belief.ts";
 import type { TraceOptions } from "../scope.ts";
 import { kindNames, kinds } from "./event-kinds.ts";
 import type { ScheduledEvent } from "./schedule.ts";
@@ -41,6 +43,22 @@ export function stateLines(world: World): readonly string[] {
     const paused = host.paused ? " paused" : "";
     return `${host.name} ${raft.role} term=${raft.term} leader=${leader} ${log} ${store}${paused}`;
   });
+}
+
+/** The event at which a run has ended, and the state of the members after it. */
+export function lastStepOf(world: World): StoryStep {
+  const event = world.lastEvent;
+  const what = event && `${ownerOf(world, event)} handles ${eventText(event)}`;
+  const beliefs = beliefsText(
+    world.hosts.map(({ name, member }) => [name, member === undefined ? "down" : raftBeliefOf(member.raft)]),
+  );
+  const atMs = Math.floor(world.timeUs / 1_000);
+  return { atMs, kind: "member", text: what ?? "the members start", beliefs, isEvidence: true };
+}
+
+function eventText(event: ScheduledEvent): string {
+  if (event.kind === kinds.peerMessage) return `the message${detailOf(event)}`;
+  return `the event "${(kindNames[event.kind] ?? "").replace(/[A-Z]/g, " $&").toLowerCase()}"`;
 }
 
 function ownerOf(world: World, event: ScheduledEvent): string {

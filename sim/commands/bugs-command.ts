@@ -41,7 +41,7 @@ export function run(argv: readonly string[]): Promise<number> {
         "Plants known bugs, one at a time, in a copy of the sources and runs simulations until a check finds the bug.\n" +
           "Needs a source checkout. Exits with 1 when a bug is not found.",
       )
-      .argument("[name...]", "bugs to plant, from the list below (default: all that can be simulated)")
+      .argument("[name...]", "bugs to plant, as listed by `faultline list bugs` (default: all that can be simulated)")
       .option(
         "--budget-s <n>",
         "time limit for each bug and search, in seconds",
@@ -76,18 +76,10 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option("--out <dir>", "write the results to <dir>/bugs.md")
       .option("--json", "print one JSON object for each bug")
-      .addHelpText(
-        "after",
-        () => `\nBugs, with the small scenario that shows each:\n${readBugs().map(helpOf).join("")}`,
-      )
+      .addHelpText("after", "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n")
       .action(async (names: readonly string[], flags: Flags) => setExit(await search(names, flags, argv)));
   });
 }
-
-const helpOf = ({ name, description, smallScenario, isSimulated }: PlantedBug): string => {
-  const note = smallScenario ?? (isSimulated ? undefined : "not simulated");
-  return `  ${name.padEnd(42)} ${description}${note === undefined ? "" : ` [${note}]`}\n`;
-};
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {
   const waiting = [...bugsNamed(names)];

@@ -32,7 +32,8 @@ import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
-import { defaultOut } from "./write-run-command.ts";
+import type { ShrinkLimits } from "./failed-runs.ts";
+import { defaultOut, shrinkSDefault } from "./write-run-command.ts";
 
 export interface CampaignFlags {
   readonly scope?: ScopeName;
@@ -41,6 +42,8 @@ export interface CampaignFlags {
   readonly from?: readonly string[];
   readonly known?: string;
   readonly shrinkS?: number;
+  /** False with --no-shrink. */
+  readonly shrink?: boolean;
   readonly seed?: number;
   readonly seeds?: string;
   readonly jobs?: number;
@@ -63,7 +66,7 @@ export interface Campaign {
   readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
   /** Directory of known failures. */
   readonly known: string | undefined;
-  readonly shrinkMs: number;
+  readonly shrinking: ShrinkLimits;
   /** Undefined: failed runs go to the default directory, and no overview is written. */
   readonly out: string | undefined;
   readonly json: boolean;
@@ -79,7 +82,8 @@ interface Selection {
   readonly shard: Shard | undefined;
 }
 
-export const shrinkSDefault = 60;
+/** With --known, the time for shrinking all failures. */
+export const knownShrinkSDefault = 60;
 export const smallSeedsDefault = 10_000;
 
 /** @throws UsageError */
@@ -109,7 +113,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     jobs,
     shard: shard && { ...shard, config: configOf(scenarios, files, flags), blob: blobPathOf(flags, shard) },
     known: flags.known,
-    shrinkMs: (flags.shrinkS ?? shrinkSDefault) * 1_000,
+    shrinking: shrinkLimitsOf(flags),
     out: flags.out,
     json: flags.json === true,
     listsPoints: flags.points === true,
@@ -128,12 +132,21 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
     throw new UsageError(`--search-s chooses its own scenarios: leave ${scenarios.join(" ")} out, or use --seeds`);
   }
-  if (flags.shrinkS !== undefined && flags.known === undefined) {
-    throw new UsageError("--shrink-s needs --known: add it, or leave --shrink-s out");
-  }
   if (flags.known !== undefined && resolve(flags.known) === resolve(flags.out ?? defaultOut)) {
     throw new UsageError(`--known ${flags.known} is also the directory of --out: give another one`);
   }
+}
+
+/** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. @throws UsageError */
+export function shrinkLimitsOf({
+  shrink,
+  shrinkS,
+  known,
+}: Pick<CampaignFlags, "shrink" | "shrinkS" | "known">): ShrinkLimits {
+  if (shrink === false && shrinkS !== undefined) throw new UsageError("give --no-shrink or --shrink-s, not both");
+  if (shrink === false) return { causeMs: 0, totalMs: 0 };
+  if (known === undefined) return { causeMs: (shrinkS ?? shrinkSDefault) * 1_000, totalMs: Number.POSITIVE_INFINITY };
+  return { causeMs: shrinkSDefault * 1_000, totalMs: (shrinkS ?? knownShrinkSDefault) * 1_000 };
 }
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {

@@ -2,23 +2,24 @@
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
 
-import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { runNameOf } from "../../reports/files/run-directory.ts";
-import { readTextFile } from "../../reports/files/text-file.ts";
 import type { Trace } from "../../scenarios/run.ts";
-import { readPlan } from "../campaign/read-plan.ts";
+import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
 import { scopeOf } from "../scopes.ts";
-import { defaultOut, replayLine, writeRun } from "./write-run-command.ts";
+import { shrinkLimitsOf } from "./choose-campaign.ts";
+import { defaultOut, explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags {
   readonly verify?: true;
   readonly trace?: true;
   readonly withoutInvariants?: true;
   readonly untilMs?: number;
+  readonly shrinkS?: number;
+  readonly shrink: boolean;
   readonly out: string;
   readonly json?: true;
 }
@@ -39,6 +40,12 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option("--trace", "print every event instead of a report")
       .option("--without-invariants", "check only what clients observe and whether members crash")
+      .option(
+        "--shrink-s <n>",
+        `seconds for shrinking a plan that fails (default: ${shrinkSDefault} in a small scope, 0 for a cluster)`,
+        wholeNumber({ min: 0, max: 86_400 }),
+      )
+      .option("--no-shrink", "explain the plan as it is")
       .option("--out <dir>", "write the report of a failed run below this directory", defaultOut)
       .option("--json", "print one JSON object")
       .action(async (path: string, flags: Flags) => setExit(await replay(path, flags)));
@@ -56,6 +63,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
   if (trace || untilMs !== undefined) {
     return printTrace(scope.trace(plan, { ...mode, untilMs, eventsMax: trace ? undefined : shownEvents }));
   }
+  // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
+  const shrinkMs = scope.isSmall || flags.shrinkS !== undefined ? shrinkLimitsOf(flags).causeMs : 0;
   const result = { ...scope.run(plan, mode), repeat: replayLine(path, mode) };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   const notes = agreement === undefined ? [] : [agreement.detail];
@@ -64,9 +73,12 @@ async function replay(path: string, flags: Flags): Promise<number> {
     notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);
   }
   const kept = result.verdict === "holds" ? undefined : join(flags.out, `${runNameOf(result)}-replay`);
-  if (kept !== undefined) notes.unshift(...(await writeRun(kept, result)));
+  const summary =
+    kept === undefined ? {} : await explainRun(kept, result, { mode, shrinkMs, progress: new Progress() });
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
-  process.stderr.write(`${[...linesOfRun(result, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`);
+  process.stderr.write(
+    `${[...linesOfRun({ ...result, ...summary }, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`,
+  );
   return exitCodeOfVerdict(result.verdict);
 }
 
@@ -78,11 +90,4 @@ function printTrace({ parts, broken }: Trace): number {
   if (broken === undefined) return exitCodes.passed;
   process.stdout.write(`broken: ${broken.rule}: ${broken.text}\n`);
   return exitCodes.failed;
-}
-
-function recordedDigest(path: string): string | undefined {
-  const file = join(path, "verdict.json");
-  if (!statSync(path).isDirectory() || !existsSync(file)) return undefined;
-  const verdict: unknown = JSON.parse(readTextFile(file));
-  return typeof verdict === "object" && verdict !== null && "digest" in verdict ? String(verdict.digest) : undefined;
 }

@@ -11,7 +11,7 @@ import { listedRunsMax } from "../../reports/explain/totals.ts";
 import { writeBlob } from "../../reports/files/blob.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
-import { toolVersion } from "../../reports/files/run-directory.ts";
+import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import { missingViolations } from "../../scenarios/check/expected-violation.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
@@ -63,7 +63,7 @@ class CampaignRunner {
   }
 
   async run(): Promise<number> {
-    const { shard, shrinkMs, jobs, mode, seeds } = this.#campaign;
+    const { shard, shrinking, jobs, mode, seeds } = this.#campaign;
     const signal = this.#signal;
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) rmSync(shard.blob, { force: true });
@@ -76,15 +76,19 @@ class CampaignRunner {
       await pool.close();
     }
     const { coverage } = this.#counter;
-    this.#tally.finish(signal.aborted);
+    const isComplete = !signal.aborted;
+    // A job that is killed while it shrinks must not count as a missing shard.
+    if (isComplete && this.#tally.failed.runs.length > 0) this.#writeShard(coverage);
+    const shrinkEndMs = performance.now() + shrinking.totalMs;
+    await this.#tally.finish(shrinking, signal);
     this.#printCoverage(coverage);
-    this.#writeResults(coverage);
-    await this.#exchange?.shrink(shrinkMs, signal, (name) => print([`shrink   ${name}`]));
+    this.#writeResults(coverage, isComplete);
+    await this.#shrinkKnown(shrinkEndMs - performance.now());
     // Other shards may still be writing, so `faultline merge` settles their directory.
     if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
     const unseen = [...missingViolations(this.#tally.runs.map(({ summary }) => summary)), ...missedPoints(coverage)];
     print(unseen.map((text) => `violated ${text}`));
-    if (this.#tally.failed > 0 || unseen.length > 0) return exitCodes.failed;
+    if (this.#tally.failed.runs.length > 0 || unseen.length > 0) return exitCodes.failed;
     return signal.aborted ? exitCodes.interrupted : exitCodes.passed;
   }
 
@@ -92,7 +96,7 @@ class CampaignRunner {
     const { known = "", mode } = this.#campaign;
     for await (const result of this.#exchange?.runKnown(this.#signal) ?? []) {
       const passed = { plan: undefined, history: [], repeat: replayLine(join(known, result.known), mode) };
-      await this.#tally.add(result.verdict === "holds" ? { ...result, ...passed } : result, "planned");
+      this.#tally.add(result.verdict === "holds" ? { ...result, ...passed } : result, "planned");
     }
   }
 
@@ -107,7 +111,7 @@ class CampaignRunner {
       const { task, result } = finished;
       if (ended.has(task.scope)) continue;
       this.#count(finished);
-      await this.#tally.add(result, task.scope === scope ? "planned" : "accompanying");
+      this.#tally.add(result, task.scope === scope ? "planned" : "accompanying");
       if (result.verdict !== "holds" && scopes[task.scope].isSmall) ended.add(task.scope);
       if (ended.has(scope)) return;
     }
@@ -122,10 +126,20 @@ class CampaignRunner {
     for await (const finished of pool.run(search.batches())) {
       search.learn(finished.task, finished.reached);
       this.#count(finished);
-      await this.#tally.add(finished.result, "searched");
+      this.#tally.add(finished.result, "searched");
       if (finished.result.verdict !== "holds" || performance.now() >= endMs) break;
     }
     if (known !== undefined) writeCorpus(known, search.interesting);
+  }
+
+  /** Continues from the plans that were shrunk for their explanation. */
+  async #shrinkKnown(budgetMs: number): Promise<void> {
+    if (this.#exchange === undefined) return;
+    for (const { directory } of this.#tally.failed.runs) {
+      const shrunk = directory === undefined ? undefined : readShrunk(directory);
+      if (shrunk !== undefined) this.#exchange.add(shrunk);
+    }
+    await this.#exchange.shrink(budgetMs, this.#signal, (name) => print([`shrink   ${name}`]));
   }
 
   #count(finished: FinishedTask): void {
@@ -141,13 +155,21 @@ class CampaignRunner {
   }
 
   /** Writes an overview page and a JUnit file with --out, and the file of a shard unless it was interrupted. */
-  #writeResults(coverage: Coverage): void {
+  #writeResults(coverage: Coverage, isComplete: boolean): void {
     const { out, shard, search } = this.#campaign;
     const { runs, unlisted, planned } = this.#tally;
     if (out !== undefined && (planned > 1 || search !== undefined)) {
       print([`report   ${writeCampaign(out, runs, { planned, unlisted, coverage })}`]);
     }
-    if (shard === undefined || this.#signal.aborted) return;
+    if (shard === undefined || !isComplete) return;
+    this.#writeShard(coverage);
+    print([`shard    ${shard.blob}`]);
+  }
+
+  #writeShard(coverage: Coverage): void {
+    const { shard } = this.#campaign;
+    const { runs, unlisted } = this.#tally;
+    if (shard === undefined) return;
     const { index, count, config, blob } = shard;
     mkdirSync(dirname(blob), { recursive: true });
     writeBlob(blob, {
@@ -160,6 +182,5 @@ class CampaignRunner {
       runs: runs.map(({ summary }) => summary),
       coverage,
     });
-    print([`shard    ${blob}`]);
   }
 }

@@ -8,16 +8,17 @@ import { dirname, join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
+import { rewriteReport } from "../../reports/files/rewrite-report.ts";
+import { writeShrunk } from "../../reports/files/run-directory.ts";
 import { causeOf } from "../../scenarios/check/verdict.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { RunResult } from "../../scenarios/run.ts";
-import { readPlan } from "../campaign/read-plan.ts";
-import { shrinkFailure } from "../campaign/shrink-failure.ts";
+import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
 import { scopeOf } from "../scopes.ts";
+import { shrunkRunOf } from "./write-run-command.ts";
 
 interface Flags {
   readonly budgetS: number;
+  readonly withoutInvariants?: true;
   readonly json?: true;
 }
 
@@ -29,6 +30,7 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .argument("<path>", "the directory of a failed run, or a plan file")
       .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
+      .option("--without-invariants", "check only what clients observe and whether members crash")
       .option("--json", "print one JSON object")
       .action(async (path: string, flags: Flags) => setExit(await shrink(path, flags)));
   });
@@ -36,46 +38,39 @@ export function run(argv: readonly string[]): Promise<number> {
 
 async function shrink(path: string, flags: Flags): Promise<number> {
   const plan = readPlan(path);
-  const { run, sizeOf } = scopeOf(plan);
-  const failed = run(plan);
+  const mode = { verify: false, invariants: flags.withoutInvariants !== true };
+  const failed = scopeOf(plan).run(plan, mode);
   const failure = causeOf(failed);
-  if (failure === undefined)
+  if (failure === undefined) {
     throw new UsageError(`the plan in ${path} does not fail: shrinking needs a plan that violates a check`);
-  const progress = new Progress();
-  const endMs = performance.now() + flags.budgetS * 1_000;
-  const { plan: smallest, tries } = await shrinkFailure(failed, {
-    mayGoOn: () => performance.now() < endMs,
-    onSmaller: (smaller) => progress.show(`${sizeOf(smaller)} of ${sizeOf(plan)} parts left`),
+  }
+  const isDirectory = statSync(path).isDirectory();
+  const file = join(isDirectory ? path : dirname(path), "shrunk.json");
+  const { shrunk, tries } = await shrunkRunOf(failed, file, {
+    mode,
+    shrinkMs: flags.budgetS * 1_000,
+    progress: new Progress(),
   });
-  progress.clear();
-  const file = join(statSync(path).isDirectory() ? path : dirname(path), "shrunk.json");
-  writeFileSync(file, serialisePlan(smallest));
-  const result = run(smallest);
-  if (flags.json) process.stdout.write(`${JSON.stringify(reportOf(failed, smallest, { file, failure, tries }))}\n`);
-  process.stderr.write(
-    `${[
-      `${sizeOf(plan)} parts before, ${sizeOf(smallest)} after ${tries} tries; still ${failure}`,
-      ...linesOfRun(result, undefined).filter((line) => !line.startsWith("  repeat")),
-      `  plan     ${file}`,
-      `  repeat   faultline replay ${file}`,
-    ].join("\n")}\n`,
-  );
-  return exitCodes.passed;
-}
-
-function reportOf(
-  { scenario, seed, plan }: RunResult<AnyPlan>,
-  smallest: AnyPlan,
-  found: { readonly file: string; readonly failure: string; readonly tries: number },
-): { readonly [field: string]: unknown } {
+  // The report of a drill, or of other code, may describe another failure.
+  const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
+  if (isRepeated) {
+    writeShrunk(path, shrunk);
+    rewriteReport(path);
+  } else writeFileSync(file, serialisePlan(shrunk.plan));
   const { sizeOf } = scopeOf(plan);
-  return {
-    scenario,
-    seed,
-    failure: found.failure,
-    tries: found.tries,
-    partsBefore: sizeOf(plan),
-    partsAfter: sizeOf(smallest),
-    plan: found.file,
-  };
+  const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];
+  const { scenario, seed } = failed;
+  if (flags.json) {
+    process.stdout.write(
+      `${JSON.stringify({ scenario, seed, failure, tries, partsBefore, partsAfter, plan: file })}\n`,
+    );
+  }
+  const { shrinking: _told, ...told } = shrunk;
+  const lines = [
+    `${partsBefore} parts before, ${partsAfter} after ${tries} tries; still ${failure}`,
+    ...linesOfRun(told, isRepeated ? path : undefined),
+    `  plan     ${file}`,
+  ];
+  process.stderr.write(`${lines.join("\n")}\n`);
+  return exitCodes.passed;
 }

@@ -1,5 +1,5 @@
 /*
- * `faultline sim` runs scenarios with many seeds in the simulator. It prints the runs that fail, and a summary.
+ * `faultline sim` runs scenarios with many seeds in the simulator. It explains each cause of failure once.
  */
 
 import { Option } from "commander";
@@ -7,10 +7,10 @@ import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/text-file.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { type CampaignFlags, chooseCampaign, shrinkSDefault, smallSeedsDefault } from "./choose-campaign.ts";
+import { type CampaignFlags, chooseCampaign, knownShrinkSDefault, smallSeedsDefault } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { runCampaign } from "./run-campaign.ts";
-import { defaultOut } from "./write-run-command.ts";
+import { defaultOut, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
   readonly exhaustive?: true;
@@ -55,9 +55,10 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option(
         "--shrink-s <n>",
-        `with --known: time limit for shrinking, in seconds (default: ${shrinkSDefault})`,
+        `seconds for shrinking each cause of failure (default: ${shrinkSDefault}); with --known, for all (default: ${knownShrinkSDefault})`,
         wholeNumber({ min: 0, max: 86_400 }),
       )
+      .option("--no-shrink", "explain failed runs as they are")
       .option(
         "--verify",
         "run each plan twice side by side and fail when the runs differ; encode and decode every message",
@@ -66,7 +67,10 @@ export function run(argv: readonly string[]): Promise<number> {
         "--without-invariants",
         "check only what clients observe and whether members crash, not the members' internal state",
       )
-      .option("--out <dir>", `write failed runs here, and a single run in any case (default: ${defaultOut})`)
+      .option(
+        "--out <dir>",
+        `write the first failed runs of each cause here, and a single run in any case (default: ${defaultOut})`,
+      )
       .option("--json", "print one JSON object for each seed, and for each other run that fails")
       .option("--exhaustive", "explore all interleavings of small scenarios (listed below) instead of random seeds")
       .option(

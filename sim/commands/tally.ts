@@ -1,17 +1,18 @@
 /*
- * Counts the results of a campaign, prints the failed ones, writes their run directories, and shows the progress.
+ * Counts the results of a campaign, passes the failed ones on, and shows the progress.
  */
 
 import { join } from "node:path";
 import { Progress } from "../../reports/cli/command.ts";
+import type { ListedRun } from "../../reports/explain/causes.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/totals.ts";
 import { jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
-import type { CampaignRun } from "../../reports/files/campaign.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
-import { replayLine, writeRun } from "./write-run-command.ts";
+import { FailedRuns, type ShrinkLimits } from "./failed-runs.ts";
+import { writeRun } from "./write-run-command.ts";
 
 export interface TallyOptions {
   readonly planned: number;
@@ -38,48 +39,52 @@ export class Tally {
   planned: number;
   /** Set while a search runs. */
   searchEndMs: number | undefined;
-  failed = 0;
-  readonly runs: CampaignRun[] = [];
+  readonly #passed: ListedRun[] = [];
+  readonly failed: FailedRuns;
 
   constructor(options: TallyOptions) {
     this.#options = options;
     this.planned = options.planned;
     this.#counter = new RunCounter(options.listedMax);
+    this.failed = new FailedRuns({ ...options, progress: this.#progress });
+  }
+
+  get runs(): readonly ListedRun[] {
+    return [...this.failed.runs, ...this.#passed];
   }
 
   get unlisted(): readonly RunTotals[] {
     return this.#counter.totals;
   }
 
-  async add(result: RunResult<AnyPlan | undefined>, origin: RunOrigin): Promise<void> {
+  add(result: RunResult<AnyPlan | undefined>, origin: RunOrigin): void {
     const holds = result.verdict === "holds";
     this.#events += result.events ?? 0;
     if (holds && origin === "accompanying") return;
     this.#done += 1;
     if (origin !== "planned") this.planned += 1;
-    if (!holds) this.failed += 1;
     if (holds && origin === "searched") this.#counter.count(result);
-    else await this.#report(result);
+    else this.#report(result);
     this.#showProgress();
   }
 
-  async #report(run: RunResult<AnyPlan | undefined>): Promise<void> {
-    const { out, json, mode } = this.#options;
+  #report(run: RunResult<AnyPlan | undefined>): void {
     const { plan } = run;
-    const directory = plan && join(out, runNameOf(run));
-    // The seed does not repeat a plan that was shrunk or varied.
-    const needsFile = directory !== undefined && (run.known !== undefined || run.varied === true);
-    const result = needsFile ? { ...run, repeat: replayLine(directory, mode) } : run;
-    if (result.verdict !== "holds" || (this.planned === 1 && !json)) this.#print(linesOfRun(result, directory));
-    if (plan !== undefined && directory !== undefined) this.#print(await writeRun(directory, { ...result, plan }));
-    const summary = summaryOf(result);
-    if (!this.#counter.absorbs(summary)) this.runs.push({ summary, directory });
-    if (json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, directory))}\n`);
+    const isLast = this.#done >= this.planned;
+    const hasFailed = run.verdict !== "holds" && plan !== undefined;
+    const { directory } = hasFailed ? this.failed.add({ ...run, plan }, isLast) : this.#addPassed(run);
+    if (this.#options.json) process.stdout.write(`${JSON.stringify(jsonOfRun(run, directory))}\n`);
   }
 
-  #print(lines: readonly string[]): void {
-    this.#progress.clear();
-    for (const line of lines) process.stderr.write(`${line}\n`);
+  /** A passed run has its plan only if it is to be kept. */
+  #addPassed(run: RunResult<AnyPlan | undefined>): ListedRun {
+    const { plan } = run;
+    const directory = plan && join(this.#options.out, runNameOf(run));
+    if (plan !== undefined && directory !== undefined) writeRun(directory, { ...run, plan });
+    if (this.planned === 1 && !this.#options.json) this.#progress.print(linesOfRun(run, directory));
+    const listed = { summary: summaryOf(run), directory };
+    if (!this.#counter.absorbs(listed.summary)) this.#passed.push(listed);
+    return listed;
   }
 
   #showProgress(): void {
@@ -87,17 +92,21 @@ export class Tally {
     const { planned, searchEndMs } = this;
     const leftS = searchEndMs === undefined ? (planned - this.#done) / rate : (searchEndMs - performance.now()) / 1_000;
     const runs = searchEndMs === undefined ? `${this.#done}/${planned}` : this.#done;
-    this.#progress.show(`${runs} runs, ${rate.toFixed(1)}/s, ${this.failed} failed, ${Math.ceil(leftS)} s left`);
+    this.#progress.show(
+      `${runs} runs, ${rate.toFixed(1)}/s, ${this.failed.runs.length} failed, ${Math.ceil(leftS)} s left`,
+    );
   }
 
-  finish(wasInterrupted: boolean): void {
+  /** Prints the causes of the failures, then the totals. The speed does not include the time for shrinking. */
+  async finish(limits: ShrinkLimits, signal: AbortSignal): Promise<void> {
     const seconds = this.#seconds();
     const rate = (this.#done / seconds).toFixed(1);
     const speed = (this.#events / seconds / 1e6).toFixed(2);
     const count = this.#done < this.planned ? `${this.#done} of ${this.planned}` : this.#done;
-    const done = wasInterrupted ? `interrupted after ${count}` : count;
-    this.#print([
-      `${done} runs, ${this.failed} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
+    const done = signal.aborted ? `interrupted after ${count}` : count;
+    await this.failed.explain(limits, signal);
+    this.#progress.print([
+      `${done} runs, ${this.failed.runs.length} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
     ]);
   }
 

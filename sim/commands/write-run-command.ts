@@ -1,18 +1,16 @@
 /*
- * Writes the directory of a simulated run. A failure of a small scope is shrunk and tried in a whole cluster first,
- * because both take only seconds.
+ * Writes the directory of a simulated run, and explains a failed one: it shrinks the plan, and tries the failure of a
+ * small scope in whole clusters.
  */
-
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "../../core/text.ts";
-import { type ClusterTrial, clusterTrialText } from "../../reports/explain/cluster-trial.ts";
+import type { Progress } from "../../reports/cli/command.ts";
+import type { ClusterTrial } from "../../reports/explain/cluster-trial.ts";
+import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
 import { worstFirst } from "../../reports/explain/verdict.ts";
-import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { explainedSummaryOf, RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
 import { createStepDirectory, writeStepVerdict } from "../../reports/files/step-directory.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
@@ -20,54 +18,85 @@ import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scopes.ts";
 
 export const defaultOut = join("reports", "out");
-
-/** `faultline shrink` can continue from there. */
-const shrinkMsMax = 3_000;
+/** The time for shrinking one cause. `faultline shrink` can continue from there. */
+export const shrinkSDefault = 15;
 
 export const replayLine = (path: string, { verify, invariants }: RunMode): string =>
   `faultline replay ${shellWord(path)}${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
 
-/** @returns lines for the terminal about the shrunk plan and the cluster */
-export async function writeRun(path: string, result: RunResult<AnyPlan>): Promise<readonly string[]> {
-  const { plan } = result;
+export interface Shrinking {
+  readonly mode: RunMode;
+  /** 0: the plan is explained as it is. */
+  readonly shrinkMs: number;
+  readonly progress: Progress;
+  readonly signal?: AbortSignal;
+}
+
+/** Replaces the directory by that of this run. @param shrunk the result of {@link shrunkRunOf} */
+export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
+  const { plan } = run;
   if (!isStepPlan(plan)) {
-    writeClusterRun(path, { ...result, plan });
-    return [];
+    const directory = RunDirectory.create(path, plan);
+    directory.writeHistory(run.history);
+    if (shrunk !== undefined) writeShrunk(path, shrunk);
+    return directory.writeVerdict({ ...run, plan }, shrunk);
   }
   createStepDirectory(path, plan);
-  if (result.verdict !== "holds") return explainFailure(path, { ...result, plan });
-  writeStepVerdict(path, summaryOf(result), { plan, trace: scopeOf(plan).trace(plan, defaultMode) });
-  return [];
+  if (shrunk !== undefined) writeShrunk(path, shrunk);
+  const told = shrunk !== undefined && isStepPlan(shrunk.plan) ? shrunk.plan : plan;
+  const cluster = shrunk && writeClusterTrial(join(path, "cluster"), told);
+  const summary = { ...explainedSummaryOf(run, shrunk), ...(cluster && { cluster }) };
+  writeStepVerdict(path, summary, {
+    plan: told,
+    trace: scopeOf(told).trace(told, defaultMode),
+    ...(cluster && { cluster }),
+  });
+  return summary;
 }
 
-function writeClusterRun(path: string, result: RunResult): void {
-  const directory = RunDirectory.create(path, result.plan);
-  directory.writeHistory(result.history);
-  directory.writeVerdict(result);
+/** Shrinks a violated run if there is time for it, and writes its directory. */
+export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shrinking): Promise<ExplainedSummary> {
+  if (run.verdict !== "violated") return writeRun(path, run);
+  if (how.shrinkMs > 0 && how.signal?.aborted !== true) {
+    return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
+  }
+  const { story, lastStep } = scopeOf(run.plan).explain(run.plan, how.mode);
+  return writeRun(path, { ...run, ...(story && { story }), ...(lastStep && { lastStep }) });
 }
 
-async function explainFailure(path: string, result: RunResult<StepPlan>): Promise<readonly string[]> {
-  const endMs = performance.now() + shrinkMsMax;
-  const { plan } = await shrinkFailure(result, { mayGoOn: () => performance.now() < endMs });
-  const shrunk = join(path, "shrunk.json");
-  writeFileSync(shrunk, serialisePlan(plan));
-  const cluster = writeClusterTrial(join(path, "cluster"), plan);
-  writeStepVerdict(path, summaryOf(result), { plan, trace: scopeOf(plan).trace(plan, defaultMode), cluster });
-  return [
-    `  shrunk   to ${plan.steps.length} steps: faultline replay ${shellWord(shrunk)} --trace`,
-    `  cluster  ${clusterTrialText(cluster)}`,
-  ];
+/**
+ * Returns the run of the smallest plan found that fails for the same cause, and the number of runs that this took.
+ *
+ * @param file where the caller will store that plan
+ */
+export async function shrunkRunOf(
+  failed: RunResult<AnyPlan>,
+  file: string,
+  { mode, shrinkMs, progress, signal }: Shrinking,
+): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
+  const scope = scopeOf(failed.plan);
+  const partsBefore = scope.sizeOf(failed.plan);
+  const endMs = performance.now() + shrinkMs;
+  const { plan, tries } = await shrinkFailure(failed, {
+    mode,
+    mayGoOn: () => performance.now() < endMs && signal?.aborted !== true,
+    onSmaller: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
+  });
+  progress.clear();
+  const shrinking = { parts: scope.sizeOf(plan), partsBefore };
+  return { shrunk: { ...scope.explain(plan, mode), shrinking, repeat: replayLine(file, mode) }, tries };
 }
 
 /** Writes the directory only if a cluster fails. */
-function writeClusterTrial(path: string, plan: StepPlan): ClusterTrial {
-  const counts = { attempts: clusterAttempts.similar, randomAttempts: clusterAttempts.random };
+function writeClusterTrial(path: string, plan: AnyPlan): ClusterTrial | undefined {
   const { toCluster } = scopeOf(plan);
-  const failure = toCluster && tryInCluster((attempt) => toCluster(plan, attempt));
+  if (toCluster === undefined) return undefined;
+  const counts = { attempts: clusterAttempts.similar, randomAttempts: clusterAttempts.random };
+  const failure = tryInCluster((attempt) => toCluster(plan, attempt));
   const [check] = worstFirst(failure?.result.checks ?? []);
   if (failure === undefined || check === undefined) return counts;
   const { result, isRandom } = failure;
   const invariants = result.checks.some(({ name }) => name === "invariants");
-  writeClusterRun(path, { ...result, repeat: replayLine(path, { verify: false, invariants }) });
+  writeRun(path, { ...result, repeat: replayLine(path, { verify: false, invariants }) });
   return { ...counts, failure: `${check.name}: ${check.detail}`, isRandom };
 }

@@ -2,7 +2,9 @@
  * The `raft` scope: Raft, its log and its snapshots, without the rest of a member. README.md describes steps and rules.
  */
 
-import type { Random } from "../../core/raft-only.ts";
+import type { Raft, Random } from "../../core/raft-only.ts";
+import { beliefsText } from "../../scenarios/history/beliefs.ts";
+import { raftBeliefOf } from "../raft-belief.ts";
 import type { SmallScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { LimitReached } from "./failure.ts";
 import { runFinalCheck } from "./final/final-checks.ts";
@@ -11,6 +13,7 @@ import { generateSteps } from "./generate/steps.ts";
 import { type RaftSetup, setupShape } from "./plan/setup.ts";
 import { type RaftStep, stepShape } from "./plan/step.ts";
 import { UndetectedLoss } from "./rules/limits.ts";
+import { finishText, setupText, tell } from "./story.ts";
 import { toCluster } from "./to-cluster.ts";
 import { RaftCluster } from "./world/cluster.ts";
 import { DiskFaults } from "./world/disk-faults.ts";
@@ -22,6 +25,14 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
   stepShape,
   generateSetup,
   start: (options) => new RaftWorld(options),
+  setupText,
+  tell,
+  finishText,
+  simplerSetups: (setup) => [
+    ...(setup.learners + setup.spares > 0 ? [{ ...setup, learners: 0, spares: 0 }] : []),
+    ...(setup.voters > 3 && setup.learners + setup.spares === 0 ? [{ ...setup, voters: 3 }] : []),
+    ...(setup.slowDisks ? [{ ...setup, slowDisks: false }] : []),
+  ],
   toCluster,
 };
 
@@ -41,6 +52,11 @@ class RaftWorld implements StepWorld<RaftStep> {
   }
   get digest(): number {
     return this.#cluster.digest;
+  }
+
+  get beliefs(): string {
+    const started = this.#cluster.members.filter(({ incarnations, raft }) => incarnations.length > 0 || raft);
+    return beliefsText(started.map(({ name, raft }) => [name, raft === undefined ? "down" : beliefOf(raft)]));
   }
 
   generateSteps(random: Random): Iterable<RaftStep> {
@@ -76,3 +92,6 @@ class RaftWorld implements StepWorld<RaftStep> {
     this.limit = error.message;
   }
 }
+
+const beliefOf = (raft: Raft): string =>
+  `${raftBeliefOf(raft)}${raft.recoveryStatus === "normal" ? "" : `, ${raft.recoveryStatus}`}`;

@@ -25,6 +25,8 @@ export interface StepObserver {
   readonly trace?: WorldStart<unknown>["trace"];
   /** Called before each step with its number, from 1, and with undefined before the final checks. */
   readonly onStep?: (number: number | undefined) => void;
+  /** Receives the world before its first step. */
+  readonly onWorld?: (world: Pick<StepWorld<never>, "beliefs">) => void;
 }
 
 /** A variation explores the steps right after its moment. Later steps find no more bugs than a new seed does. */
@@ -57,7 +59,7 @@ export function runSteps<Setup, Step>(
 /** @param drive calls `perform` for each step, which returns the number of steps so far */
 function run<Setup, Step>(
   scope: SmallScope<Setup, Step>,
-  { setup, seed, trace, onStep }: StepObserver & { readonly setup: Setup; readonly seed: number },
+  { setup, seed, trace, onStep, onWorld }: StepObserver & { readonly setup: Setup; readonly seed: number },
   drive: (world: StepWorld<Step>, perform: (step: Step) => number) => void,
 ): StepRun<Setup, Step> {
   const steps: Step[] = [];
@@ -65,6 +67,7 @@ function run<Setup, Step>(
   let broken: BrokenRule | undefined;
   try {
     world = scope.start({ setup, seed, trace });
+    onWorld?.(world);
     drive(world, (step) => {
       steps.push(step);
       onStep?.(steps.length);

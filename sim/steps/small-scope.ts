@@ -1,9 +1,11 @@
 /*
  * What a small scope defines: its setup, its steps and its world. `step-scope.ts` derives the rest of a scope from it.
  */
+
 import type { Random } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { StoryStep } from "../../scenarios/run.ts";
 import type { Shape } from "../../scenarios/shape.ts";
 
 export interface SmallScope<Setup = unknown, Step = unknown> {
@@ -13,6 +15,13 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   readonly stepShape: Shape;
   generateSetup(random: Random): Setup;
   start(options: WorldStart<Setup>): StepWorld<Step>;
+  /** The settings that matter to the reader of an explanation, and one step, in plain words. */
+  setupText(setup: Setup): string;
+  tell(step: Step): Pick<StoryStep, "kind" | "text">;
+  /** What the world does after the last step, in plain words. */
+  finishText(setup: Setup): string;
+  /** Setups that differ from this one by one setting less, for shrinking. */
+  simplerSetups(setup: Setup): readonly Setup[];
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
   toCluster(plan: StepPlan<Setup, Step>, attempt: number): Plan;
 }
@@ -33,6 +42,8 @@ export interface StepWorld<Step> {
   readonly limit?: string | undefined;
   /** Set when the world has given lost state back to a member, because no other member could reveal the loss. */
   readonly lossUndone?: boolean;
+  /** The role and progress of each member, as one line. */
+  readonly beliefs: string;
   /**
    * Chooses a mix of faults and generates the remaining steps. Each step is performed before the next one is requested.
    * The generator may read the world, but must not change it, because a replay has no generator. A variation of a run

@@ -3,7 +3,7 @@
  */
 import { type BrokenRule, type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
-import type { RunResult, Trace } from "../../scenarios/run.ts";
+import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
 import { listOf } from "../../scenarios/shape.ts";
 import { defaultMode, type RunMode, type Scope, type ShrinkOptions, type Variation } from "../scope.ts";
 import { shrinkList } from "../shrink-items.ts";
@@ -29,7 +29,9 @@ export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
       return { hasFailed: result.verdict !== "holds", check: () => result };
     },
     sizeOf: ({ steps }) => steps.length,
-    shrink: shrinkSteps,
+    shrink: (plan, options) => shrinkSteps(small, plan, options),
+    explain: (plan, mode = defaultMode) => ({ ...resultOf(small, plan, mode), story: storyOf(small, plan) }),
+    stepText: (step) => small.tell(step).text,
     trace: (plan) => traceOf(small, plan),
     issueOf: ({ setup, steps }) =>
       small.setupShape(setup, "plan.setup") ?? listOf(small.stepShape)(steps, "plan.steps"),
@@ -93,10 +95,36 @@ function differenceOf(small: SmallScope, first: StepRun): BrokenRule | undefined
   return one === other ? undefined : { rule: "runs-differ", text: `two runs of the plan differ: ${one}; ${other}` };
 }
 
-/** Removing a step can make others removable, so it repeats until nothing changes. */
-async function shrinkSteps(plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
-  const smaller = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
-  return smaller === plan ? plan : shrinkSteps(smaller, options);
+/** Removing a step or a setting can make others removable, so it repeats until nothing changes. */
+async function shrinkSteps(small: SmallScope, plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
+  const shorter = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
+  if (shorter !== plan) return shrinkSteps(small, shorter, options);
+  for (const setup of small.simplerSetups(plan.setup)) {
+    if (options.mayGoOn() && (await options.fails({ ...plan, setup })))
+      return shrinkSteps(small, { ...plan, setup }, options);
+  }
+  return plan;
+}
+
+/** Runs the plan, and tells each step with the beliefs of the members after it. */
+function storyOf(small: SmallScope, plan: StepPlan): StoryStep[] {
+  const story: StoryStep[] = [];
+  let current: StoryStep = { kind: "step", text: small.setupText(plan.setup) };
+  let world: { readonly beliefs: string } | undefined;
+  const ended = (): StoryStep => (world === undefined ? current : { ...current, beliefs: world.beliefs });
+  const { broken } = runSteps(small, plan, {
+    onWorld: (started) => {
+      world = started;
+    },
+    onStep: (planStep) => {
+      story.push(ended());
+      current =
+        planStep === undefined
+          ? { kind: "step", text: small.finishText(plan.setup) }
+          : { ...small.tell(plan.steps[planStep - 1]), planStep };
+    },
+  });
+  return [...story, broken === undefined ? ended() : { ...ended(), isEvidence: true }];
 }
 
 function traceOf(small: SmallScope, plan: StepPlan): Trace {

@@ -168,7 +168,7 @@ function isAllowed(
   const isOfLease = "lease" in operation || (operation.op === "look" && operation.at === "leases");
   if (isOfLease && member.machine.isApplying) return passes(member, refusal);
   const expected = refusalOfAccess(member.state, caller, operation) ?? "allowed";
-  expectSame(member, "wrong-permission", { of: { caller, operation }, expected, actual: refusal ?? "allowed" });
+  expectSame(member, "wrong-permission", { of: operation, expected, actual: refusal ?? "allowed" });
   return passes(member, refusal);
 }
 

@@ -1,12 +1,14 @@
 /*
  * The store scope: keys, transactions, watches, leases, compaction and users against reference models, without Raft.
  */
+
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { runSteps } from "../steps/run-steps.ts";
 import type { SmallScope, WorldStart } from "../steps/small-scope.ts";
 import { generateSetup } from "./generate/setup.ts";
-import type { StoreSetup, StoreStep } from "./plan.ts";
+import type { Settings, StoreSetup, StoreStep } from "./plan.ts";
 import { setupShape, stepShape } from "./plan-shape.ts";
+import { finishText, setupText, tell } from "./story.ts";
 import { toCluster } from "./to-cluster.ts";
 import { StoreWorld } from "./world.ts";
 
@@ -16,8 +18,22 @@ export const storeScope: SmallScope<StoreSetup, StoreStep> = {
   stepShape,
   generateSetup,
   start: (options) => new StoreWorld(options),
+  setupText,
+  tell,
+  finishText,
+  simplerSetups,
   toCluster: (plan, attempt) => toCluster(plan, revisionsOf(plan), attempt),
 };
+
+function simplerSetups(setup: StoreSetup): readonly StoreSetup[] {
+  const { n2, ...alone } = setup;
+  const withoutOne = (settings: Settings): Settings[] =>
+    Object.keys(settings).map((left) => Object.fromEntries(Object.entries(settings).filter(([name]) => name !== left)));
+  return [
+    ...(n2 === undefined ? [] : [alone, ...withoutOne(n2).map((fewer) => ({ ...setup, n2: fewer }))]),
+    ...withoutOne(setup.n1).map((n1) => ({ ...setup, n1 })),
+  ];
+}
 
 /** Runs the plan, and returns for each step the revision that the model has for its member before it. */
 function revisionsOf(plan: StepPlan<StoreSetup, StoreStep>): readonly number[] {

@@ -2,6 +2,7 @@
  * Performs the steps of a run on one or two members that share a committed log. One member always leads. After the last
  * step every member catches up, and its whole state must equal the model.
  */
+
 import {
   assert,
   defaultMemberConfig,
@@ -10,6 +11,7 @@ import {
   type MemberConfig,
   type Random,
 } from "../../core/index.ts";
+import { beliefsText } from "../../scenarios/history/beliefs.ts";
 import { SimBackend } from "../backend/backend.ts";
 import type { StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { call, mayWatch } from "./calls.ts";
@@ -46,6 +48,15 @@ export class StoreWorld implements StepWorld<StoreStep> {
 
   get digest(): number {
     return this.#run.digest.word;
+  }
+
+  get beliefs(): string {
+    return beliefsText(
+      this.#members.map(({ name, leads, machine: { appliedIndex, store } }) => [
+        name,
+        `${leads ? "leader" : "follower"}, applied ${appliedIndex}, revision ${store.currentRevision}`,
+      ]),
+    );
   }
 
   revisionAt(member: MemberName): number {

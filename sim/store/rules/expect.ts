@@ -1,9 +1,13 @@
 /*
  * Names the rules, compares a result of core with that of the model, and describes the first difference.
  */
+
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { RuleError } from "../../steps/small-scope.ts";
 import type { MemberView } from "../context.ts";
+import type { Command } from "../operations.ts";
+import type { StepOperation } from "../plan.ts";
+import { storeOperationText } from "../story.ts";
 
 /** README.md explains each rule. */
 export type Rule =
@@ -29,7 +33,7 @@ export function fail({ name, machine }: MemberView, rule: Rule, text: string): n
 
 interface Comparison {
   /** What is compared: a text, or the operation whose result it is. */
-  readonly of: string | object;
+  readonly of: string | StepOperation | Command;
   readonly expected: unknown;
   readonly actual: unknown;
 }
@@ -38,7 +42,7 @@ interface Comparison {
 export function expectSame(member: MemberView, rule: Rule, { of, expected, actual }: Comparison): void {
   const difference = firstDifference(expected, actual);
   if (difference === undefined) return;
-  const subject = typeof of === "string" ? of : show(of);
+  const subject = typeof of === "string" ? of : storeOperationText(of);
   const values = `expected ${show(difference.expected)}, got ${show(difference.actual)}`;
   if (difference.path === "") fail(member, rule, `${subject}: ${values}`);
   const whole = `\n  expected ${show(expected)}\n  got      ${show(actual)}`;

@@ -7,7 +7,7 @@ import { type Applied, Authenticator, anonymous, type Identity } from "../../../
 import type { Committed } from "../committed-log.ts";
 import type { MemberView } from "../context.ts";
 import type { Caller } from "../plan.ts";
-import { expectSame } from "./expect.ts";
+import { expectSame, show } from "./expect.ts";
 
 export class Tokens {
   readonly #member: MemberView;
@@ -65,7 +65,11 @@ export class Tokens {
     const found = this.#authenticator.identify(credential, run.nowMs);
     const actual = found.type === "known" ? found.identity : found.type === "refused" ? found.refusal : found.type;
     const of = credential ?? "a call without a credential";
-    expectSame(this.#member, "wrong-identity", { of, expected: state.auth.enabled ? expected : anonymous, actual });
+    expectSame(this.#member, "wrong-identity", {
+      of: typeof of === "string" ? of : show(of),
+      expected: state.auth.enabled ? expected : anonymous,
+      actual,
+    });
     if (typeof actual !== "string") return actual;
     run.trace?.(`${name} does not know the token of ${user}`);
     return undefined;

@@ -1,0 +1,94 @@
+/*
+ * Groups failed runs by their cause, so that each cause is told once. The grouping is a guess from the first broken
+ * rule: one bug can break several rules, and two bugs can break the same one.
+ */
+import { causeOf } from "../../scenarios/check/verdict.ts";
+import type { RunSummary } from "../../scenarios/run.ts";
+import { countText } from "../html.ts";
+import { type ExplainableRun, type ExplainedSummary, explanationOf } from "./explanation.ts";
+import { headlineOf, linesOfRun } from "./verdict.ts";
+
+/** A run of a campaign. */
+export interface ListedRun {
+  readonly summary: ExplainedSummary;
+  /** Undefined if the run was not kept. */
+  readonly directory: string | undefined;
+}
+
+export interface Cause {
+  /** The smallest of the runs that have an explanation. */
+  readonly example: ListedRun;
+  /** All runs of the cause, with the example. */
+  readonly runs: readonly ListedRun[];
+}
+
+/** These rules say only that a member ended, so its message tells their causes apart. */
+const generalRules = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
+const seedsShownMax = 12;
+
+/** Equal for the runs of one cause. Undecided runs are grouped by their undecided checks. Undefined: the run holds. */
+export function groupOf({ checks, scope }: Pick<RunSummary, "checks" | "scope">): string | undefined {
+  const violation = checks.find(({ verdict }) => verdict === "violated")?.violations[0];
+  const message = violation !== undefined && generalRules.includes(violation.rule) ? violation.text : "";
+  const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
+  const cause = causeOf({ checks }) ?? (undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`);
+  return cause && `${scope ?? ""} ${cause} ${message.replace(/[\n(].*/s, "").replace(/\b\w*\d\w*\b/g, "#")}`;
+}
+
+/** Violations first, then the causes with the most runs. */
+export function causesOf(runs: readonly ListedRun[]): Cause[] {
+  const causes = new Map<string, { example: ListedRun; readonly runs: ListedRun[] }>();
+  for (const run of runs) {
+    const group = run.summary.verdict === "holds" ? undefined : (groupOf(run.summary) ?? "");
+    if (group === undefined) continue;
+    const cause = causes.get(group) ?? { example: run, runs: [] };
+    causes.set(group, cause);
+    cause.runs.push(run);
+    if (isBetterExample(run, cause.example)) cause.example = run;
+  }
+  const rank = ({ example }: Cause): number => (example.summary.verdict === "violated" ? 0 : 1);
+  return [...causes.values()].sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
+}
+
+function isBetterExample(run: ListedRun, other: ListedRun): boolean {
+  const rank = ({ summary, directory }: ListedRun): number =>
+    summary.shrinking !== undefined ? 0 : summary.explanation !== undefined || directory !== undefined ? 1 : 2;
+  const size = ({ summary }: ListedRun): number => summary.shrinking?.parts ?? summary.operations;
+  return (rank(run) - rank(other) || size(run) - size(other)) < 0;
+}
+
+/** `leader-killed 3, 17; steady 5; and 20 more`. */
+export function seedsText(runs: readonly ListedRun[]): string {
+  const seeds = new Map<string, readonly number[]>();
+  for (const { summary } of runs.slice(0, seedsShownMax)) {
+    seeds.set(summary.scenario, [...(seeds.get(summary.scenario) ?? []), summary.seed]);
+  }
+  const more = runs.length > seedsShownMax ? [`and ${countText(runs.length - seedsShownMax)} more`] : [];
+  return [...[...seeds].map(([scenario, numbers]) => `${scenario} ${numbers.join(", ")}`), ...more].join("; ");
+}
+
+/** The example in full, and the seeds of the other runs. */
+export function linesOfCause({ example, runs }: Cause): string[] {
+  const others = runs.filter((run) => run !== example);
+  const count = others.length === 1 ? "1 more run fails" : `${countText(others.length)} more runs fail`;
+  return [
+    ...linesOfRun(example.summary, example.directory),
+    ...(others.length === 0 ? [] : [`  seeds    ${count} in this way: ${seedsText(others)}`]),
+  ];
+}
+
+/** For commands that print each run when it ends. Only the first run of a cause gets its steps. */
+export class ToldCauses {
+  readonly #first = new Map<string, string>();
+
+  linesOf(run: ExplainableRun, directory: string): string[] {
+    const group = groupOf(run);
+    const name = explanationOf(run)?.name;
+    if (group === undefined || name === undefined) return linesOfRun(run, directory);
+    const first = this.#first.get(group);
+    if (first !== undefined)
+      return [headlineOf(run), `  ${name}, as in ${first}`, `  report   ${directory}/report.html`];
+    this.#first.set(group, `${run.scenario} seed ${run.seed}`);
+    return linesOfRun(run, directory);
+  }
+}

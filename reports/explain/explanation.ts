@@ -1,0 +1,103 @@
+/*
+ * Explains a violated run: the broken promise, and the few steps that lead to it. The terminal, the pages, the summaries
+ * for CI and the errors of `simulate` all show this one value.
+ */
+
+import { causeOf, type Violation } from "../../scenarios/check/verdict.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
+import { countText, secondsText } from "../html.ts";
+import type { ClusterTrial } from "./cluster-trial.ts";
+import { storyOfHistory } from "./history-story.ts";
+import { repeatLine } from "./repeat-line.ts";
+import { nameOfViolation } from "./rule-names.ts";
+
+export interface Explanation {
+  /** The first violated check and its rule, for example `linearizable: real-time`. */
+  readonly cause: string;
+  /** The usual name of the broken promise, for example "stale read". */
+  readonly name: string;
+  /** What was observed, with the values. */
+  readonly sentence: string;
+  /** In the order in which they happened. */
+  readonly steps: readonly StoryStep[];
+  /** The command that repeats exactly this run. */
+  readonly repeat: string;
+}
+
+/** The contents of verdict.json, and a run in the result of a shard. Only the files of a kept run have an explanation. */
+export type ExplainedSummary = RunSummary & {
+  /** That of the shrunk plan, if the summary has `shrinking`. */
+  readonly explanation?: Explanation;
+  readonly cluster?: ClusterTrial;
+};
+
+/** A run or its summary. With its plan, the steps also tell the values of faults, such as the size of a clock's jump. */
+export type ExplainableRun = Omit<ExplainedSummary, "tool"> & {
+  readonly history?: RunResult["history"];
+  readonly plan?: AnyPlan | undefined;
+};
+
+/** The plan of a small scope can have hundreds of steps before it is shrunk. */
+const stepsMax = 30;
+const sentenceLengthMax = 500;
+const stepLengthMax = 220;
+const valueLengthMax = 40;
+
+/** Undefined if no check is violated. The steps are fewest if the run is that of a shrunk plan. */
+export function explanationOf(run: ExplainableRun): Explanation | undefined {
+  if (run.explanation !== undefined) return run.explanation;
+  const check = run.checks.find(({ verdict }) => verdict === "violated");
+  const cause = causeOf(run);
+  if (check === undefined || cause === undefined) return undefined;
+  const [violation = { rule: check.name, text: check.detail, calls: [], watches: [] }] = check.violations;
+  const steps = lastSteps(run.story ?? storyOf(run, violation));
+  return {
+    cause,
+    name: nameOfViolation(violation, run.history ?? []),
+    sentence: shortened(violation.text, sentenceLengthMax),
+    steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
+    repeat: repeatLine(run),
+  };
+}
+
+function storyOf({ history = [], plan, lastStep }: ExplainableRun, violation: Violation): readonly StoryStep[] {
+  const steps = storyOfHistory(history, violation, plan !== undefined && "faults" in plan ? plan.faults : []);
+  return lastStep === undefined ? steps : [...steps, lastStep];
+}
+
+function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
+  if (steps.length <= stepsMax + 1) return steps;
+  return [{ kind: "step", text: `… ${countText(steps.length - stepsMax)} earlier steps` }, ...steps.slice(-stepsMax)];
+}
+
+/**
+ * Returns the first line, with long quoted values cut. If it is still too long it loses its middle, because the result
+ * stands at the end. Control characters become spaces, so that no key can send commands to a terminal.
+ */
+export function shortened(text: string, lengthMax = sentenceLengthMax): string {
+  const line = text
+    .replace(/\n.*/s, "")
+    .replace(/\p{Cc}/gu, " ")
+    .replace(/"((?:[^"\\]|\\.)*)"/g, (whole, value: string) =>
+      value.length > valueLengthMax ? `"${value.slice(0, 24)}…${value.slice(-12)}"` : whole,
+    );
+  return line.length <= lengthMax ? line : `${line.slice(0, lengthMax * 0.6)} … ${line.slice(-lengthMax * 0.35)}`;
+}
+
+/** The broken promise and the steps, indented for a terminal. */
+export function linesOfExplanation({ name, cause, sentence, steps }: Explanation): string[] {
+  return [`  ${name} (${cause}): ${sentence}`, ...linesOfSteps(steps)];
+}
+
+/** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */
+export function linesOfSteps(steps: readonly StoryStep[]): string[] {
+  let told: string | undefined;
+  return steps.flatMap(({ atMs, planStep, kind, text, beliefs, isEvidence }) => {
+    const moment = atMs === undefined ? `${planStep ?? ""}` : secondsText(atMs);
+    const line = `${moment.padStart(10)} ${isEvidence ? ">" : " "}${kind.padEnd(6)} ${text}`;
+    if (beliefs === undefined || beliefs === told) return [line];
+    told = beliefs;
+    return [line, `${"".padEnd(19)}(${beliefs})`];
+  });
+}

@@ -1,0 +1,112 @@
+/*
+ * Selects the few events of a history that explain a violation: its evidence, the faults and elections before it, and
+ * other calls if there are only a few, as in a shrunk run.
+ */
+import type { Violation } from "../../scenarios/check/verdict.ts";
+import { beliefsAt } from "../../scenarios/history/beliefs.ts";
+import { faultText } from "../../scenarios/history/fault-text.ts";
+import type { HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import type { StoryStep } from "../../scenarios/run.ts";
+import { durationText } from "../html.ts";
+import { type OperationPair, pairOperations } from "./timeline.ts";
+
+/** A history has a time for each step. */
+type TimedStep = StoryStep & { readonly atMs: number };
+
+const evidenceMax = 8;
+const faultsMax = 6;
+const electionsMax = 2;
+/** Of more calls than this, the story cannot tell which ones matter. */
+const otherCallsMax = 10;
+/** A call that takes longer has waited for a fault. */
+const slowMs = 100;
+
+/** @param planned the faults of the plan, whose values the history does not record */
+export function storyOfHistory(
+  history: readonly HistoryEvent[],
+  violation: Violation,
+  planned: readonly PlannedFault[],
+): StoryStep[] {
+  const pairs = pairOperations(history);
+  const evidence = pairs.filter(({ call }) => violation.calls.includes(call.id)).slice(-evidenceMax);
+  const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
+  const timesMs = [
+    ...evidence.map(({ call, returned }) => (returned ?? call).atMs),
+    ...watches.map(({ atMs }) => atMs),
+  ];
+  const endMs = timesMs.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...timesMs);
+  const finalMs = history.find((event) => event.type === "phase" && event.phase === "final");
+  const othersEndMs = Math.min(endMs, finalMs?.type === "phase" ? finalMs.atMs - 1 : endMs);
+  const others = pairs.filter((pair) => pair.call.atMs <= othersEndMs && !evidence.includes(pair));
+  const steps: TimedStep[] = [
+    ...faultSteps(history, planned, endMs),
+    ...electionSteps(history, endMs),
+    ...(others.length <= otherCallsMax ? others.map(callStep) : []),
+    ...evidence.map((pair) => ({ ...callStep(pair), isEvidence: true as const })),
+    ...watches,
+  ];
+  return steps
+    .sort((a, b) => a.atMs - b.atMs)
+    .map((step) => {
+      const beliefs = beliefsAt(history, step.atMs);
+      return beliefs === undefined ? step : { ...step, beliefs };
+    });
+}
+
+function callStep({ call, returned }: OperationPair): TimedStep {
+  const tookMs = (returned ?? call).atMs - call.atMs;
+  const caller = `call ${call.id}${call.user === undefined ? "" : ` of ${call.user}`}`;
+  const place = call.member === "" ? "" : ` at ${call.member}`;
+  const after = tookMs >= slowMs ? ` after ${durationText(tookMs)}` : "";
+  const text = `${caller}${place}: ${operationText(call.operation)} → ${returnText(returned)}${after}`;
+  return { atMs: call.atMs, kind: "call", text, call: call.id };
+}
+
+function faultSteps(history: readonly HistoryEvent[], planned: readonly PlannedFault[], endMs: number): TimedStep[] {
+  const made = history.filter((event) => event.type === "fault").filter((e) => e.result === "done" && e.atMs <= endMs);
+  // The end of the faults says nothing in a run that had none.
+  if (made.every(({ fault }) => fault === "healAll" || fault === "healCore")) return [];
+  return made.slice(-faultsMax).map((event) => {
+    const source = planned.findLast(({ atMs, fault }) => fault.fault === event.fault && atMs <= event.atMs);
+    return { atMs: event.atMs, kind: "fault", text: faultText(event, source?.fault) };
+  });
+}
+
+function electionSteps(history: readonly HistoryEvent[], endMs: number): TimedStep[] {
+  const steps = new Map<number, TimedStep>();
+  for (const event of history) {
+    if (event.type !== "role" || event.role !== "leader" || event.atMs > endMs || steps.has(event.term)) continue;
+    const { atMs, member, term } = event;
+    steps.set(term, { atMs, kind: "member", text: `${member} becomes the leader of term ${term}` });
+  }
+  return [...steps.values()].slice(-electionsMax);
+}
+
+/** The request of a watch, and its replies around the revision that the violation names first. */
+function watchSteps(history: readonly HistoryEvent[], watch: number, { text }: Violation): TimedStep[] {
+  const open = history.find((event) => event.type === "watchOpen" && event.watch === watch);
+  if (open?.type !== "watchOpen") return [];
+  const replies = history.filter((event) => event.type === "watchReply").filter((reply) => reply.watch === watch);
+  const named = Number(/revision (\d+)/.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);
+  const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
+  const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 2);
+  const step = (atMs: number, what: string): TimedStep => ({ atMs, kind: "watch", text: what, watch });
+  return [
+    step(open.atMs, `watch ${watch} at ${open.member}: ${watchText(open)}`),
+    ...shown.map((reply) => ({
+      ...step(reply.atMs, `watch ${watch} ${replyText(reply)}`),
+      ...(reply === (replies[first] ?? shown.at(-1)) ? { isEvidence: true as const } : {}),
+    })),
+  ];
+}
+
+const revisionOf = ({ events, revision }: WatchReplyEvent): number => events.at(-1)?.kv.modRevision ?? revision;
+
+function replyText({ created, canceled, compactRevision, revision, events }: WatchReplyEvent): string {
+  if (canceled) return `is canceled${compactRevision > 0 ? `: compacted at revision ${compactRevision}` : ""}`;
+  if (created) return `is created at revision ${revision}`;
+  if (events.length === 0) return `is told that it has all events up to revision ${revision}`;
+  return `receives ${events.map(({ type, kv }) => `${type} ${quoteBytes(kv.key)} (revision ${kv.modRevision})`).join(", ")}`;
+}

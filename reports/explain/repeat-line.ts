@@ -1,0 +1,14 @@
+/*
+ * The command that repeats a run.
+ */
+import { shellWord } from "../../core/text.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+
+export function repeatLine(
+  run: Pick<RunResult, "scenario" | "seed" | "world" | "target" | "network" | "repeat">,
+): string {
+  if (run.repeat !== undefined) return run.repeat;
+  if (run.world === "sim") return `faultline sim ${run.scenario} --seed ${run.seed}`;
+  const network = run.network === undefined ? "" : ` --network ${run.network}`;
+  return `faultline drill ${run.scenario} --target ${shellWord(run.target)} --seed ${run.seed}${network}`;
+}
