@@ -87,7 +87,9 @@ export function shortened(text: string, lengthMax = sentenceLengthMax): string {
 
 /** The broken promise and the steps, indented for a terminal. */
 export function linesOfExplanation({ name, cause, sentence, steps }: Explanation): string[] {
-  return [`  ${name} (${cause}): ${sentence}`, ...linesOfSteps(steps)];
+  const [check, rule = ""] = cause.split(": ");
+  const promise = name === rule.replaceAll("-", " ") ? rule : `${name} (${rule})`;
+  return [`  violated ${check}: ${promise}: ${sentence}`, ...linesOfSteps(steps)];
 }
 
 /** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */

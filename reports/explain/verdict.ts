@@ -2,7 +2,7 @@
  * The result of a run as lines for a terminal, as a JSON object and as an exit code.
  */
 
-import { type CheckResult, causeOf, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { type CheckResult, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
@@ -98,15 +98,15 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">): string {
   return `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${gap}`;
 }
 
-/** The explanation of the first violation, the names of other violated checks, and one line for each reason of `unknown`. */
+/** The explanation of the first violation, and one line for each other violated check and each reason of `unknown`. */
 export function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation | undefined): string[] {
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   return [
     ...(explanation === undefined ? [] : linesOfExplanation(explanation)),
-    ...also.map((check) => `  also     ${causeOf({ checks: [check] })}: ${shortened(check.detail, 160)}`),
+    ...also.map(({ name, detail }) => `  violated ${name}: ${shortened(detail, 160)}`),
     ...groupBy(undecided, ({ detail }) => detail).map(
-      ([reason, group]) => `  unknown  ${group.map(({ name }) => name).join(", ")}: ${shortened(reason)}`,
+      ([reason, group]) => `  unknown ${group.map(({ name }) => name).join(", ")}: ${shortened(reason)}`,
     ),
   ];
 }

@@ -81,7 +81,7 @@ test("a failure names the member, the operation and the difference, and clients 
   faults["wrong-answer"]();
   const run = runSteps(storeScope, plan);
   expect(run.broken?.text).toMatch(
-    /^n1 at index 4: \{op: "put", key: "a".*: answer.prevKv: expected \{key: "a".*, got nothing\n/,
+    /^n1 at index 4: put "a" = "v": answer.prevKv: expected \{key: "a".*, got nothing\n/,
   );
   const { checks } = runPlan(storeScope.toCluster(run.plan, 0));
   expect(checks.find(({ name }) => name === "linearizable")?.verdict).toBe("violated");
