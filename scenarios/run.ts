@@ -4,6 +4,7 @@
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { Plan } from "./plan/plan.ts";
+import type { SituationCounts } from "./plan/situations.ts";
 import type { SmallScopeName } from "./plan/step-plan.ts";
 
 export interface RunResult<Kind = Plan> {
@@ -38,6 +39,8 @@ export interface RunResult<Kind = Plan> {
   readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
+  /** The situations that a drill met. */
+  readonly situations?: SituationCounts;
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */

@@ -27,7 +27,7 @@ export type CallResult =
   | { readonly type: "connectionRefused"; readonly reason?: string }
   /** The request may have been sent, and may have taken effect. */
   | { readonly type: "connectionLost" };
-type CallFailure = Exclude<CallResult, { readonly type: "reply" }>;
+export type CallFailure = Exclude<CallResult, { readonly type: "reply" }>;
 export type KeepAliveResult = { readonly type: "reply"; readonly reply: KeepAliveReply } | CallFailure;
 export type BytesResult = { readonly type: "bytes"; readonly bytes: Uint8Array } | CallFailure;
 

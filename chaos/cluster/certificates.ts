@@ -11,11 +11,22 @@ export interface Certificates {
   readonly certFile: string;
   readonly keyFile: string;
 }
+export interface ClusterCertificates extends Certificates {
+  /** A member takes the common name of a client's certificate as its user. */
+  readonly ofUser: ReadonlyMap<string, Certificates>;
+}
 
 const elliptic = { keyType: "ec", curve: "P-256", algorithm: "sha256" } as const;
 
-/** @param hosts IPv4 addresses of the members */
-export async function makeCertificates(directory: string, hosts: readonly string[]): Promise<Certificates> {
+/**
+ * @param hosts IPv4 addresses of the members
+ * @param users each gets a further key pair
+ */
+export async function makeCertificates(
+  directory: string,
+  hosts: readonly string[],
+  users: readonly string[] = [],
+): Promise<ClusterCertificates> {
   // Loaded on demand, because few clusters use TLS.
   const { generate } = await import("selfsigned");
   const authority = await generate([{ name: "commonName", value: "faultline cluster" }], {
@@ -25,25 +36,31 @@ export async function makeCertificates(directory: string, hosts: readonly string
       { name: "keyUsage", keyCertSign: true, critical: true },
     ],
   });
-  const pair = await generate([{ name: "commonName", value: "member" }], {
-    ...elliptic,
-    ca: { cert: authority.cert, key: authority.private },
-    extensions: [
-      { name: "basicConstraints", cA: false, critical: true },
-      { name: "keyUsage", digitalSignature: true, critical: true },
-      { name: "extKeyUsage", serverAuth: true, clientAuth: true },
-      { name: "subjectAltName", altNames: hosts.map((ip) => ({ type: 7, ip })) },
-    ],
-  });
-  const files = {
-    caFile: join(directory, "ca.pem"),
-    certFile: join(directory, "cert.pem"),
-    keyFile: join(directory, "key.pem"),
+  const caFile = join(directory, "ca.pem");
+  writeFileSync(caFile, authority.cert);
+  const issue = async (commonName: string, prefix: string): Promise<Certificates> => {
+    const pair = await generate([{ name: "commonName", value: commonName }], {
+      ...elliptic,
+      ca: { cert: authority.cert, key: authority.private },
+      extensions: [
+        { name: "basicConstraints", cA: false, critical: true },
+        { name: "keyUsage", digitalSignature: true, critical: true },
+        { name: "extKeyUsage", serverAuth: true, clientAuth: true },
+        { name: "subjectAltName", altNames: hosts.map((ip) => ({ type: 7, ip })) },
+      ],
+    });
+    const files = {
+      caFile,
+      certFile: join(directory, `${prefix}cert.pem`),
+      keyFile: join(directory, `${prefix}key.pem`),
+    };
+    writeFileSync(files.certFile, pair.cert);
+    writeFileSync(files.keyFile, pair.private, { mode: 0o600 });
+    return files;
   };
-  writeFileSync(files.caFile, authority.cert);
-  writeFileSync(files.certFile, pair.cert);
-  writeFileSync(files.keyFile, pair.private, { mode: 0o600 });
-  return files;
+  const ofUser = new Map<string, Certificates>();
+  for (const user of users) ofUser.set(user, await issue(user, `user-${ofUser.size}-`));
+  return { ...(await issue("member", "")), ofUser };
 }
 
 /** etcd's flags for a member that requires a certificate of this authority from clients and peers. */

@@ -29,6 +29,10 @@ export function logExcerpt(lines: readonly string[]): string {
   return last.map((line) => `  ${shortened(line)}`).join("\n") || "  (empty)";
 }
 
+/** The end of a log file as further lines of an error message. */
+export const lastLogLines = (logFile: string): string =>
+  `\nlast lines of its log:\n${logExcerpt(existsSync(logFile) ? tailOf(logFile).split("\n") : [])}`;
+
 const shortened = (text: string): string => (text.length > quotedMax ? `${text.slice(0, quotedMax)}…` : text);
 
 const plainFailure = /^(panic:|fatal error:|faultline:|flag provided but |flag needs |invalid value |[A-Z]\w*Error: )/;

@@ -39,8 +39,11 @@ export class LocalMembers {
   async open(): Promise<void> {
     const { members, tls, linkFaults } = this.#settings;
     if (linkFaults && members.length > 1) this.#proxies = new ProxyThread();
-    if (tls) this.certificates = await makeCertificates(this.directory, ["127.0.0.1"]);
     const urlOf = (port: number | string): string => `${tls ? "https" : "http"}://127.0.0.1:${port}`;
+    if (tls) {
+      const { caFile, certFile, keyFile } = await makeCertificates(this.directory, ["127.0.0.1"]);
+      this.certificates = { caFile, certFile, keyFile };
+    }
     const ports = await freePorts(2 * members.length);
     for (const { name, flags } of members) {
       const [clientPort = 0, port = 0] = ports.splice(0, 2);

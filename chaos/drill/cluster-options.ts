@@ -11,6 +11,8 @@ import type { Target } from "./target.ts";
 export interface ClusterOptions {
   readonly planned: readonly PlannedMember[];
   readonly target: Target;
+  /** Users that authenticate by certificates, including root. With any, the cluster uses TLS. */
+  readonly users?: readonly string[];
   readonly random: Random;
   readonly logFileOf: (member: string) => string;
   readonly onEnd: (end: ProcessEnd) => void;

@@ -6,15 +6,16 @@ import { setTimeout as pause } from "node:timers/promises";
 import { compareIds, type MemberId } from "../../core/index.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
-import { AdminClient } from "../cluster/admin-client.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import { crashReason } from "../cluster/crash-reason.ts";
+import { crashReason, lastLogLines } from "../cluster/crash-reason.ts";
 import { retryTakenPorts } from "../cluster/link/free-ports.ts";
 import type { ProcessState } from "../cluster/supervisor.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import { driveOperator } from "./faults/operator-driver.ts";
+import { LoadClient } from "./load/load-client.ts";
 import { MemberProcesses, type OwnClusterOptions } from "./member-processes.ts";
 import { Nodes } from "./nodes/nodes.ts";
+import { startLimitMs } from "./stall-meter.ts";
 import type { Target } from "./target.ts";
 
 /** The status that one member reports. */
@@ -25,12 +26,10 @@ export interface MemberStatus {
   readonly revision: number;
 }
 
-/** A busy machine can take a minute to start a program. */
-const readyWithinMs = 120_000;
-
 export class Cluster {
   readonly names: readonly string[];
   readonly clients: readonly EtcdClient[];
+  readonly #clientsOfUser = new Map<string, readonly EtcdClient[]>();
   readonly #alarms: AlarmDisarmer;
   readonly #closing = new AbortController();
   #disarming: Promise<void> | undefined;
@@ -74,8 +73,7 @@ export class Cluster {
 
   static async #start(options: OwnClusterOptions): Promise<Cluster> {
     const processes = await MemberProcesses.open(options);
-    const admin = new AdminClient(processes.certificates ?? {});
-    const clients = processes.addresses.map(({ clientUrl }) => new EtcdClient(admin.clientOptionsOf(clientUrl)));
+    const clients = loadClientsOf(processes, "root");
     const cluster = new Cluster(processes.names, clients, processes);
     try {
       await Promise.all(cluster.initialMembers.map((name) => processes.start(name)));
@@ -85,6 +83,14 @@ export class Cluster {
       await cluster.close();
       throw error;
     }
+  }
+
+  /** As `clients`, which act as root, for another user. */
+  clientsOf(user: string): readonly EtcdClient[] {
+    if (user === "root" || this.processes === undefined) return this.clients;
+    const clients = this.#clientsOfUser.get(user) ?? loadClientsOf(this.processes, user);
+    this.#clientsOfUser.set(user, clients);
+    return clients;
   }
 
   stateOf(name: string): ProcessState {
@@ -144,13 +150,14 @@ export class Cluster {
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#disarming;
-    for (const client of this.clients) client.close();
+    for (const client of [this.clients, ...this.#clientsOfUser.values()].flat()) client.close();
     await this.processes?.close();
     await this.nodes?.close();
   }
 
-  async #ready({ signal, logFileOf }: ClusterOptions): Promise<void> {
-    const deadlineMs = performance.now() + readyWithinMs;
+  async #ready({ signal, logFileOf, planned }: ClusterOptions): Promise<void> {
+    const beganMs = performance.now();
+    const logOf = (name: string): string => (this.processes === undefined ? "" : lastLogLines(logFileOf(name)));
     for (;;) {
       const all = await Promise.all(this.initialMembers.map((name) => this.status(this.names.indexOf(name), 1_000)));
       if (signal.aborted) throw new ClusterError("interrupted before the cluster was ready");
@@ -159,18 +166,22 @@ export class Cluster {
       const dead = this.initialMembers.find((name) => this.processes?.stateOf(name) === "down");
       if (dead !== undefined)
         throw new ClusterError(
-          `member ${dead} ended while the cluster started (${this.processes?.lastEnd(dead)}): ${crashReason(logFileOf(dead)) ?? "its log is empty"}; see ${logFileOf(dead)}`,
+          `member ${dead} ended while the cluster started (${this.processes?.lastEnd(dead)}): ${crashReason(logFileOf(dead)) ?? "its log is empty"}; see ${logFileOf(dead)}${logOf(dead)}`,
         );
-      if (performance.now() > deadlineMs) {
+      const waitedMs = Math.round(performance.now() - beganMs);
+      if (waitedMs > startLimitMs(planned)) {
         const silent = this.initialMembers.filter((_, member) => all[member]?.leaderId === undefined);
         throw new ClusterError(
-          `no leader that all members know within ${readyWithinMs} ms; without one: ${silent.join(", ")}`,
+          `no leader that all members know within ${waitedMs} ms; without one: ${silent.join(", ")}${logOf(silent[0] ?? this.names[0] ?? "")}`,
         );
       }
-      await pause(50);
+      await pause(20);
     }
   }
 }
+
+const loadClientsOf = ({ addresses, certificates }: MemberProcesses, user: string): EtcdClient[] =>
+  addresses.map(({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates));
 
 /** Returns undefined if the member does not answer in time. */
 export async function statusOf(client: EtcdClient | undefined, timeoutMs: number): Promise<MemberStatus | undefined> {

@@ -30,14 +30,13 @@ import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machin
 import { addingMemberFlags } from "./member-flag-command.ts";
 import { planOnNodes } from "./nodes/node-plan.ts";
 import { probeMachine } from "./probe-machine.ts";
+import { chooseSearch, type SearchFlags, shrinkSDefault } from "./search/choose-search.ts";
+import { runSearch } from "./search/search-command.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
 
-interface DrillFlags {
+interface DrillFlags extends SearchFlags {
   readonly target: string;
   readonly seed?: number;
-  readonly from?: readonly string[];
-  readonly plan?: string;
-  readonly network: string;
   readonly tls?: boolean;
   readonly memberFlag?: readonly string[];
   readonly probe?: boolean;
@@ -68,6 +67,19 @@ export function run(argv: readonly string[]): Promise<number> {
         wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
       )
       .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
+      .option(
+        "--search-s <n>",
+        "search for this many seconds: generate run after run from --seed on, and group the findings by cause",
+        wholeNumber({ min: 1, max: 1_000_000 }),
+      )
+      .option("--known <dir>", "search: fail only for causes that are not in this directory, and add those")
+      .option(
+        "--shrink-s <n>",
+        `search: further seconds for repeating and reducing new findings (default: ${shrinkSDefault})`,
+        wholeNumber({ min: 0, max: 86_400 }),
+      )
+      .option("--shard <i/n>", "search: run only the seeds of shard i of n (default: from the CI runner's variables)")
+      .option("--jobs <n>", "search: clusters that run at the same time (default: 1)", wholeNumber({ min: 1, max: 16 }))
       .option("--plan <file>", "run this plan.json instead of a scenario")
       .option(
         "--network <kind>",
@@ -95,6 +107,7 @@ Networks:
   changes nothing outside. A fault that the machine or the target does not support is skipped; the report says why.
 
 Examples:
+  faultline drill --search-s 600 --target etcd --known known-failures
   faultline drill leader-killed --target etcd --seed 7
   faultline drill leader-cut-off --network netns
   faultline drill leader-cut-off --tls
@@ -102,6 +115,9 @@ Examples:
   faultline drill leader-killed --target nodes:staging.yaml
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
+
+/** Runs the drills of a command line. Returns the exit code. */
+type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
 
 async function drill(names: readonly string[], flags: DrillFlags): Promise<number> {
   const parsed = parseTarget(flags.target);
@@ -112,22 +128,28 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
+  const search = await chooseSearch(names, { ...flags, seed }, (scenario) => whyNotDrilled(scenario, target));
+  if (search !== undefined && target.kind === "endpoints") {
+    throw new UsageError("--search-s starts a new cluster for each run; give a --target that the drill starts itself");
+  }
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
   if (runsAll && "nodes" in target) {
     throw new UsageError("name the scenarios for your own nodes, for example leader-killed: some stop every node");
   }
-  const plans =
-    flags.plan === undefined
-      ? await plansOf({ names, from, runsAll }, target, seed)
-      : [readPlan(flags.plan, [...names, ...from])];
   const withFlags = addingMemberFlags(flags.memberFlag ?? [], target);
+  const json = flags.json === true;
+  let work: Work;
+  if (search === undefined) {
+    const plans =
+      flags.plan === undefined
+        ? await plansOf({ names, from, runsAll }, target, seed)
+        : [readPlan(flags.plan, [...names, ...from])];
+    const fitted = flags.probe === true ? [] : fittedPlans(plans, target).map(withFlags);
+    work = (options) => reportDrills(fitted, options, json);
+  } else work = (options) => runSearch({ ...search, planOf: (run) => withFlags(search.planOf(run)) }, options, json);
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
-  return runDrills(flags.probe === true ? [] : fittedPlans(plans, target).map(withFlags), {
-    target,
-    network: chosen.network,
-    flags,
-  });
+  return runDrills(work, { target, network: chosen.network, flags });
 }
 
 async function plansOf(
@@ -206,8 +228,9 @@ async function chooseNetwork(
   return { network: "proxy" };
 }
 
+/** Probes the machine, and calls `work` unless the probe is all that was asked for. */
 async function runDrills(
-  plans: readonly Plan[],
+  work: Work,
   { target, network, flags }: { readonly target: Target; readonly network: NetworkKind; readonly flags: DrillFlags },
 ): Promise<number> {
   const interruption = new Interruption();
@@ -221,11 +244,7 @@ async function runDrills(
       return exitCodes.passed;
     }
     process.stderr.write(`${text}\n`);
-    return await reportDrills(
-      plans,
-      { target, machine, out: flags.out, signal: interruption.signal },
-      flags.json === true,
-    );
+    return await work({ target, machine, out: flags.out, signal: interruption.signal });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);
   } finally {

@@ -2,6 +2,7 @@
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf, shellWord } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
@@ -109,14 +110,22 @@ function writing<Result>(out: string, body: () => Result): Result {
   }
 }
 
-async function drillOne(
+/**
+ * Runs one plan in a run directory of its own.
+ *
+ * @param keeps false: the directory of that run is deleted
+ * @returns `failure` if the members could not be started or reached
+ * @throws OutputError
+ */
+export async function drillOne(
   plan: Plan,
-  options: DrillOptions,
+  options: Omit<DrillOptions, "onRun">,
+  keeps: (run: RunResult) => boolean = () => true,
 ): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
   const { target, machine, out, signal } = options;
   const name = fileNameOf(`${plan.scenario}-${plan.seed}-${targetName(target)}${networkSuffix(machine)}`);
   const { directory, history } = writing(out, () => {
-    const made = RunDirectory.create(join(out, name), plan);
+    const made = RunDirectory.create(pathBesideFailures(join(out, name)), plan);
     return { directory: made, history: made.openHistory() };
   });
   const failing = new AbortController();
@@ -131,7 +140,6 @@ async function drillOne(
     }
   };
   const flush = setInterval(() => record(() => history.flush()), 100);
-  const repeat = repeatOf(plan, options, directory.path);
   try {
     const { failure: clusterFailure, ...checked } = await runOrFail(plan, {
       plan,
@@ -143,7 +151,12 @@ async function drillOne(
       signal: AbortSignal.any([signal, failing.signal]),
     });
     if (failure !== undefined) throw failure;
+    if (!keeps(checked)) {
+      writing(out, () => rmSync(directory.path, { recursive: true }));
+      return { run: checked, directory: directory.path, failure: clusterFailure };
+    }
     const gap = longestWriteGap(checked.history);
+    const repeat = repeatOf(plan, options, directory.path);
     const run: RunResult = {
       ...checked,
       ...(repeat === undefined ? {} : { repeat }),
@@ -157,6 +170,19 @@ async function drillOne(
   } finally {
     clearInterval(flush);
     record(() => history.close());
+  }
+}
+
+/**
+ * Returns the first of `path`, `path-2`, … that is free or holds a run that passed. A drill need not fail again, so a
+ * failed or unfinished run is never overwritten.
+ */
+function pathBesideFailures(path: string): string {
+  for (let number = 1; ; number++) {
+    const candidate = number === 1 ? path : `${path}-${number}`;
+    if (!existsSync(join(candidate, "history.jsonl"))) return candidate;
+    const verdict = join(candidate, "verdict.json");
+    if (existsSync(verdict) && /^ {2}"verdict": "holds"/m.test(readFileSync(verdict, "utf8"))) return candidate;
   }
 }
 
@@ -191,12 +217,16 @@ async function runOrFail(
  * The command that repeats the run. Undefined if the scenario and the seed generate the same plan; a plan from a file
  * and the shorter drills of `faultline all` differ.
  */
-function repeatOf(plan: Plan, { target, machine }: DrillOptions, directory: string): string | undefined {
+function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">, directory: string): string | undefined {
   const scenario = scenarioNamed(plan.scenario);
   const generated = scenario?.worlds.includes("real") ? serialisePlan(generateDrill(scenario, plan.seed)) : undefined;
-  if (generated === serialisePlan(plan)) return undefined;
+  return generated === serialisePlan(plan) ? undefined : repeatCommandOf(join(directory, "plan.json"), options);
+}
+
+/** The command that runs this plan file on the same target and network. */
+export function repeatCommandOf(file: string, { target, machine }: Omit<DrillOptions, "onRun">): string {
   const network = machine.network === "netns" ? " --network netns" : "";
-  return `faultline drill --plan ${shellWord(join(directory, "plan.json"))} --target ${shellWord(targetName(target))}${network}`;
+  return `faultline drill --plan ${shellWord(file)} --target ${shellWord(targetName(target))}${network}`;
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");

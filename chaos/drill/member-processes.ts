@@ -8,7 +8,7 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
-import { type Certificates, makeCertificates } from "../cluster/certificates.ts";
+import { type ClusterCertificates, makeCertificates } from "../cluster/certificates.ts";
 import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import type { MemberAddresses } from "../cluster/member-flags.ts";
@@ -54,7 +54,7 @@ interface Parts {
   readonly disks: SmallDisks | undefined;
   readonly clocks: WallClocks;
   readonly supervisor: Supervisor;
-  readonly certificates: Certificates | undefined;
+  readonly certificates: ClusterCertificates | undefined;
 }
 
 export class MemberProcesses {
@@ -68,7 +68,7 @@ export class MemberProcesses {
   readonly #disks: SmallDisks | undefined;
   readonly #clocks: WallClocks;
   /** Certificates of the members and their clients; undefined: no TLS. */
-  readonly certificates: Certificates | undefined;
+  readonly certificates: ClusterCertificates | undefined;
   /** Fault points of each member. They stay set when its process restarts. */
   readonly #points = new Map<string, Map<FaultPoint, number | undefined>>();
   /** Members whose disk the drill made fail since their process started. */
@@ -112,7 +112,9 @@ export class MemberProcesses {
       const names = options.planned.map(({ name }) => name);
       const endpoints = await links.open(names);
       const hosts = endpoints.flatMap(({ client, peerListen }) => [client, peerListen].map(hostOf));
-      const certificates = options.target.tls === true ? await makeCertificates(root, [...new Set(hosts)]) : undefined;
+      const { users = [] } = options;
+      const hasTls = options.target.tls === true || users.length > 0;
+      const certificates = hasTls ? await makeCertificates(root, [...new Set(hosts)], users) : undefined;
       const scheme = certificates === undefined ? "http" : "https";
       const addresses: MemberAddresses[] = [];
       for (const [position, { client, peerListen, peer }] of endpoints.entries()) {

@@ -20,6 +20,8 @@ export interface PlanRunnerOptions {
   /** Names in the order of `clients`. A cluster that was running before can have fewer members than the plan. */
   readonly members: readonly string[];
   readonly clients: readonly EtcdClient[];
+  /** The clients that authenticate as a user of the plan. Absent: `clients` serve for all users. */
+  readonly clientsOf?: (user: string) => readonly EtcdClient[];
   /** The clients of the watches and the final reads, if they need other credentials. */
   readonly observers?: readonly EtcdClient[];
   /** Whether the final reads include the member at that position. */
@@ -53,8 +55,9 @@ export async function runPlan(options: PlanRunnerOptions): Promise<PlanOutcome> 
   }
 }
 
-/** Interval in which a pause checks for calls in flight. */
+/** Interval of the checks for calls in flight and for watches that catch up. */
 const drainCheckMs = 10;
+const catchUpMsMax = 120_000;
 
 export class PlanRunner {
   readonly outcome: Promise<PlanOutcome>;
@@ -87,7 +90,7 @@ export class PlanRunner {
     this.#createClients(plan.clients.map((planned) => ({ ...planned, home: homeOf(planned) })));
     for (const planned of plan.watches) {
       const session = new WatchSession({ watch: { ...planned, home: homeOf(planned) }, members, recorder });
-      this.#watches.push(new WatchDriver(session, this.#observerOptions));
+      this.#watches.push(new WatchDriver(session, this.#asUser(this.#observerOptions, planned.user)));
     }
   }
 
@@ -141,9 +144,16 @@ export class PlanRunner {
       planned,
       session: new ClientSession({ client: planned, members, recorder }),
     }));
-    const drivers = this.#clients.map(({ session }) => new CallDriver(session, this.#sessionOptions));
+    const drivers = this.#clients.map(
+      ({ session, planned }) => new CallDriver(session, this.#asUser(this.#sessionOptions, planned.user)),
+    );
     this.#calls.push(...drivers);
     return drivers;
+  }
+
+  #asUser(options: SessionOptions, user: string | undefined): SessionOptions {
+    const clients = user === undefined ? undefined : this.#options.clientsOf?.(user);
+    return clients === undefined ? options : { ...options, clients };
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {
@@ -183,10 +193,19 @@ export class PlanRunner {
       this.#observerOptions,
       (missing) => {
         this.#missing = missing;
-        this.#carryOut(this.#schedule.finalDone(nowMs()));
+        // Watches have nothing to catch up with at a member that is broken.
+        this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
       },
     );
     this.#calls.push(driver);
     driver.begin();
+  }
+
+  /** Ends the run when no watch is still receiving old events. Otherwise a slow machine would make it look stuck. */
+  #endAfterWatches(revision: number, sinceMs: number): void {
+    const nowMs = this.#options.nowMs();
+    if (nowMs < sinceMs + catchUpMsMax && this.#watches.some((watch) => watch.isCatchingUp(revision, sinceMs))) {
+      this.#timers.at(drainCheckMs, () => this.#endAfterWatches(revision, sinceMs));
+    } else this.#carryOut(this.#schedule.finalDone(nowMs));
   }
 }

@@ -2,11 +2,12 @@
  * Drives the sessions of a scenario over gRPC with real timers: it sends what a client, watch or final session
  * requests, and returns the results. All decisions are in the sessions, which also write the history.
  */
-import { unreachable } from "../../core/index.ts";
+import { type Credential, unreachable } from "../../core/index.ts";
+import { defaultCheckOptions } from "../../scenarios/check/context.ts";
 import type { ClientInput, ClientOutput, ClientSession } from "../../scenarios/session/client.ts";
 import type { FinalOutput, FinalSession } from "../../scenarios/session/final.ts";
 import type { WatchInput, WatchOutput, WatchSession } from "../../scenarios/session/watch.ts";
-import type { EtcdClient, Pending, WatchStream } from "../client/client.ts";
+import type { CallSettings, EtcdClient, Pending, WatchStream } from "../client/client.ts";
 
 export interface SessionOptions {
   /** In the order of the plan's members. */
@@ -88,10 +89,10 @@ export class CallDriver {
   #carryOut(output: ClientOutput | FinalOutput): void {
     switch (output.type) {
       case "call":
-        this.#await(output.callId, this.#clientOf(output.member).call(output.request));
+        this.#await(output.callId, this.#clientOf(output.member).call(output.request, settingsOf(output)));
         break;
       case "keepAlive":
-        this.#await(output.callId, this.#clientOf(output.member).keepAlive(output.leaseId));
+        this.#await(output.callId, this.#clientOf(output.member).keepAlive(output.leaseId, settingsOf(output)));
         break;
       case "abandon":
         this.#pending.get(output.callId)?.cancel();
@@ -126,8 +127,17 @@ export class CallDriver {
   }
 }
 
+/** A certificate belongs to the connection; only a token is sent with the call. */
+const settingsOf = ({ credential }: { readonly credential: Credential | undefined }): CallSettings =>
+  credential?.type === "token" ? { token: credential.token } : {};
+
 /** The result of a call, without call id and time. */
 type WithoutCall<Of> = Of extends { readonly callId: number } ? Omit<Of, "callId" | "nowMs"> : never;
+
+/** Silence after which a watch counts as caught up, if its range or filter leaves that unknown. */
+const caughtUpAfterMs = 400;
+/** Silence after which a watch that is behind counts as stuck. The watch check allows a little less. */
+const stuckAfterMs = defaultCheckOptions.watchDelayMs + 500;
 
 /** Drives one watch session, with one stream for each watch. */
 export class WatchDriver {
@@ -135,6 +145,7 @@ export class WatchDriver {
   readonly #options: SessionOptions;
   readonly #timers = new Timers();
   readonly #streams = new Map<number, WatchStream>();
+  #lastEventMs = 0;
   #open = true;
 
   constructor(session: WatchSession, options: SessionOptions) {
@@ -148,6 +159,13 @@ export class WatchDriver {
 
   hurry(): void {
     this.#step({ type: "hurry", nowMs: this.#options.nowMs() });
+  }
+
+  /** Whether events up to that revision may still be on their way. Silence counts from `sinceMs` at the earliest. */
+  isCatchingUp(revision: number, sinceMs: number): boolean {
+    if (this.#session.hasSeen(revision)) return false;
+    const silentMs = this.#options.nowMs() - Math.max(sinceMs, this.#lastEventMs);
+    return silentMs < (this.#session.seesEveryRevision ? stuckAfterMs : caughtUpAfterMs);
   }
 
   /** Lets the session close its streams and record that. */
@@ -201,7 +219,10 @@ export class WatchDriver {
   #openStream({ watch, member, request }: Extract<WatchOutput, { type: "open" }>): void {
     const { nowMs } = this.#options;
     const stream = this.#options.clients[member]?.watch({
-      reply: (reply) => this.#step({ type: "reply", nowMs: nowMs(), watch, reply }),
+      reply: (reply) => {
+        if (reply.events.length > 0) this.#lastEventMs = nowMs();
+        this.#step({ type: "reply", nowMs: nowMs(), watch, reply });
+      },
       ended: (reason) => {
         this.#streams.delete(watch);
         this.#step({ type: "ended", nowMs: nowMs(), watch, reason });

@@ -3,8 +3,11 @@
  * stall in the same way: heartbeats and votes are late, and elections do not end. Such a run says nothing about the
  * members.
  */
+import { availableParallelism, loadavg } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import { defaultMemberConfig } from "../../core/index.ts";
+import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 
 const timerEveryMs = 20;
 /**
@@ -13,9 +16,19 @@ const timerEveryMs = 20;
  */
 const delayMaxMs = 20;
 
-/** Checks with a time limit. The other checks hold at any speed, so their violations are faults of the members. */
-const timedChecks: ReadonlySet<string> = new Set(["progress", "final-reads"]);
-const timedRules: ReadonlySet<string> = new Set(["lease-late"]);
+/** Rules with a time limit. The other rules hold at any speed, so their violations are faults of the members. */
+const timedRules: ReadonlySet<string> = new Set([
+  "no-progress",
+  "lease-late",
+  "watch-behind",
+  "watch-unanswered",
+  "connections-break",
+]);
+/** The errors of a final read that a slow machine can cause. */
+const slowAnswer = /no answer|timed out|no leader|leader changed|connection (?:refused|lost)|too many requests/;
+
+const isExplainedBySlowness = ({ rule, text }: Violation): boolean =>
+  timedRules.has(rule) || (rule === "final-reads" && slowAnswer.test(text));
 
 export class StallMeter {
   readonly #delays = monitorEventLoopDelay({ resolution: timerEveryMs });
@@ -38,11 +51,27 @@ export class StallMeter {
   }
 }
 
+/** On an idle machine, a member needs less than a second to start. */
+const startMs = 5_000;
+const startMsMax = 120_000;
+
+/** Time for members to start and elect a leader. It grows with the square of the processes that wait for each core. */
+export function startLimitMs(members: readonly PlannedMember[]): number {
+  const electionsMs = members.map(({ config }) => {
+    const { tickMs, electionTicks } = { ...defaultMemberConfig, ...config };
+    return tickMs * electionTicks;
+  });
+  const load = (loadavg()[0] ?? 0) / availableParallelism();
+  return Math.min(startMsMax, startMs * (1 + load * load)) + 6 * Math.min(...electionsMs);
+}
+
 /** Returns the checks of a run on a machine that was too busy: a missed time limit proves nothing. */
 export function withoutMissedLimits(checks: readonly CheckResult[], problem: string): readonly CheckResult[] {
   return checks.map((check) => {
-    const isTimed = timedChecks.has(check.name) || check.violations.every(({ rule }) => timedRules.has(rule));
-    if (check.verdict !== "violated" || !isTimed) return check;
+    if (check.verdict !== "violated") return check;
+    const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
+    if (proven.length === check.violations.length) return check;
+    if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
     return { ...check, verdict: "unknown", detail: `${problem}; ${check.detail}` };
   });
 }

@@ -20,6 +20,8 @@ import { makeFault } from "./faults/faults.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";
 import { withoutOtherWriters } from "./nodes/other-writers.ts";
+import { MemberLogs } from "./observe/member-logs.ts";
+import { checkSituations, situationsOf } from "./observe/situations.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
 import { RoleObserver } from "./roles.ts";
 import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
@@ -70,6 +72,9 @@ class DrillRun {
   #roles: RoleObserver | undefined;
   #alarms: AlarmObserver | undefined;
   readonly #stalls = new StallMeter();
+  /** Measures from the healing on. The time limits of that phase do not depend on the load before it. */
+  #laterStalls: StallMeter | undefined;
+  #logs: MemberLogs | undefined;
   #closing = false;
   #cluster: Cluster | undefined;
 
@@ -88,6 +93,7 @@ class DrillRun {
       throw new ClusterError(`${problem}; ${error.message}`);
     } finally {
       this.#stalls.close();
+      this.#laterStalls?.close();
     }
   }
 
@@ -95,6 +101,7 @@ class DrillRun {
     const { target, random, logFileOf, signal, network, capabilities } = this.#options;
     const cluster = await Cluster.open({
       planned: this.#plan.members,
+      users: usersOf(this.#plan),
       target,
       random,
       logFileOf,
@@ -107,6 +114,9 @@ class DrillRun {
     try {
       const startRevision = await emptyStoreRevision(cluster);
       this.#zeroMs = performance.now();
+      if (cluster.processes !== undefined) {
+        this.#logs = new MemberLogs(new Map(cluster.names.map((name) => [name, logFileOf(name)])));
+      }
       this.#recordMeta(cluster, startRevision);
       for (const detail of (await cluster.processes?.lackingSettings()) ?? []) {
         const atMs = this.#nowMs();
@@ -126,6 +136,7 @@ class DrillRun {
 
   async #close(cluster: Cluster): Promise<void> {
     this.#closing = true;
+    this.#logs?.endCalm();
     this.#roles?.close();
     this.#alarms?.close();
     await cluster.close();
@@ -178,15 +189,23 @@ class DrillRun {
       recorder: this.#recorder,
       members: cluster.names,
       clients: cluster.clients,
-      servesClients: (member) => cluster.servesClients(member),
+      clientsOf: (user) => cluster.clientsOf(user),
+      // The end of a member is a violation already, and its final reads would only delay the verdict.
+      servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),
       nowMs: this.#nowMs,
       makeFault,
       signal: this.#options.signal,
     });
   }
 
+  #hasCrashed(name: string): boolean {
+    return this.#cluster?.stateOf(name) === "down" && this.#unexpectedEnds.some((end) => end.startsWith(`${name} `));
+  }
+
   async #makeFault(fault: Fault, cluster: Cluster): Promise<void> {
     if (this.#closing) return;
+    this.#logs?.endCalm();
+    if (fault.fault === "healAll" || fault.fault === "healCore") this.#laterStalls ??= new StallMeter();
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await makeFault(fault, {
       cluster,
@@ -209,10 +228,24 @@ class DrillRun {
 
   #resultOf(outcome: PlanOutcome): RunResult {
     const { history } = this.#recorder;
-    const { problem } = this.#stalls;
+    const [problem, laterProblem] = [this.#stalls.problem, this.#laterStalls?.problem];
+    const logs = this.#logs?.read();
+    const situations = situationsOf(history, logs?.snapshots);
     const planned = withoutOtherWriters(checkRun(history, this.#plan), this.#cluster?.nodes?.otherWriter);
-    const all = [...planned, ...this.#ownChecks(outcome)];
-    const checks = problem === undefined ? all : withoutMissedLimits(all, problem);
+    const { meets } = this.#plan;
+    const all = [
+      ...planned,
+      ...this.#ownChecks(outcome),
+      ...(logs === undefined ? [] : [logs.check]),
+      ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
+    ];
+    let tooBusy: string | undefined;
+    const checks = all.map((check) => {
+      const busy = check.name === "progress" || check.name === "final-reads" ? laterProblem : problem;
+      const [judged = check] = busy === undefined ? [] : withoutMissedLimits([check], busy);
+      if (judged.verdict === "unknown") tooBusy ??= busy;
+      return judged;
+    });
     const verdict = worstVerdict(checks.map((check) => check.verdict));
     return {
       scenario: this.#plan.scenario,
@@ -224,7 +257,8 @@ class DrillRun {
       history,
       checks,
       verdict,
-      ...(problem === undefined || verdict !== "unknown" ? {} : { tooBusy: problem }),
+      ...(tooBusy === undefined || verdict !== "unknown" ? {} : { tooBusy }),
+      situations,
       wallMs: Math.round(performance.now() - this.#beganMs),
       operations: history.filter(({ type }) => type === "call").length,
     };
@@ -266,6 +300,11 @@ function needsOf(plan: Plan): ReadonlySet<Ability> {
   const needs = new Set(plan.faults.flatMap(({ fault }) => abilitiesOf(fault)));
   if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
   return needs;
+}
+
+function usersOf({ clients, watches }: Plan): string[] {
+  const users = [...clients, ...watches].flatMap(({ user }) => user ?? []);
+  return users.length === 0 ? [] : [...new Set(["root", ...users])];
 }
 
 /**

@@ -40,7 +40,7 @@ export class RunDirectory {
       rmSync(join(path, name), { recursive: true, force: true });
     }
     mkdirSync(join(path, "members"), { recursive: true });
-    writeFileSync(join(path, "plan.json"), `${JSON.stringify(plan, undefined, 2)}\n`);
+    writeFileSync(join(path, "plan.json"), serialisePlan(plan));
     return new RunDirectory(path);
   }
 

@@ -7,6 +7,7 @@ import { checkNames, standardChecks } from "../plan/checks.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import { memberFlag } from "../plan/plan-shape.ts";
 import type { Scenario } from "../plan/scenario.ts";
+import { situations } from "../plan/situations.ts";
 import {
   aFunction,
   describeValue,
@@ -116,6 +117,9 @@ const optionsShape = objectOf({ name }, {
   healAllAtOnce: functionOr(trueOrFalse),
   durationMs: either({ yes: objectOf({ sim: oneOrMore(timeMs), real: timeMs }), no: timeMs }, isRecord),
   shortRun: aFunction,
+  variant: aFunction,
+  settleMs: timeMs,
+  meets: listOf(oneOfTexts(Object.keys(situations))),
   checks: listOf(oneOfTexts(checkNames)),
   meant: validatedInPlan,
 } satisfies { readonly [Field in Exclude<keyof Scenario, "name">]: Shape });

@@ -46,6 +46,7 @@ import isolatedLeaderFlooded from "./network/isolated-leader-flooded.ts";
 import leaderCutOff from "./network/leader-cut-off.ts";
 import majorityLostThenBack from "./network/majority-lost-then-back.ts";
 import oneWayLinks from "./network/one-way-links.ts";
+import { searchScenarios } from "./search/index.ts";
 import steady from "./steady.ts";
 
 /** Sorted by name. */
@@ -96,7 +97,8 @@ export const scenarios: readonly Scenario[] = [
   wipedMember,
 ];
 
-/** Returns undefined if the name is unknown. */
-export const scenarioNamed = (name: string): Scenario | undefined => scenarios.find((known) => known.name === name);
+/** Also finds the scenarios of the search on real processes. Returns undefined if the name is unknown. */
+export const scenarioNamed = (name: string): Scenario | undefined =>
+  [...scenarios, ...searchScenarios].find((known) => known.name === name);
 
 export const simulatedScenarios: readonly Scenario[] = scenarios.filter(({ worlds }) => worlds.includes("sim"));

@@ -21,7 +21,7 @@ export function generatePlan(
   const { seed, world } = options;
   const root = options.random.fork(`plan/${definition.name}`);
   const short = world === "sim" ? definition.shortRun?.(root.fork("short")) : undefined;
-  const scenario = withFields(definition, short ?? {});
+  const scenario = withFields(definition, short ?? definition.variant?.(root.fork("variant"), world) ?? {});
   const voters = countOf(scenario.cluster.voters, root.fork("voters"), world);
   const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), world));
   const members = names.slice(0, voters);
@@ -60,9 +60,15 @@ export function generatePlan(
     faults,
     clients: workload.clients,
     watches: workload.watches,
-    phases: { safetyMs, ...(core === undefined ? undefined : { core }), progressBoundMs, settleMs: settleMs[world] },
+    phases: {
+      safetyMs,
+      ...(core === undefined ? undefined : { core }),
+      progressBoundMs,
+      settleMs: scenario.settleMs ?? settleMs[world],
+    },
     checks: scenario.checks,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
+    ...(scenario.meets === undefined || world === "sim" ? undefined : { meets: scenario.meets }),
   };
 }
 

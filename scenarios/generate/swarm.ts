@@ -95,7 +95,7 @@ export function swarmOf(
 
 // ---- classes ---------------------------------------------------------------------------------------------------
 
-const anyMember = (context: GenerationContext): string =>
+export const anyMember = (context: GenerationContext): string =>
   context.members[context.random.below(context.members.length)] ?? "";
 
 /** Usually the leader, because its failure has the greatest effect. */

@@ -22,6 +22,7 @@ import {
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
 import { planFormat, planVersion } from "./plan.ts";
+import { situations } from "./situations.ts";
 
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const number = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER });
@@ -208,7 +209,18 @@ const watch = objectOf(
     progressRequestMs: milliseconds,
     slowByMs: milliseconds,
   },
-  { rangeEnd: bytes, startRevision: number, asksAtOnce: trueOrFalse, cancelAfterMs: milliseconds, user: name },
+  {
+    rangeEnd: bytes,
+    startRevision: number,
+    asksAtOnce: trueOrFalse,
+    cancelAfterMs: milliseconds,
+    startsNear: objectOf({
+      revision: oneOfTexts(["newest", "compacted"]),
+      offset: wholeNumber({ min: -1_000_000_000, max: 1_000_000_000 }),
+    }),
+    stallMs: milliseconds,
+    user: name,
+  },
 );
 
 /** The whole plan. References between its parts are checked in plan-format.ts. */
@@ -230,5 +242,8 @@ export const planShape = objectOf(
     ),
     checks: listOf(name),
   },
-  { meant: objectOf({ violated: name, withinSeeds: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }) }) },
+  {
+    meant: objectOf({ violated: name, withinSeeds: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }) }),
+    meets: listOf(oneOfTexts(Object.keys(situations))),
+  },
 );

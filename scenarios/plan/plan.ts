@@ -11,6 +11,7 @@ import type {
   RangeOperation,
 } from "../history/history.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { Situation } from "./situations.ts";
 
 export const planFormat = "faultline-plan";
 export const planVersion = 1;
@@ -105,6 +106,13 @@ export interface PlannedWatch {
    * again. Absent: never.
    */
   readonly cancelAfterMs?: number;
+  /**
+   * Each of its streams starts anew, `offset` revisions after the newest revision that any client has seen, or the
+   * newest compaction that any has requested. Absent: a stream resumes the previous one.
+   */
+  readonly startsNear?: { readonly revision: "newest" | "compacted"; readonly offset: number };
+  /** Time for which the client stops reading after the first reply of each stream. Absent: 0. */
+  readonly stallMs?: number;
   /** As for a client. */
   readonly user?: string;
 }
@@ -137,6 +145,8 @@ export interface Plan {
   readonly checks: readonly string[];
   /** Absent: every check must hold. */
   readonly meant?: ExpectedViolation;
+  /** The situations that a drill must meet. Absent: none. */
+  readonly meets?: readonly Situation[];
 }
 
 /** A violation that a run must produce, because its faults break an assumption. */

@@ -6,6 +6,7 @@ import type { CoveragePoint, MemberConfig, Random } from "../../core/index.ts";
 import { withProbability } from "../random-values.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { ExpectedViolation, PlannedClient, PlannedWatch } from "./plan.ts";
+import type { Situation } from "./situations.ts";
 
 /** Where a scenario can run: "sim" is the simulator, "real" a drill with real processes. */
 export type World = "sim" | "real";
@@ -81,6 +82,15 @@ export interface Scenario {
   readonly durationMs: { readonly sim: number | readonly [number, ...number[]]; readonly real: number };
   /** Makes the simulated run of a seed short. Absent, or undefined for a seed: the run takes `durationMs`. */
   readonly shortRun?: ((random: Random) => ShortRun | undefined) | undefined;
+  /**
+   * Replaces parts of the scenario for one seed, in both worlds. It lets settings, workload and faults depend on the same
+   * random choices.
+   */
+  readonly variant?: (random: Random, world: World) => Variant;
+  /** Time without calls before the final reads. Absent: some seconds. */
+  readonly settleMs?: number;
+  /** The situations that a drill must meet. If it misses one, its verdict is "unknown". */
+  readonly meets?: readonly Situation[];
   /** Names of checks. */
   readonly checks: readonly string[];
   /**
@@ -97,6 +107,8 @@ export interface Scenario {
 export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "workload" | "faults">> {
   readonly safetyMs: number;
 }
+
+export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs" | "checks">>;
 
 /** Short runs of this length in 19 of 20 seeds. */
 export const inMostSeeds =

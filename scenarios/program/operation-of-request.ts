@@ -13,6 +13,7 @@ import {
   unreachable,
 } from "../../core/index.ts";
 import type { CompareOperation, KvOperation, Operation } from "../history/history.ts";
+import { valueOfBytes } from "../history/large-values.ts";
 
 /**
  * @returns undefined for requests that change neither keys nor leases and that the history cannot describe
@@ -70,7 +71,7 @@ function kvOperationOf(request: TxnOperation): KvOperation {
       return {
         op: "put",
         key: textOfBytes(request.key),
-        value: textOfBytes(request.value),
+        value: valueOfBytes(request.value),
         ...(lease === noLease ? undefined : { lease: `${lease}` }),
         ...(prevKv ? { prevKv } : undefined),
         ...(ignoreValue ? { ignoreValue } : undefined),
@@ -97,7 +98,7 @@ function compareOf({ result, operand, ...range }: Compare): CompareOperation {
   if (result === "unknown" || operand.target === "unknown") throw malformed("a comparison of an unknown kind");
   const { target } = operand;
   const value =
-    target === "value" ? textOfBytes(operand.value) : target === "lease" ? `${operand.lease}` : operand.number;
+    target === "value" ? valueOfBytes(operand.value) : target === "lease" ? `${operand.lease}` : operand.number;
   return { target, result, ...rangeOf(range), operand: value };
 }
 

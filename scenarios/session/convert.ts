@@ -40,6 +40,7 @@ import type {
   TxnOperation,
   WatchReplyEvent,
 } from "../history/history.ts";
+import { bytesOfValue } from "../history/large-values.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
 
 /** All operations except a keep-alive, which is a request on a stream. */
@@ -165,7 +166,7 @@ function putRequestOf(operation: PutOperation): PutRequest {
   return {
     type: "put",
     key: bytesOfText(operation.key),
-    value: bytesOfText(operation.value),
+    value: bytesOfValue(operation.value),
     lease: operation.lease === undefined ? noLease : leaseIdOf(BigInt(operation.lease)),
     prevKv: operation.prevKv === true,
     ignoreValue: operation.ignoreValue === true,
@@ -199,7 +200,7 @@ function operandOf(compare: CompareOperation): CompareOperand {
     case "mod":
       return { target: compare.target, number: Number(compare.operand) };
     case "value":
-      return { target: "value", value: bytesOfText(String(compare.operand)) };
+      return { target: "value", value: bytesOfValue(String(compare.operand)) };
     case "lease":
       return { target: "lease", lease: leaseIdOf(BigInt(compare.operand)) };
     default:

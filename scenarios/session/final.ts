@@ -29,6 +29,7 @@ export type FinalOutput =
 const attemptMs = 5_000;
 const pauseMs = 200;
 const stepBoundMs = 15_000;
+const lagMsMax = 1_000;
 /** Enough for the leases of a run to end, after which no key changes. */
 const roundsMax = 5;
 
@@ -42,6 +43,8 @@ interface Attempt {
   readonly callId: number;
   readonly operation: UnaryOperation;
   readonly deadlineMs: number;
+  /** The newest revision that any client had seen before the attempt. */
+  readonly seenRevision: number;
 }
 
 export class FinalSession {
@@ -52,6 +55,8 @@ export class FinalSession {
   readonly #steps: readonly Step[];
   readonly #isAsked: (member: number) => boolean;
   readonly #missing: string[] = [];
+  /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
+  readonly #fallenBack = new Set<number>();
   #client: number;
   /** Array position of the current step. */
   #position = 0;
@@ -116,7 +121,8 @@ export class FinalSession {
     this.#stepEndsMs ??= nowMs + stepBoundMs;
     const callId = this.#recorder.freshCall();
     const operation: UnaryOperation = step.kind === "read" ? everyKey : { op: "hashKv", revision: this.#revision };
-    this.#attempt = { callId, operation, deadlineMs: nowMs + attemptMs };
+    const seenRevision = this.#recorder.revisions.newest;
+    this.#attempt = { callId, operation, deadlineMs: nowMs + attemptMs, seenRevision };
     const call = { id: callId, client: this.#client, atMs: nowMs, member: this.#nameOf(step), operation };
     if (step.kind === "read") this.#recorder.record({ type: "call", ...call });
     outputs.push(callOutputOf({ callId, member: step.member, operation, credential: certificateOf(this.#user) }));
@@ -142,13 +148,21 @@ export class FinalSession {
       if (outcome.kind === "unknown") this.#client = this.#recorder.freshClient();
     }
     if (outcome.kind === "ok") {
+      if (step.kind === "read" && outcome.revision < attempt.seenRevision) this.#fallenBack.add(step.member);
       if (step.kind === "read") this.#revision = Math.max(this.#revision, outcome.revision);
       else this.#recordReplica(step, outcome.answer, nowMs);
       this.#advance();
-    } else if (step.kind === "hash" && outcome.error === refusals.compacted.text && this.#rounds < roundsMax) {
+    } else if (step.kind === "hash" && this.#needsNewRound(step, outcome.error, nowMs) && this.#rounds < roundsMax) {
       this.#startOver();
-    } else if (nowMs >= (this.#stepEndsMs ?? nowMs)) this.#skip(outcome.error);
+    } else if (nowMs >= (this.#stepEndsMs ?? nowMs) || this.#fallenBack.has(step.member)) this.#skip(outcome.error);
     else this.#notBeforeMs = nowMs + pauseMs;
+  }
+
+  /** A member that lacks the revision for long is read again. The read waits for it, or shows that it has diverged. */
+  #needsNewRound({ member }: Step, error: string, nowMs: number): boolean {
+    if (error === refusals.compacted.text) return true;
+    const waitedMs = nowMs - ((this.#stepEndsMs ?? nowMs) - stepBoundMs);
+    return error === refusals.futureRevision.text && waitedMs >= lagMsMax && !this.#fallenBack.has(member);
   }
 
   #recordReplica(step: Step, answer: OperationAnswer, atMs: number): void {

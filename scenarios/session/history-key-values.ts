@@ -4,6 +4,7 @@
  */
 import { equalBytes, type KeyValue, noLease, textOfBytes } from "../../core/index.ts";
 import type { HistoryKeyValue } from "../history/history.ts";
+import { valueOfBytes } from "../history/large-values.ts";
 
 /** Size of the cache: more than the changes that clients see at one time. A power of two. */
 const recentMax = 512;
@@ -43,7 +44,7 @@ const isSame = (a: KeyValue, b: KeyValue): boolean =>
 function historyKeyValueOf(keyValue: KeyValue): HistoryKeyValue {
   return {
     key: textOfBytes(keyValue.key),
-    value: textOfBytes(keyValue.value),
+    value: valueOfBytes(keyValue.value),
     createRevision: keyValue.createRevision,
     modRevision: keyValue.modRevision,
     version: keyValue.version,

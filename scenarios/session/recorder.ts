@@ -11,6 +11,8 @@ export class Recorder {
   readonly history: HistoryEvent[] = [];
   /** Converted key-values, shared by all sessions. */
   readonly keyValues = new HistoryKeyValues();
+  /** The newest revision in any reply, and the newest compaction that was requested. */
+  readonly revisions = { newest: 1, compacted: 1 };
   readonly #sink: ((event: HistoryEvent) => void) | undefined;
   #nextClient: number;
   #nextCall: number;
@@ -35,6 +37,12 @@ export class Recorder {
 
   record(event: HistoryEvent): void {
     this.history.push(event);
+    const { revisions } = this;
+    if (event.type === "return" && event.outcome === "ok") {
+      revisions.newest = Math.max(revisions.newest, event.revision);
+    } else if (event.type === "call" && event.operation.op === "compact") {
+      revisions.compacted = Math.max(revisions.compacted, event.operation.revision);
+    }
     this.#sink?.(event);
   }
 

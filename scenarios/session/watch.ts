@@ -84,6 +84,9 @@ export class WatchSession {
    */
   #nextRevision: number | undefined;
   #previousWatch: number | undefined;
+  #wasCompacted = false;
+  #stallMs: number;
+  #stalledUntilMs = 0;
   /** Time at which a slow watcher reads the oldest waiting reply. */
   #takeAtMs = 0;
   #askAtMs: number;
@@ -98,10 +101,22 @@ export class WatchSession {
     this.#members = options.members;
     this.#recorder = options.recorder;
     this.#slowByMs = watch.slowByMs;
+    this.#stallMs = watch.stallMs ?? 0;
     this.#member = watch.home;
     this.#openAtMs = watch.atMs;
     this.#nextRevision = watch.startRevision;
     this.#askAtMs = watch.progressRequestMs > 0 ? watch.atMs + watch.progressRequestMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** True if every revision has an event for it. */
+  get seesEveryRevision(): boolean {
+    const { key, rangeEnd, noPut, noDelete } = this.#planned;
+    return key === "\0" && rangeEnd === "\0" && !noPut && !noDelete;
+  }
+
+  /** Whether the watcher has certainly received all events up to that revision. A filter can leave this unknown. */
+  hasSeen(revision: number): boolean {
+    return (this.#nextRevision ?? 0) > revision;
   }
 
   step(input: WatchInput): readonly WatchOutput[] {
@@ -119,6 +134,8 @@ export class WatchSession {
         break;
       case "hurry":
         this.#slowByMs = 0;
+        this.#stallMs = 0;
+        this.#stalledUntilMs = 0;
         this.#takeAtMs = nowMs;
         this.#cancels = false;
         if (this.#open !== undefined) this.#open.cancelAtMs = Number.POSITIVE_INFINITY;
@@ -143,6 +160,7 @@ export class WatchSession {
   #maybeOpen(outputs: WatchOutput[], nowMs: number): void {
     if (this.#open !== undefined || this.#openAtMs === undefined || nowMs < this.#openAtMs) return;
     const watch = this.#recorder.freshWatch();
+    this.#maybeStartAnew();
     const member = this.#member;
     const lastsMs = this.#cancels ? this.#planned.cancelAfterMs : undefined;
     const cancelAtMs = nowMs + (lastsMs ?? Number.POSITIVE_INFINITY);
@@ -159,6 +177,14 @@ export class WatchSession {
     });
     if (this.#planned.asksAtOnce === true) this.#ask(outputs, { watch, member }, nowMs);
     this.#previousWatch = watch;
+  }
+
+  /** A stream that a compaction has cancelled resumes at that compaction in any case. */
+  #maybeStartAnew(): void {
+    const { startsNear } = this.#planned;
+    if (startsNear === undefined || this.#wasCompacted) return;
+    this.#nextRevision = Math.max(1, this.#recorder.revisions[startsNear.revision] + startsNear.offset);
+    this.#previousWatch = undefined;
   }
 
   #openEvent(watch: number, atMs: number): WatchOpenEvent {
@@ -201,7 +227,8 @@ export class WatchSession {
   // ---- replies -------------------------------------------------------------------------------------------------
 
   #handleReply(open: OpenWatch, reply: WatchReply, nowMs: number): void {
-    if (open.waiting.length === 0) this.#takeAtMs = nowMs + this.#slowByMs;
+    if (open.waiting.length === 0) this.#takeAtMs = Math.max(nowMs + this.#slowByMs, this.#stalledUntilMs);
+    if (reply.created) this.#stalledUntilMs = nowMs + this.#stallMs;
     open.waiting.push(reply);
   }
 
@@ -277,7 +304,9 @@ export class WatchSession {
     this.#recorder.record({ type: "watchEnd", watch: this.#open.watch, atMs: nowMs, reason });
     this.#open = undefined;
     this.#openAtMs = nowMs + reopenAfterMs;
-    if (reason !== "compacted") this.#member = (this.#member + 1) % this.#members.length;
+    this.#stalledUntilMs = 0;
+    this.#wasCompacted = reason === "compacted";
+    if (!this.#wasCompacted) this.#member = (this.#member + 1) % this.#members.length;
   }
 
   #close(outputs: WatchOutput[], nowMs: number): void {

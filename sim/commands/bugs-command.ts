@@ -9,6 +9,7 @@ import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/text-file.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
@@ -18,7 +19,6 @@ import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
-import { commitOf } from "./commit.ts";
 
 interface Flags {
   readonly budgetS: number;

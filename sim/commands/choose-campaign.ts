@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
+import { type Shard, shardOfFlag } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
@@ -19,15 +20,7 @@ import {
   smallBatches,
   smallRunsPerSeed,
 } from "../campaign/seed-batches.ts";
-import {
-  type ChosenRun,
-  chooseRuns,
-  parseSeeds,
-  parseShard,
-  type SeedRange,
-  type Shard,
-  shardOfRunner,
-} from "../campaign/selection.ts";
+import { type ChosenRun, chooseRuns, parseSeeds, type SeedRange } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
 import type { RunMode } from "../scope.ts";
@@ -235,18 +228,6 @@ function seedsOf(flags: CampaignFlags): SeedRange | { readonly seed: number } {
   return range;
 }
 
-function shardOf(flags: CampaignFlags): Shard | undefined {
-  if (flags.shard === undefined) {
-    const shard = flags.seeds === undefined && flags.searchS === undefined ? undefined : shardOfRunner(process.env);
-    if (shard !== undefined) {
-      const { index, count, runner } = shard;
-      process.stderr.write(
-        `shard ${index}/${count}, from the variables of ${runner}; --shard 1/1 runs all seeds here\n`,
-      );
-    }
-    return shard;
-  }
-  const shard = parseShard(flags.shard);
-  if (shard === undefined) throw new UsageError(`--shard ${flags.shard}: give a shard like 2/8, counted from 1`);
-  return shard;
+function shardOf({ shard, seeds, searchS }: CampaignFlags): Shard | undefined {
+  return shard === undefined && seeds === undefined && searchS === undefined ? undefined : shardOfFlag(shard);
 }

@@ -5,6 +5,7 @@
 
 import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { type Coverage, linesOfCoverage, missedPoints, rarestFirst } from "../../reports/explain/coverage.ts";
 import { listedRunsMax } from "../../reports/explain/totals.ts";
@@ -23,7 +24,6 @@ import { GuidedSearch } from "../campaign/search/guided-search.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
 import { scopes } from "../scopes.ts";
 import type { Campaign } from "./choose-campaign.ts";
-import { commitOf } from "./commit.ts";
 import { Tally } from "./tally.ts";
 import { defaultOut, replayLine } from "./write-run-command.ts";
 

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { parseShard, shardOfRunner } from "../../sim/campaign/selection.ts";
+import { parseShard, shardOfRunner } from "../../reports/cli/shard.ts";
 import { manifests } from "./manifests.ts";
 
 test.each(manifests)("the first and last job of $name are the first and last shard of a million seeds", (manifest) => {

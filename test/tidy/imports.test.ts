@@ -46,7 +46,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
 const isCli = (file: SourceFile): boolean =>
   /(?:^|\/)(?:cli|[a-z-]*command)\.ts$/.test(file.path) ||
   /^sim\/(?:commands\/|campaign\/(?!search\/|bugs\/))/.test(file.path) ||
-  file.path.startsWith("chaos/ctl/") ||
+  /^chaos\/(?:ctl|drill\/search)\//.test(file.path) ||
   file.path === "chaos/member/main.ts";
 
 function violations(file: SourceFile): string[] {

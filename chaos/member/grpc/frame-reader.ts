@@ -44,13 +44,15 @@ export class FrameReader {
   readonly #target: FrameTarget;
   /** Bytes of an incomplete frame. */
   #rest: Buffer = nothing;
-  #prefaceSeen = false;
+  #prefaceSeen: boolean;
   #settingsSeen = false;
   /** A header block that waits for its continuation. */
   #block: OpenBlock | undefined;
 
-  constructor(target: FrameTarget) {
+  /** @param options.hasPreface false for the bytes of a server */
+  constructor(target: FrameTarget, { hasPreface = true } = {}) {
     this.#target = target;
+    this.#prefaceSeen = !hasPreface;
   }
 
   /** @throws ConnectionError */

@@ -13,6 +13,7 @@ export default scenario({
   name: "leader-killed",
   why: "A write that was acknowledged survives a crash of the leader that acknowledged it.",
   reaches: ["raft/leader-inherited-uncommitted-entries"],
+  meets: ["leaderChanged", "memberRestarted"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

@@ -12,6 +12,7 @@ export default scenario({
   name: "paused-leader",
   why: "A leader that continues after a long pause does not answer with data from before its successor took over.",
   reaches: ["raft/leader-resumed", "read/aborted-at-leader"],
+  meets: ["pauseTookEffect", "leaderChanged"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

@@ -14,6 +14,7 @@ export default scenario({
   name: "slow-follower-snapshot",
   why: "A member that caught up by a snapshot stores, serves and streams exactly what the others do.",
   reaches: ["snapshot/installed", "watch/behind-after-snapshot"],
+  meets: ["snapshotInstalled"],
   worlds: ["sim", "real"],
   cluster: {
     voters: 3,

@@ -13,6 +13,7 @@ export default scenario({
   name: "leader-cut-off",
   why: "A leader in a minority acknowledges no write and serves no stale read.",
   reaches: ["raft/leader-deposed-with-uncommitted-entries", "raft/conflicting-tail-replaced", "read/aborted-at-leader"],
+  meets: ["leaderChanged"],
   worlds: ["sim", "real"],
   cluster: { voters: 3 },
   workload: standardWorkload(),

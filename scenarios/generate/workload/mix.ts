@@ -103,7 +103,7 @@ export const withinShortHistory = (operation: PlannedOperation): PlannedOperatio
     : operation;
 
 /** Returns the position of the weight that contains this point of the sum of all weights. */
-function positionOf(weights: readonly number[], point: number): number {
+export function positionOf(weights: readonly number[], point: number): number {
   let rest = point;
   for (let position = 0; position < weights.length; position++) {
     const weight = weights[position] as number;

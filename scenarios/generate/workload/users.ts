@@ -21,8 +21,6 @@ import { compareAndSets, wideTxns } from "./txn.ts";
 const usersMax = 4;
 const rolesMax = 4;
 const keysMax = 10;
-/** Mean time between two operations of root. */
-const changeMs = 700;
 /** Longer than for other clients: the first calls wait until a leader is elected, and must not time out. */
 const rootTimeoutMs = 8_000;
 
@@ -101,7 +99,7 @@ function changeOf(random: Random): AuthOperation {
 /** Root also writes keys, because the users may end without any right to write, and progress must be measurable. */
 function rootClient(
   context: GenerationContext,
-  { client, firstCall }: { client: number; firstCall: number },
+  { client, firstCall, changeMs }: { client: number; firstCall: number; changeMs: number },
 ): PlannedClient {
   const random = context.random.fork("root");
   const setup = setupOperations(random.fork("beginning"));
@@ -156,9 +154,9 @@ const sources: readonly OperationSource[] = [
   logins(10),
 ];
 
-/** Four users, root, and watchers at each member. */
+/** Four users, root, and watchers at each member. `changeMs` is the mean time between two operations of root. */
 export const usersAndRights =
-  ({ operationsPerSecond = 80 } = {}): Workload =>
+  ({ operationsPerSecond = 80, changeMs = 700 } = {}): Workload =>
   (context) => {
     const { clients, watches } = mix({
       clients: usersMax,
@@ -170,7 +168,11 @@ export const usersAndRights =
     })(context);
     const numbers = [...clients, ...watches].map(({ client }) => client);
     const ids = clients.flatMap(({ calls }) => calls.map(({ id }) => id));
-    const root = rootClient(context, { client: Math.max(...numbers) + 1, firstCall: Math.max(0, ...ids) + 1 });
+    const root = rootClient(context, {
+      client: Math.max(...numbers) + 1,
+      firstCall: Math.max(0, ...ids) + 1,
+      changeMs,
+    });
     return {
       // Half of the users never change their member. Each member stores tokens by itself and might keep one too long.
       clients: [

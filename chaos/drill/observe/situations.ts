@@ -1,0 +1,64 @@
+/*
+ * Counts the situations that a drill met, and checks that it met those that its plan requires. A fault that was made
+ * does not prove its effect: an isolated follower may still catch up from the log and never need a snapshot.
+ */
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { type Situation, type SituationCounts, situations } from "../../../scenarios/plan/situations.ts";
+
+/** @param snapshots from the members' logs; undefined if the drill cannot read them */
+export function situationsOf(history: readonly HistoryEvent[], snapshots: number | undefined): SituationCounts {
+  const terms = new Set<number>();
+  const ended = new Set<string>();
+  const compactions = new Set<number>();
+  const counts = { memberRestarted: 0, historyCompacted: 0, watchCompacted: 0 };
+  for (const event of history) {
+    if (event.type === "life" && event.event === "ended") ended.add(event.member);
+    else if (event.type === "role" && (event.role === "leader" || event.role === "follower")) {
+      if (event.role === "leader") terms.add(event.term);
+      if (ended.delete(event.member)) counts.memberRestarted += 1;
+    } else if (event.type === "call" && event.operation.op === "compact") compactions.add(event.id);
+    else if (event.type === "return" && event.outcome === "ok" && compactions.has(event.id))
+      counts.historyCompacted += 1;
+    else if (event.type === "watchReply" && event.compactRevision > 0) counts.watchCompacted += 1;
+  }
+  return {
+    leaderChanged: Math.max(0, terms.size - 1),
+    ...(snapshots === undefined ? {} : { snapshotInstalled: snapshots }),
+    pauseTookEffect: silentPauses(history),
+    ...counts,
+  };
+}
+
+/** Counts the pauses during which the member was called and did not answer. */
+function silentPauses(history: readonly HistoryEvent[]): number {
+  const unanswered = new Map<string, Set<number>>();
+  let count = 0;
+  for (const event of history) {
+    if (event.type === "call") unanswered.get(event.member)?.add(event.id);
+    else if (event.type === "return" && event.outcome === "ok") {
+      for (const calls of unanswered.values()) calls.delete(event.id);
+    } else if (event.type === "fault" && event.result === "done" && event.fault === "pause") {
+      for (const member of event.members) unanswered.set(member, new Set());
+    } else if (event.type === "fault" && /^(?:resume|healAll|healCore)$/.test(event.fault)) {
+      for (const member of event.members) {
+        if ((unanswered.get(member)?.size ?? 0) > 0) count += 1;
+        unanswered.delete(member);
+      }
+    }
+  }
+  return count;
+}
+
+/** "unknown" if the run missed a required situation. One that the drill cannot observe is not required. */
+export function checkSituations(required: readonly Situation[], met: SituationCounts): CheckResult {
+  const observed = required.filter((name) => met[name] !== undefined);
+  const missed = observed.filter((name) => met[name] === 0);
+  const result = { name: "situations", violations: [], judged: observed.length };
+  if (missed.length > 0) {
+    const texts = missed.map((name) => `"${situations[name]}"`).join(", ");
+    return { ...result, verdict: "unknown", detail: `the run did not meet what its scenario is about: ${texts}` };
+  }
+  const texts = required.map((name) => `${situations[name]} (${met[name] ?? "not observable"})`);
+  return { ...result, verdict: "holds", detail: texts.join("; ") };
+}

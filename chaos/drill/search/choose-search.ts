@@ -1,0 +1,87 @@
+/*
+ * Turns the command line of `faultline drill --search-s` into a search, before any process starts.
+ */
+import { type Shard, shardOfFlag } from "../../../reports/cli/shard.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
+import { KnownFailures } from "../../../reports/files/known-failures.ts";
+import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
+import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
+import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import { generateDrill } from "../drill-plan-command.ts";
+
+export interface SearchFlags {
+  readonly searchS?: number;
+  readonly known?: string;
+  readonly shrinkS?: number;
+  readonly shard?: string;
+  readonly jobs?: number;
+  readonly from?: readonly string[];
+  readonly plan?: string;
+  readonly network: string;
+}
+
+export interface Search {
+  readonly scenarios: readonly string[];
+  /** The plan of the run with this number, from 0. */
+  readonly planOf: (run: number) => Plan;
+  readonly searchMs: number;
+  readonly shrinkMs: number;
+  readonly jobs: number;
+  readonly known: KnownFailures | undefined;
+  readonly shard: Shard | undefined;
+}
+
+export const shrinkSDefault = 120;
+
+/**
+ * @param whyNotDrilled why the target cannot run a scenario
+ * @returns undefined without `--search-s`
+ * @throws UsageError
+ */
+export async function chooseSearch(
+  names: readonly string[],
+  flags: SearchFlags & { readonly seed: number },
+  whyNotDrilled: (scenario: Scenario) => string | undefined,
+): Promise<Search | undefined> {
+  const { searchS, known, shrinkS, jobs } = flags;
+  if (searchS === undefined) {
+    const ofSearch = { "--known": known, "--shrink-s": shrinkS, "--shard": flags.shard, "--jobs": jobs };
+    const given = Object.entries(ofSearch).find(([, value]) => value !== undefined)?.[0];
+    if (given !== undefined) throw new UsageError(`${given} needs --search-s: add it, or leave ${given} out`);
+    return undefined;
+  }
+  if (flags.plan !== undefined) throw new UsageError("--search-s generates its own plans; leave --plan out");
+  if ((jobs ?? 1) > 1 && flags.network !== "proxy") {
+    throw new UsageError(`--network ${flags.network} has room for one cluster; leave --jobs out`);
+  }
+  const files = await loadScenarioFiles(flags.from ?? [], names);
+  const builtIn = names.length + files.length === 0 ? searchScenarios : names.map(builtInScenario);
+  const scenarios = [...builtIn, ...files.map(({ scenario }) => scenario)];
+  for (const scenario of scenarios) {
+    const why = whyNotDrilled(scenario);
+    if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
+  }
+  const shard = shardOfFlag(flags.shard);
+  const { index, count } = shard ?? { index: 1, count: 1 };
+  const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
+  const planOf = (run: number): Plan => {
+    const seed = firstSeed + run * count;
+    // Every shard takes all scenarios in turn, and each starts with another one.
+    const position = (run + index - 1) % scenarios.length;
+    const file = files[position - builtIn.length];
+    return file === undefined
+      ? generateDrill(scenarios[position] as Scenario, seed)
+      : verifiedPlanOfFile(file.compiled, seed, generateDrill);
+  };
+  return {
+    scenarios: scenarios.map(({ name }) => name),
+    planOf,
+    searchMs: searchS * 1_000,
+    shrinkMs: (shrinkS ?? shrinkSDefault) * 1_000,
+    jobs: jobs ?? 1,
+    known: known === undefined ? undefined : new KnownFailures(known),
+    shard,
+  };
+}

@@ -1,0 +1,113 @@
+/*
+ * The search on real processes: runs generated plans until its time is over, and groups their findings by cause. It
+ * continues after a finding, and keeps the directories of the first runs of each cause.
+ */
+import { summaryOf } from "../../../reports/files/run-directory.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult, RunSummary } from "../../../scenarios/run.ts";
+import { type DrillOptions, drillOne } from "../drill-plan-command.ts";
+import type { Search } from "./choose-search.ts";
+import { type Finding, findingsOf } from "./findings.ts";
+
+export interface SearchedRun {
+  readonly summary: RunSummary;
+  /** undefined: it was not kept. */
+  readonly directory: string | undefined;
+  readonly causes: readonly string[];
+  /** Faults that were made, without repairs, and those that were skipped. */
+  readonly faults: { readonly made: number; readonly skipped: number };
+  /** Time under load and faults. The rest of the run is spent on starting, settling and checking. */
+  readonly loadMs: number;
+}
+
+/** All runs with one cause. */
+export interface CauseGroup {
+  readonly first: Finding;
+  /** Time from the start of the search to the end of the first run. */
+  readonly foundAfterMs: number;
+  readonly plan: Plan;
+  readonly runs: [SearchedRun, ...SearchedRun[]];
+}
+
+export interface SearchEvents {
+  readonly onRun: (run: SearchedRun) => void;
+  readonly onCause: (group: CauseGroup) => void;
+}
+
+/** A run takes up to 100 MB, and a frequent bug fails hundreds of them. */
+const keptPerCause = 3;
+/** One failed start can be bad luck, such as a port that another program took. */
+const failedStartsMax = 3;
+
+/**
+ * Resolves when the time is over and the last run has ended, or when the signal aborts.
+ *
+ * @throws ClusterError when the first cluster does not start, or several in a row
+ */
+export async function search(
+  { planOf, searchMs, jobs }: Search,
+  options: Omit<DrillOptions, "onRun">,
+  events: SearchEvents,
+): Promise<void> {
+  const beganMs = performance.now();
+  const groups = new Map<string, CauseGroup>();
+  const failing = new AbortController();
+  const signal = AbortSignal.any([options.signal, failing.signal]);
+  let next = 0;
+  let undecided = 0;
+  let failedStarts = failedStartsMax - 1;
+
+  const runOne = async (plan: Plan): Promise<void> => {
+    let findings: readonly Finding[] = [];
+    let isKept = false;
+    const { run, directory, failure } = await drillOne(plan, { ...options, signal }, (checked) => {
+      findings = findingsOf(checked);
+      const isUndecided = checked.verdict === "unknown" && !signal.aborted;
+      isKept = isUndecided
+        ? undecided++ < keptPerCause
+        : findings.some(({ cause }) => (groups.get(cause)?.runs.length ?? 0) < keptPerCause);
+      return isKept;
+    });
+    if (signal.aborted && findings.length === 0) return;
+    failedStarts = failure === undefined ? 0 : failedStarts + 1;
+    if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
+    const searched = searchedRunOf(run, { directory: isKept ? directory : undefined, findings });
+    events.onRun(searched);
+    for (const first of findings) {
+      const group = groups.get(first.cause);
+      if (group !== undefined) group.runs.push(searched);
+      else {
+        const found: CauseGroup = { first, foundAfterMs: performance.now() - beganMs, plan, runs: [searched] };
+        groups.set(first.cause, found);
+        events.onCause(found);
+      }
+    }
+  };
+
+  const work = async (): Promise<void> => {
+    try {
+      while (!signal.aborted && performance.now() - beganMs < searchMs) await runOne(planOf(next++));
+    } catch (error) {
+      failing.abort(error);
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
+  failing.signal.throwIfAborted();
+}
+
+/** Repairs, and the note that the target lacks a setting. */
+const notFaults = /^(?:restart|resume|heal\w+|mendDisk|disarmAlarms|setting)$/;
+
+function searchedRunOf(
+  run: RunResult,
+  { directory, findings }: { readonly directory: string | undefined; readonly findings: readonly Finding[] },
+): SearchedRun {
+  const faults = { made: 0, skipped: 0 };
+  let loadMs = 0;
+  for (const event of run.history) {
+    if (event.type === "phase" && event.phase === "liveness") loadMs = event.atMs;
+    if (event.type === "fault" && !notFaults.test(event.fault))
+      faults[event.result === "done" ? "made" : "skipped"] += 1;
+  }
+  return { summary: summaryOf(run), directory, causes: findings.map(({ cause }) => cause), faults, loadMs };
+}

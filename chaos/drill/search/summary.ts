@@ -1,0 +1,112 @@
+/*
+ * The result of a search, as the object of `--json` and `search.json`, and as lines for a terminal.
+ */
+import { countText } from "../../../reports/html.ts";
+import type { VerdictWord } from "../../../scenarios/check/verdict.ts";
+import { situations } from "../../../scenarios/plan/situations.ts";
+import type { SearchedRun } from "./search.ts";
+
+export interface CauseReport {
+  readonly cause: string;
+  /** It was in the directory of `--known` when the search began. */
+  readonly isKnown: boolean;
+  /** The first violation. */
+  readonly check: string;
+  readonly rule: string;
+  readonly text: string;
+  readonly foundAfterS: number;
+  /** Number of runs with this cause. */
+  readonly runs: number;
+  /** The first of them, and its directory. */
+  readonly scenario: string;
+  readonly seed: number;
+  readonly run: string;
+  /** The command that runs the smallest plan. */
+  readonly repeat: string;
+  /** Sizes of the plan, and how many repeats of the reduced one had the cause. Absent: there was no time for that. */
+  readonly reduced?: { readonly from: string; readonly to: string; readonly failed: number; readonly of: number };
+}
+
+interface SearchFacts {
+  readonly target: string;
+  readonly searchedMs: number;
+  readonly jobs: number;
+  readonly causes: readonly CauseReport[];
+  /** Path of the overview. */
+  readonly page: string;
+}
+
+export type SearchSummary = ReturnType<typeof summaryOfSearch>;
+
+export function summaryOfSearch(runs: readonly SearchedRun[], { target, searchedMs, jobs, causes, page }: SearchFacts) {
+  const sum = (value: (run: SearchedRun) => number): number => runs.reduce((total, run) => total + value(run), 0);
+  const undecided = runs.filter(({ summary }) => summary.verdict === "unknown");
+  const withoutNews: VerdictWord = undecided.length * 2 >= runs.length ? "unknown" : "holds";
+  const met: { [situation: string]: number } = {};
+  for (const [name, count] of runs.flatMap(({ summary }) => Object.entries(summary.situations ?? {}))) {
+    met[name] = (met[name] ?? 0) + count;
+  }
+  return {
+    verdict: causes.some(({ isKnown }) => !isKnown) ? "violated" : withoutNews,
+    target,
+    seconds: Math.round(searchedMs / 1_000),
+    runs: runs.length,
+    operations: sum(({ summary }) => summary.operations),
+    faults: sum(({ faults }) => faults.made),
+    skippedFaults: sum(({ faults }) => faults.skipped),
+    /** Share of the time that was spent on starting, settling and checking. */
+    overheadPercent: Math.round(100 * (1 - sum(({ loadMs }) => loadMs) / (searchedMs * jobs))),
+    situations: met,
+    undecided: undecided.map(({ summary: { scenario, seed, checks }, directory }) => {
+      const check = checks.find(({ verdict }) => verdict === "unknown");
+      return { scenario, seed, reason: `${check?.name}: ${check?.detail}`, run: directory ?? null };
+    }),
+    causes,
+    page,
+  };
+}
+
+const textMax = 300;
+
+/** The progress of a search: one line for each run. */
+export function lineOfSearchedRun({ summary, causes, faults }: SearchedRun, atMs: number): string {
+  const { verdict, scenario, seed, operations, checks } = summary;
+  const undecided = checks.filter((check) => check.verdict === "unknown").map(({ name }) => name);
+  const notes = verdict === "unknown" ? undecided : causes;
+  const run = `${verdict.padEnd(8)} ${scenario} seed ${seed}: ${countText(operations)} calls, ${faults.made} faults`;
+  return [`${String(Math.round(atMs / 1_000)).padStart(4)} s  ${run}`, ...notes].join("; ");
+}
+
+function linesOfCause(report: CauseReport): string[] {
+  const { cause, isKnown, rule, text, foundAfterS, runs, scenario, seed, reduced } = report;
+  const count = runs === 1 ? "" : `, ${runs} runs`;
+  return [
+    `${isKnown ? "known   " : "new     "} ${cause} (after ${foundAfterS} s${count})`,
+    `  ${rule}: ${text.length > textMax ? `${text.slice(0, textMax)}…` : text}`,
+    `  report   ${report.run}/report.html (${scenario} seed ${seed})`,
+    ...(reduced === undefined || reduced.from === reduced.to
+      ? []
+      : [`  reduced  from ${reduced.from} to ${reduced.to}`]),
+    `  repeat   ${report.repeat}`,
+    ...(reduced === undefined ? [] : [`  repeats  ${reduced.failed} of ${reduced.of} times`]),
+  ];
+}
+
+const undecidedShownMax = 3;
+
+export function linesOfSummary(summary: SearchSummary): string[] {
+  const { verdict, target, seconds, runs, operations, faults, skippedFaults, causes, undecided } = summary;
+  const fresh = causes.filter(({ isKnown }) => !isKnown).length;
+  const met = Object.entries(situations).map(([name, text]) => `${countText(summary.situations[name] ?? 0)} × ${text}`);
+  return [
+    ...causes.flatMap(linesOfCause),
+    `${verdict.padEnd(8)} search of ${seconds} s on ${target}: ${fresh} new and ${causes.length - fresh} known causes in ${runs} runs`,
+    `  load     ${countText(operations)} calls, ${countText(faults)} faults${skippedFaults === 0 ? "" : `, ${skippedFaults} more skipped`}`,
+    ...met.map((text, position) => `  ${position === 0 ? "met     " : "        "} ${text}`),
+    ...undecided
+      .slice(0, undecidedShownMax)
+      .map(({ scenario, seed, reason }) => `  unknown  ${scenario} seed ${seed}: ${reason.slice(0, textMax)}`),
+    ...(undecided.length > undecidedShownMax ? [`  … and ${undecided.length - undecidedShownMax} more unknown`] : []),
+    `  report   ${summary.page}`,
+  ];
+}

@@ -1,0 +1,63 @@
+/*
+ * The share of one machine among many: from `--shard`, or from the variables of a CI runner.
+ */
+import { UsageError } from "../exit-code.ts";
+
+/** `index` counts from 1. */
+export interface Shard {
+  readonly index: number;
+  readonly count: number;
+}
+
+/** Parses `2/8`, the second of eight shards; undefined for other texts. */
+export function parseShard(text: string): Shard | undefined {
+  const found = /^(\d+)\/(\d+)$/.exec(text.trim());
+  const index = Number(found?.[1]);
+  const count = Number(found?.[2]);
+  return found !== null && index >= 1 && index <= count && count <= 1_000_000 ? { index, count } : undefined;
+}
+
+/**
+ * Environment variables in which CI runners give the number of this machine and of all machines. `first` is the number
+ * of the first machine.
+ */
+const runnerVariables = [
+  { runner: "GitLab", index: "CI_NODE_INDEX", count: "CI_NODE_TOTAL", first: 1 },
+  { runner: "CircleCI", index: "CIRCLE_NODE_INDEX", count: "CIRCLE_NODE_TOTAL", first: 0 },
+  { runner: "Buildkite", index: "BUILDKITE_PARALLEL_JOB", count: "BUILDKITE_PARALLEL_JOB_COUNT", first: 0 },
+  { runner: "Kubernetes", index: "JOB_COMPLETION_INDEX", count: "JOB_COMPLETIONS", first: 0 },
+] as const;
+
+/**
+ * The shard that a CI runner assigns to this machine; undefined outside such runners. GitLab sets the same variables for
+ * `parallel: matrix`, whose jobs are different environments and not parts of the work. So use this only for a range of
+ * seeds: a job that repeats one seed must run it.
+ */
+export function shardOfRunner(
+  variables: Readonly<Record<string, string | undefined>>,
+): (Shard & { readonly runner: string }) | undefined {
+  for (const { runner, index, count, first } of runnerVariables) {
+    const [indexText, countText] = [variables[index], variables[count]];
+    if (indexText === undefined || countText === undefined) continue;
+    const shard = parseShard(`${Number(indexText) - first + 1}/${countText}`);
+    if (shard !== undefined && shard.count > 1) return { ...shard, runner };
+  }
+  return undefined;
+}
+
+/** Returns the shard of `--shard`. Without that flag, prints and returns the shard of the CI runner. @throws UsageError */
+export function shardOfFlag(flag: string | undefined): Shard | undefined {
+  if (flag === undefined) {
+    const shard = shardOfRunner(process.env);
+    if (shard !== undefined) {
+      const { index, count, runner } = shard;
+      process.stderr.write(
+        `shard ${index}/${count}, from the variables of ${runner}; --shard 1/1 runs all seeds here\n`,
+      );
+    }
+    return shard;
+  }
+  const shard = parseShard(flag);
+  if (shard === undefined) throw new UsageError(`--shard ${flag}: give a shard like 2/8, counted from 1`);
+  return shard;
+}

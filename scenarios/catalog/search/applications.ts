@@ -1,0 +1,85 @@
+/*
+ * Search topics with the traffic of applications, under faults of every common kind.
+ */
+import type { Random } from "../../../core/index.ts";
+import { absences, crashes, inSuccession } from "../../generate/load-faults.ts";
+import { badLinks, clogs, defragments, isolation, oneWayCuts, pauses, transfers } from "../../generate/swarm.ts";
+import { closeCompactions, pastTxns } from "../../generate/workload/costly.ts";
+import { grouped } from "../../generate/workload/groups.ts";
+import { kubernetesCache, kubernetesEvents, kubernetesObjects } from "../../generate/workload/kubernetes.ts";
+import { locks } from "../../generate/workload/lock.ts";
+import { standardSources } from "../../generate/workload/mix.ts";
+import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
+import { usersAndRights } from "../../generate/workload/users.ts";
+import { fromThePast } from "../../generate/workload/watch-kinds.ts";
+import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import { flood, floodTimes, smallLog } from "./replication.ts";
+import type { SearchTopic } from "./search-scenario.ts";
+
+/** Crashes, and about half of the other classes. */
+function commonFaults(random: Random) {
+  const others = [isolation, oneWayCuts, badLinks, clogs, pauses, transfers, defragments];
+  return inSuccession([crashes({ powerLoss: withProbability(random, 50) }), ...someOf(random, others, 4)], {
+    quietMs: { min: 200, max: 700 },
+    lengthMs: { min: 50, max: 1_000 },
+  });
+}
+
+export const kubernetesTraffic: SearchTopic = {
+  name: "kubernetes-traffic",
+  why: "The transactions, lists and watches of a Kubernetes API server must stay consistent under faults.",
+  generate: (random) => ({
+    voters: oneOf(random, [1, 3, 3]),
+    config: { watchProgressMs: 500 },
+    workload: grouped({
+      keys: oneOf(random, [5, 30]),
+      groups: [
+        { clients: 8, callsPerSecond: 500, sources: [kubernetesObjects(19), kubernetesEvents(1)] },
+        { clients: 1, callsPerSecond: 2, sources: [closeCompactions(1, { backMax: 100 })] },
+      ],
+      watchers: [kubernetesCache, kubernetesCache, fromThePast],
+    }),
+    faults: commonFaults(random),
+  }),
+};
+
+export const usersAndSnapshots: SearchTopic = {
+  name: "users-and-snapshots",
+  why: "A member that learns of changed rights from a snapshot must apply them like the other members.",
+  generate: (random) => ({
+    voters: 3,
+    config: { ...smallLog, snapshotEntries: 500 },
+    workload: grouped({
+      keys: 10,
+      groups: [flood],
+      beside: {
+        workload: usersAndRights({ operationsPerSecond: 300, changeMs: oneOf(random, [200, 500]) }),
+        user: "root",
+      },
+    }),
+    faults: inSuccession([absences], { ...floodTimes, quietMs: { min: 1_000, max: 1_400 } }),
+    durationMs: 9_000,
+  }),
+};
+
+export const everyOperation: SearchTopic = {
+  name: "every-operation",
+  why: "Transactions of every form, leases and locks must stay consistent under faults.",
+  generate: (random) => {
+    const rare = [locks({ weight: 4, ttlSeconds: 2 }), comparisons(6), readOnlyTxns(5)];
+    const past = withProbability(random, 50) ? [pastTxns(5)] : [];
+    return {
+      voters: oneOf(random, [1, 3, 3, 3, 5]),
+      workload: grouped({
+        keys: oneOf(random, [3, 10]),
+        groups: [
+          { clients: 6, callsPerSecond: 300, sources: [...standardSources, ...rare, ...past] },
+          { clients: 3, callsPerSecond: 60, sources: standardSources, stays: true },
+          { clients: 1, callsPerSecond: 2, sources: [closeCompactions(1, { backMax: 20 })] },
+        ],
+        watchers: [fromThePast],
+      }),
+      faults: commonFaults(random),
+    };
+  },
+};

@@ -1,0 +1,81 @@
+/*
+ * Search topics in which members crash during their work on the log and the backend.
+ */
+import { crashes, crashesAfterDefragment, inSuccession, slowDisksThroughout } from "../../generate/load-faults.ts";
+import { closeCompactions, slowTxns } from "../../generate/workload/costly.ts";
+import { grouped } from "../../generate/workload/groups.ts";
+import { deletes, gets, oldGets, puts } from "../../generate/workload/register.ts";
+import { compareAndSets } from "../../generate/workload/txn.ts";
+import { fromTheCompaction } from "../../generate/workload/watch-kinds.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
+import { type SearchTopic, times } from "./search-scenario.ts";
+
+/** A member is started again at once, and has just enough time to serve before the next crash. */
+const rapid = { quietMs: { min: 500, max: 1_000 }, lengthMs: { min: 1, max: 20 } } as const;
+
+export const crashesInCompaction: SearchTopic = {
+  name: "crashes-in-compaction",
+  why: "A compaction that a crash interrupts must lose neither the current revision nor an event that it keeps.",
+  generate: (random) => ({
+    voters: oneOf(random, [1, 1, 1, 3]),
+    config: { compactionEntriesPerTickMax: oneOf(random, [1, 1, 2]) },
+    workload: grouped({
+      keys: oneOf(random, [1, 2, 4]),
+      groups: [
+        {
+          clients: 1,
+          callsPerSecond: oneOf(random, [20, 50, 200]),
+          sources: [puts(3), deletes(3), closeCompactions(oneOf(random, [1, 3]), { backMax: 0, physical: true })],
+        },
+      ],
+      watchers: times(3, () => fromTheCompaction),
+    }),
+    faults: inSuccession([crashes({ powerLoss: false })], rapid),
+    durationMs: 10_000,
+  }),
+};
+
+export const crashesInApply: SearchTopic = {
+  name: "crashes-in-apply",
+  why: "A member that crashes while it applies an entry must apply that entry exactly once.",
+  generate: (random, world) => ({
+    voters: 3,
+    workload: grouped({
+      keys: 100,
+      groups: [
+        { clients: 8, callsPerSecond: 150, sources: [slowTxns(1, world === "sim" ? 3 : oneOf(random, [20, 40]))] },
+        { clients: 2, callsPerSecond: 100, sources: [puts(3), gets(1), oldGets(1)] },
+      ],
+    }),
+    faults: inSuccession([crashes({ powerLoss: withProbability(random, 25) })], rapid),
+  }),
+};
+
+export const crashesInDefragment: SearchTopic = {
+  name: "crashes-in-defragment",
+  why: "The backend that a defragmentation writes must agree with the log after a crash.",
+  generate: (random) => ({
+    voters: oneOf(random, [1, 3, 3]),
+    workload: grouped({
+      keys: 10,
+      groups: [
+        { clients: 6, callsPerSecond: oneOf(random, [200, 600]), sources: [puts(4), compareAndSets(1), gets(1)] },
+      ],
+    }),
+    faults: inSuccession([crashesAfterDefragment({ powerLoss: withProbability(random, 40) })], rapid),
+    durationMs: 6_000,
+  }),
+};
+
+export const crashesInSync: SearchTopic = {
+  name: "crashes-in-sync",
+  why: "No write may be acknowledged before it is durable, however slow the disks are.",
+  generate: (random) => {
+    const kills = inSuccession([crashes({ powerLoss: withProbability(random, 60) })], rapid);
+    return {
+      voters: oneOf(random, [1, 1, 3]),
+      workload: grouped({ keys: 10, groups: [{ clients: 16, callsPerSecond: 1_500, sources: [puts(8), gets(1)] }] }),
+      faults: (context) => [...slowDisksThroughout(context), ...kills(context)],
+    };
+  },
+};

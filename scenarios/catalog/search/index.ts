@@ -1,0 +1,27 @@
+/*
+ * The scenarios that `faultline drill --search-s` runs in turn.
+ */
+import type { Scenario } from "../../plan/scenario.ts";
+import { everyOperation, kubernetesTraffic, usersAndSnapshots } from "./applications.ts";
+import { crashesInApply, crashesInCompaction, crashesInDefragment, crashesInSync } from "./crashes.ts";
+import { largestRequests, lateMessages, manySnapshots, snapshotsUnderFlood } from "./replication.ts";
+import { type SearchTopic, searchScenario } from "./search-scenario.ts";
+import { slowWatchers, watchEdges } from "./watches.ts";
+
+export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
+  everyOperation,
+  watchEdges,
+  crashesInCompaction,
+  manySnapshots,
+  crashesInSync,
+  slowWatchers,
+  crashesInApply,
+  snapshotsUnderFlood,
+  crashesInDefragment,
+  lateMessages,
+  kubernetesTraffic,
+  largestRequests,
+  usersAndSnapshots,
+];
+
+export const searchScenarios: readonly Scenario[] = searchTopics.map(searchScenario);

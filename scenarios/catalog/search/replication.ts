@@ -1,0 +1,108 @@
+/*
+ * Search topics for the traffic between members: snapshots, reads at a deposed leader, and the largest messages.
+ */
+import { defaultMemberConfig } from "../../../core/index.ts";
+import { absences, disturbed, inSuccession, lateLeaders, risingDelays } from "../../generate/load-faults.ts";
+import { isolation, transfers } from "../../generate/swarm.ts";
+import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
+import { type ClientGroup, grouped } from "../../generate/workload/groups.ts";
+import { deletes, gets, puts, serializableGets } from "../../generate/workload/register.ts";
+import { fromTheFarFuture } from "../../generate/workload/watch-kinds.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
+import { type SearchTopic, times } from "./search-scenario.ts";
+
+/**
+ * Releases before 3.5.13 always keep 5,000 entries for a slow follower, so only this many writes cause a snapshot. Most
+ * of the deletes find no key: they fill the log without costing the watchers anything.
+ */
+export const flood: ClientGroup = { clients: 64, callsPerSecond: 6_000, sources: [puts(1), deletes(9)] };
+export const floodTimes = { quietMs: { min: 500, max: 900 }, lengthMs: { min: 2_500, max: 7_000 } } as const;
+export const smallLog = { snapshotEntries: 50, snapshotCatchUpEntries: 10 } as const;
+
+export const snapshotsUnderFlood: SearchTopic = {
+  name: "snapshots-under-flood",
+  why: "A follower that falls behind the highest rate of writes must catch up without disturbing its watches.",
+  generate: (random) => ({
+    voters: 3,
+    config: { ...smallLog, snapshotEntries: 500 },
+    workload: grouped({ keys: 10, groups: [flood], watchers: times(3, () => fromTheFarFuture) }),
+    faults: inSuccession([withProbability(random, 50) ? absences : disturbed(absences)], floodTimes),
+  }),
+};
+
+export const manySnapshots: SearchTopic = {
+  name: "many-snapshots",
+  why: "Snapshots that follow each other, or meet a defragmentation or a crash, must leave the member intact.",
+  generate: (random, world) => {
+    const bytesMax = world === "sim" ? 4_000 : oneOf(random, [100, 50_000, 500_000]);
+    return {
+      voters: 3,
+      config: { snapshotEntries: oneOf(random, [5, 20]), snapshotCatchUpEntries: oneOf(random, [1, 5]) },
+      workload: grouped({
+        keys: 20,
+        groups: [
+          { clients: 6, callsPerSecond: 300, sources: [puts(6), deletes(1), gets(2), serializableGets(2)] },
+          { clients: 1, callsPerSecond: 5, sources: [largePuts(4, { min: 1, max: bytesMax })] },
+        ],
+        watchers: times(3, () => fromTheFarFuture),
+      }),
+      faults: inSuccession([absences, disturbed(absences), disturbed(absences)], {
+        quietMs: { min: 200, max: 700 },
+        lengthMs: { min: 150, max: 500 },
+      }),
+    };
+  },
+};
+
+export const lateMessages: SearchTopic = {
+  name: "late-messages",
+  why: "A deposed leader must not answer a read, whatever old messages reach it.",
+  generate: (random) => ({
+    voters: oneOf(random, [3, 3, 3, 5]),
+    config: { tickMs: 50, electionTicks: oneOf(random, [8, 14]) },
+    memberConfig: (own) => (withProbability(own, 25) ? { electionTicks: 60 } : {}),
+    workload: grouped({
+      keys: 2,
+      groups: [
+        { clients: 3, callsPerSecond: 60, sources: [puts(1)] },
+        { clients: 15, callsPerSecond: oneOf(random, [15, 100, 1_000]), sources: [gets(1)], stays: true },
+      ],
+    }),
+    faults: inSuccession([lateLeaders, lateLeaders, risingDelays, isolation, transfers], {
+      quietMs: { min: 200, max: 600 },
+      lengthMs: { min: 1_000, max: 2_000 },
+    }),
+    durationMs: 10_000,
+  }),
+};
+
+export const largestRequests: SearchTopic = {
+  name: "largest-requests",
+  why: "Bursts, and values up to the request limit, must break no connection between members.",
+  generate: (random, world) => {
+    const bytesMax = world === "sim" ? 20_000 : defaultMemberConfig.requestBytesMax;
+    const nearLimit = { min: bytesMax - 200, max: bytesMax };
+    return {
+      voters: 3,
+      // Calm runs need timeouts that a large message does not exceed.
+      config: { tickMs: 50 },
+      workload: grouped({
+        keys: 4,
+        groups: [
+          {
+            clients: 3,
+            callsPerSecond: 6,
+            sources: [largePuts(3, { min: 1, max: bytesMax }), largePuts(1, nearLimit)],
+          },
+          { clients: 32, callsPerSecond: 800, burstEveryMs: 1_000, sources: [puts(1)] },
+          { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 100 })] },
+        ],
+      }),
+      // Only a run without faults shows connections that break by themselves.
+      faults: withProbability(random, 50)
+        ? []
+        : inSuccession([absences, transfers], { quietMs: { min: 400, max: 900 }, lengthMs: { min: 200, max: 900 } }),
+      durationMs: 6_000,
+    };
+  },
+};

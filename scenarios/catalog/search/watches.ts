@@ -1,0 +1,78 @@
+/*
+ * Search topics for watches.
+ */
+import { crashes, inSuccession } from "../../generate/load-faults.ts";
+import { defragments, isolation, pauses } from "../../generate/swarm.ts";
+import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
+import { grouped } from "../../generate/workload/groups.ts";
+import { rangeDeletes } from "../../generate/workload/range.ts";
+import { deletes, puts } from "../../generate/workload/register.ts";
+import { wideTxns } from "../../generate/workload/txn.ts";
+import {
+  askingForProgress,
+  fromTheCompaction,
+  fromTheFarFuture,
+  fromTheNearFuture,
+  fromThePast,
+  slowReader,
+  stalledReader,
+} from "../../generate/workload/watch-kinds.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
+import { type SearchTopic, times } from "./search-scenario.ts";
+
+export const watchEdges: SearchTopic = {
+  name: "watch-edges",
+  why: "A watch that starts in the past, at a compaction or in the future must deliver exactly its events.",
+  generate: (random) => {
+    const kinds = [fromThePast, fromTheCompaction, fromTheCompaction, fromTheNearFuture, fromTheFarFuture];
+    return {
+      voters: oneOf(random, [1, 3]),
+      config: { watchProgressMs: oneOf(random, [200, 600_000]) },
+      workload: grouped({
+        keys: oneOf(random, [3, 10]),
+        groups: [
+          {
+            clients: 4,
+            callsPerSecond: oneOf(random, [100, 400]),
+            sources: [puts(10), deletes(8), rangeDeletes(1), wideTxns(3)],
+          },
+          { clients: 1, callsPerSecond: oneOf(random, [2, 4]), sources: [closeCompactions(1, { backMax: 5 })] },
+        ],
+        watchers: [...kinds, ...(withProbability(random, 50) ? kinds.map(askingForProgress) : kinds)],
+      }),
+      faults: inSuccession([crashes({ powerLoss: false }), isolation, pauses, defragments], {
+        quietMs: { min: 400, max: 1_000 },
+        lengthMs: { min: 10, max: 500 },
+      }),
+      durationMs: 6_000,
+    };
+  },
+};
+
+export const slowWatchers: SearchTopic = {
+  name: "slow-watchers",
+  why: "A watcher that reads slowly or not at all must get every event, or be told that they are compacted.",
+  generate: (random, world) => {
+    const bytesMax = world === "sim" ? 4_000 : oneOf(random, [30_000, 70_000, 150_000]);
+    return {
+      voters: oneOf(random, [1, 1, 1, 3]),
+      workload: grouped({
+        keys: 5,
+        groups: [
+          {
+            clients: 4,
+            callsPerSecond: between(random, { min: 80, max: 200 }),
+            sources: [largePuts(1, { min: bytesMax >> 1, max: bytesMax })],
+          },
+          { clients: 1, callsPerSecond: oneOf(random, [3, 10, 20]), sources: [closeCompactions(1, { backMax: 2 })] },
+        ],
+        watchers: times(3, () => [slowReader, stalledReader]).flat(),
+      }),
+      // These faults end no stream, so the server's queues can fill.
+      faults: inSuccession([pauses, defragments], {
+        quietMs: { min: 800, max: 2_000 },
+        lengthMs: { min: 10, max: 100 },
+      }),
+    };
+  },
+};

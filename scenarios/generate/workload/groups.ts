@@ -1,0 +1,114 @@
+/*
+ * A workload of client groups, each with its own operations and pace. A client that is behind its plan calls as soon as
+ * it is free. So a pace above the cluster's capacity gives the highest rate that the cluster takes.
+ */
+import type { Random } from "../../../core/index.ts";
+import type { PlannedCall, PlannedClient } from "../../plan/plan.ts";
+import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
+import { positionOf } from "./mix.ts";
+import { puts } from "./register.ts";
+import { keyNames, type OperationSource } from "./source.ts";
+import { type WatchKind, watchOfAll } from "./watch-kinds.ts";
+
+export interface ClientGroup {
+  readonly clients: number;
+  /** Of the whole group. */
+  readonly callsPerSecond: number;
+  readonly sources: readonly OperationSource[];
+  /** The calls of each such period are due together at its start. Absent: they are spread evenly. */
+  readonly burstEveryMs?: number;
+  /** True: each client stays at its member and waits long, so that it sees what an isolated member answers. */
+  readonly stays?: boolean;
+}
+
+export interface GroupOptions {
+  /** At most 100. */
+  readonly keys: number;
+  readonly groups: readonly ClientGroup[];
+  /** Watchers in addition to the one of all keys at each member. They are spread over the members. */
+  readonly watchers?: readonly WatchKind[];
+  /** Another workload that runs at the same time, with its own watchers. The groups then act as this user. */
+  readonly beside?: { readonly workload: Workload; readonly user: string };
+}
+
+/** A simulated call costs more than a real one, and the simulator has settings that reach its limits with few. */
+const simulatedCallsPerSecondMax = 120;
+const simulatedClientsMax = 6;
+
+export const grouped =
+  ({ keys: keyCount, groups, watchers = [], beside }: GroupOptions): Workload =>
+  (context) => {
+    const keys = keyNames(keyCount);
+    const { members, safetyMs, callsUntilMs } = context;
+    const other = beside?.workload(context) ?? { clients: [], watches: [] };
+    const clients: PlannedClient[] = [...other.clients];
+    let nextClient = 1 + other.clients.length + other.watches.length;
+    let nextCall = 1 + other.clients.reduce((sum, { calls }) => sum + calls.length, 0);
+    const addGroup = (group: ClientGroup, period: Period): void => {
+      for (let number = 0; number < group.clients; number++) {
+        const client = nextClient++;
+        const random = context.random.fork(`client/${client}`);
+        const calls = generateCalls(group, { ...period, client, keys, random, firstCall: nextCall });
+        nextCall += calls.length;
+        clients.push({
+          client,
+          home: (client - 1) % members.length,
+          timeoutMs: group.stays === true ? 5_000 : oneOf(random, [400, 1_000, 2_000]),
+          failover: group.stays !== true,
+          ...(beside === undefined ? undefined : { user: beside.user }),
+          calls,
+        });
+      }
+    };
+    for (const group of groups) addGroup(scaled(group, context), { fromMs: 0, untilMs: safetyMs });
+    // These writes prove progress after the faults.
+    const probes = { clients: 2, callsPerSecond: context.world === "sim" ? 4 : 40 };
+    addGroup({ ...probes, sources: [puts(1)] }, { fromMs: safetyMs, untilMs: callsUntilMs });
+    if (beside !== undefined) return { clients, watches: other.watches };
+    const kinds: readonly WatchKind[] = [...members.map(() => () => ({})), ...watchers];
+    const watches = kinds.map((kind, number) => ({
+      ...watchOfAll,
+      client: nextClient + number,
+      home: number % members.length,
+      ...kind(context.random.fork(`watch/${number}`), context),
+    }));
+    return { clients, watches };
+  };
+
+const scaled = (group: ClientGroup, { world }: GenerationContext): ClientGroup =>
+  world === "real"
+    ? group
+    : {
+        ...group,
+        clients: Math.min(group.clients, simulatedClientsMax),
+        callsPerSecond: Math.min(group.callsPerSecond, simulatedCallsPerSecondMax),
+      };
+
+interface Period {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+interface ClientOptions extends Period {
+  readonly client: number;
+  readonly keys: readonly [string, ...string[]];
+  readonly random: Random;
+  readonly firstCall: number;
+}
+
+function generateCalls(group: ClientGroup, options: ClientOptions): PlannedCall[] {
+  const { random, fromMs, untilMs } = options;
+  const { sources, burstEveryMs = 1 } = group;
+  const generators = sources.map((source) => source.begin(options));
+  const weights = sources.map(({ weight }) => weight);
+  const total = weights.reduce((sum, weight) => sum + weight, 0);
+  const gapMs = (group.clients * 1_000) / group.callsPerSecond;
+  const nextGapMs = (): number => (gapMs * random.below(2_001)) / 1_000;
+  const calls: PlannedCall[] = [];
+  for (let atMs = fromMs + nextGapMs(); atMs < untilMs; atMs += nextGapMs()) {
+    const id = options.firstCall + calls.length;
+    const operation = generators[positionOf(weights, random.below(total))]?.({ callId: id, random });
+    if (operation !== undefined) calls.push({ id, atMs: Math.floor(atMs / burstEveryMs) * burstEveryMs, operation });
+  }
+  return calls;
+}

@@ -1,0 +1,66 @@
+/*
+ * Watchers that take the rarer paths of a server: they start at the edges of the history, read slowly, stop reading, or
+ * request progress while they catch up.
+ */
+import type { Random } from "../../../core/index.ts";
+import type { PlannedWatch } from "../../plan/plan.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
+
+/** Generates the fields in which a watcher differs from {@link watchOfAll}. */
+export type WatchKind = (random: Random, context: GenerationContext) => Partial<PlannedWatch>;
+
+/** Watches all keys from the first revision, and reads at once. */
+export const watchOfAll: Omit<PlannedWatch, "client" | "home"> = {
+  atMs: 0,
+  key: "\0",
+  rangeEnd: "\0",
+  startRevision: 1,
+  prevKv: false,
+  noPut: false,
+  noDelete: false,
+  progressNotify: false,
+  progressRequestMs: 0,
+  slowByMs: 0,
+};
+
+/** Starts again and again, each time for long enough to catch up. */
+const repeated = (random: Random): Partial<PlannedWatch> => ({
+  atMs: random.below(500),
+  cancelAfterMs: between(random, { min: 150, max: 600 }),
+  prevKv: withProbability(random, 30),
+});
+
+export const fromThePast: WatchKind = (random) => ({
+  ...repeated(random),
+  startsNear: { revision: "newest", offset: -oneOf(random, [0, 1, 10, 100]) },
+});
+
+/** Mostly starts exactly at the compaction revision, the oldest that a server must still deliver. */
+export const fromTheCompaction: WatchKind = (random) => ({
+  ...repeated(random),
+  startsNear: { revision: "compacted", offset: oneOf(random, [0, 0, 0, 0, -1, 1]) },
+});
+
+export const fromTheNearFuture: WatchKind = (random) => ({
+  ...repeated(random),
+  startsNear: { revision: "newest", offset: oneOf(random, [1, 2, 10, 100]) },
+});
+
+/** Stays open, and must receive nothing. */
+export const fromTheFarFuture: WatchKind = () => ({ startRevision: 10_000_000 });
+
+export const slowReader: WatchKind = (random) => ({
+  slowByMs: oneOf(random, [20, 60, 120, 200, 300]),
+  prevKv: withProbability(random, 30),
+});
+
+export const stalledReader: WatchKind = (random, { safetyMs }) => ({
+  stallMs: between(random, { min: safetyMs >> 3, max: safetyMs >> 1 }),
+  slowByMs: oneOf(random, [0, 120, 200]),
+});
+
+/** The same watcher, which also requests progress. */
+export const askingForProgress =
+  (kind: WatchKind): WatchKind =>
+  (random, context) => ({ ...kind(random, context), progressRequestMs: oneOf(random, [30, 100, 300]) });
