@@ -44,7 +44,8 @@ export interface Retrying {
 const attemptMs = 10_000;
 const retryMs = 25;
 const passingRefusals = [refusals.learnerNotReady, refusals.tooManyLearners, refusals.notEnoughStarted];
-const needsToken =
+/** The refusals after which a login can help. */
+export const needsToken =
   /user name is empty|invalid auth token|revision of auth store is old|permission denied|user name not found/;
 
 export class AdminClient {

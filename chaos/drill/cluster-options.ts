@@ -15,6 +15,8 @@ export interface ClusterOptions {
   readonly users?: readonly string[];
   readonly random: Random;
   readonly logFileOf: (member: string) => string;
+  /** The run directory, if the run has one. */
+  readonly directory?: string | undefined;
   readonly onEnd: (end: ProcessEnd) => void;
   readonly signal: AbortSignal;
   /** Absent: links use the proxy, and only faults that need no probing are available. */

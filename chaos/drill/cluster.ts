@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { compareIds, type MemberId } from "../../core/index.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
+import { needsToken } from "../cluster/admin-client.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { crashReason, lastLogLines } from "../cluster/crash-reason.ts";
 import { retryTakenPorts } from "../cluster/link/free-ports.ts";
@@ -14,7 +15,7 @@ import type { ClusterOptions } from "./cluster-options.ts";
 import { driveOperator } from "./faults/operator-driver.ts";
 import { LoadClient } from "./load/load-client.ts";
 import { MemberProcesses, type OwnClusterOptions } from "./member-processes.ts";
-import { Nodes } from "./nodes/nodes.ts";
+import { emptyRead, Nodes } from "./nodes/nodes.ts";
 import { startLimitMs } from "./stall-meter.ts";
 import type { Target } from "./target.ts";
 
@@ -58,15 +59,21 @@ export class Cluster {
   static async open(options: ClusterOptions): Promise<Cluster> {
     const { target } = options;
     if (target.kind === "endpoints" && target.nodes !== undefined) {
-      const nodes = await Nodes.open(target.nodes, options.signal);
+      const nodes = await Nodes.open(target.nodes, options);
       const names = target.nodes.nodes.map(({ name }) => name);
       return new Cluster(names, nodes.clients, undefined, nodes);
     }
     if (target.kind === "endpoints") {
       const clients = target.endpoints.map((endpoint) => new EtcdClient({ endpoint }));
       const cluster = new Cluster(target.endpoints, clients, undefined);
-      await cluster.#ready(options);
-      return cluster;
+      try {
+        await Promise.all(clients.map(checkNeedsNoUser));
+        await cluster.#ready(options);
+        return cluster;
+      } catch (error) {
+        await cluster.close();
+        throw error;
+      }
     }
     return retryTakenPorts(() => Cluster.#start({ ...options, target }));
   }
@@ -182,6 +189,14 @@ export class Cluster {
 
 const loadClientsOf = ({ addresses, certificates }: MemberProcesses, user: string): EtcdClient[] =>
   addresses.map(({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates));
+/** @throws ClusterError if authentication is enabled; a member would refuse its status, and seem to have no leader */
+async function checkNeedsNoUser(client: EtcdClient): Promise<void> {
+  const result = await client.call({ ...emptyRead, serializable: true }, { timeoutMs: 10_000 }).result;
+  if (result.type !== "status" || !needsToken.test(result.text)) return;
+  throw new ClusterError(
+    `the cluster requires a user (${result.text}); list its endpoints with user and password in a file, and use --target nodes:FILE (see chaos/drill/nodes/README.md)`,
+  );
+}
 
 /** Returns undefined if the member does not answer in time. */
 export async function statusOf(client: EtcdClient | undefined, timeoutMs: number): Promise<MemberStatus | undefined> {

@@ -148,6 +148,7 @@ export async function drillOne(
       random: seededRandom(`${plan.seed}/world`),
       sink: (event) => record(() => history.append(event)),
       logFileOf: (member) => directory.memberLog(member),
+      directory: directory.path,
       signal: AbortSignal.any([signal, failing.signal]),
     });
     if (failure !== undefined) throw failure;

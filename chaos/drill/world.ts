@@ -19,6 +19,7 @@ import { Cluster } from "./cluster.ts";
 import { makeFault } from "./faults/faults.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";
+import { effectChecks } from "./nodes/fault-effect.ts";
 import { withoutOtherWriters } from "./nodes/other-writers.ts";
 import { MemberLogs } from "./observe/member-logs.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
@@ -42,6 +43,8 @@ export interface DrillOptions {
   /** Receives each event before the next one happens. */
   readonly sink: (event: HistoryEvent) => void;
   readonly logFileOf: (member: string) => string;
+  /** The run directory, if the run has one. */
+  readonly directory?: string;
   /** Aborted: the run ends early and in order, and returns what it has. */
   readonly signal: AbortSignal;
   readonly network: NetworkKind;
@@ -105,6 +108,7 @@ class DrillRun {
       target,
       random,
       logFileOf,
+      directory: this.#options.directory,
       signal,
       machine: { network, capabilities, needs: needsOf(this.#plan) },
       onEnd: (end) => this.#handleEnd(end),
@@ -220,7 +224,7 @@ class DrillRun {
         this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "started", detail });
       }
       if (cluster.nodes !== undefined && before.get(name) !== "down" && state === "down") {
-        this.#handleEnd({ name, how: "kill over ssh", exitCode: null, signal: null, expected: true });
+        this.#handleEnd({ name, how: "the command kill", exitCode: null, signal: null, expected: true });
       }
       if (state === "paused") this.#roles?.note(name, "paused");
     }
@@ -272,7 +276,8 @@ class DrillRun {
     const success = "no member's process ended by itself";
     const stayUp = checkOf("members-stay-up", this.#unexpectedEnds, success, this.#plan.members.length);
     // The drill does not see the processes on an operator's nodes.
-    const results = this.#cluster?.nodes === undefined ? [stayUp] : [];
+    const results =
+      this.#cluster?.nodes === undefined ? [stayUp] : effectChecks(this.#cluster.nodes.faultsWithoutEffect);
     if (interrupted) {
       const detail = "the run was interrupted; the other checks cover what happened before";
       return [...results, { name: "run-complete", verdict: "unknown", detail, violations: [], judged: 0 }];

@@ -1,12 +1,15 @@
 /*
  * Makes the faults of a plan on an operator's nodes. Disks, clocks, alarms and the member list are never changed.
  */
+import type { Request } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Link } from "../../cluster/link/links.ts";
 import type { Cluster } from "../cluster.ts";
 import { whyNot } from "../machine/capabilities.ts";
+import { cutOffNodes, type EffectTest, effectWithinMs, keepsAnswering } from "../nodes/fault-effect.ts";
+import { commandOf, type NodeFault } from "../nodes/node-commands.ts";
 import { abilityOnNodes, notOnNodes } from "../nodes/node-plan.ts";
-import type { Nodes } from "../nodes/nodes.ts";
+import { emptyRead, type Nodes } from "../nodes/nodes.ts";
 import { type Damage, repairOf } from "../nodes/nodes-file.ts";
 import { type FaultResult, namesIn, roleNote, skipped, withMember } from "./fault-targets.ts";
 import { makeCut } from "./link-faults.ts";
@@ -26,8 +29,10 @@ export async function makeNodeFault(fault: Fault, cluster: Cluster, nodes: Nodes
     }
     case "isolate":
     case "cutOneWay":
-    case "partition":
-      return unsupported(nodes, "cut") ?? makeCut(fault, cluster, { cut: (links) => cut(nodes, links) });
+    case "partition": {
+      const made = unsupported(nodes, "cut") ?? (await makeCut(fault, cluster, { cut: (links) => cut(nodes, links) }));
+      return made.skipped === true ? made : ((await cutWithoutEffect(nodes)) ?? made);
+    }
     case "healNetwork":
       return repair(nodes, "cut", cluster.names);
     // The core of the plan may be no majority of these nodes, so all of them are repaired.
@@ -53,8 +58,46 @@ async function stop(nodes: Nodes, damage: "kill" | "pause", names: readonly stri
   const chosen = file.nodes.filter(({ name }) => names.includes(name) && states.includes(control.stateOf(name)));
   const skip = chosen.length === 0 ? skipped("it is down or paused already", names) : unsupported(nodes, damage);
   if (skip !== undefined) return skip;
-  await control.make(chosen.map((node) => ({ node, damage })));
-  return { members: chosen.map(({ name }) => name), detail: `${damage} over ssh${note}` };
+  const faults = chosen.map((node) => ({ node, damage }));
+  const making = control.make(faults);
+  const answering = await answeringOf(nodes, faults, { type: "status" }, { making, graceMs: effectWithinMs });
+  const made = { members: chosen.map(({ name }) => name), detail: `the command ${damage}${note}` };
+  if (answering[0] === undefined) return made;
+  // The drill must not take a node that serves for one that is down.
+  await control.repair((fault) => answering.includes(fault));
+  return withoutEffect(nodes, answering[0], "still answers");
+}
+
+/** A node without a majority must not answer a linearizable read. Other cuts have no effect that a client can rely on. */
+async function cutWithoutEffect(nodes: Nodes): Promise<FaultResult | undefined> {
+  const { file, control } = nodes;
+  const cuts = control.due.filter(({ damage }) => damage === "cut");
+  const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
+  const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
+  const [first] = await answeringOf(nodes, faults, emptyRead, test);
+  return first && withoutEffect(nodes, first, "still reaches a majority");
+}
+
+/** Returns the faults whose nodes keep answering the request. @throws the error of the commands */
+async function answeringOf(
+  { file, clients }: Nodes,
+  faults: readonly NodeFault[],
+  request: Request,
+  test: EffectTest,
+): Promise<NodeFault[]> {
+  const all = faults.map(async (fault) => {
+    const client = clients[file.nodes.indexOf(fault.node)];
+    return client !== undefined && (await keepsAnswering(client, request, test)) ? [fault] : [];
+  });
+  const [answering] = await Promise.all([Promise.all(all), test.making]);
+  return answering.flat();
+}
+
+function withoutEffect(nodes: Nodes, fault: NodeFault, sign: string): FaultResult {
+  const { node, damage } = fault;
+  const detail = `${node.name} (${node.endpoint}) ${sign} after ${commandOf(nodes.file, fault, damage).text}; correct the command ${damage} in ${nodes.file.path}`;
+  nodes.faultsWithoutEffect.push(detail);
+  return skipped(detail, [node.name]);
 }
 
 function cut({ file: { nodes }, control }: Nodes, links: readonly Link[]): Promise<void> {
@@ -66,5 +109,7 @@ function cut({ file: { nodes }, control }: Nodes, links: readonly Link[]): Promi
 
 async function repair({ control }: Nodes, damage: Damage, names: readonly string[]): Promise<FaultResult> {
   const members = await control.repair((fault) => fault.damage === damage && names.includes(fault.node.name));
-  return members.length === 0 ? skipped(`no ${damage} is active`) : { members, detail: `${repairOf[damage]} over ssh` };
+  return members.length === 0
+    ? skipped(`no ${damage} is active`)
+    : { members, detail: `the command ${repairOf[damage]}` };
 }

@@ -13,7 +13,7 @@ export function abilityOnNodes({ nodes, path }: NodesFile, damage: Damage): Answ
   const lacking = nodes.filter(({ commands }) => commands[damage] === undefined).map(({ name }) => name);
   const commands = `commands ${damage} and ${repairOf[damage]}`;
   return lacking.length === 0
-    ? { how: `the ${commands} over ssh` }
+    ? { how: `the ${commands} of ${path}` }
     : { whyNot: `${path} has no ${commands} for ${lacking.join(", ")}` };
 }
 

@@ -28,7 +28,9 @@ export interface Node {
   readonly name: string;
   readonly endpoint: string;
   /** The destination for ssh. */
-  readonly ssh: string;
+  readonly ssh?: string;
+  /** Replaces `{container}` in its commands. Without `ssh`, they run on this machine. */
+  readonly container?: string;
   /** The address that other nodes see. It replaces `{peer}` in their commands. */
   readonly address: string;
   readonly commands: Commands;
@@ -40,13 +42,19 @@ export interface NodesFile {
   readonly sshOptions: readonly string[];
   readonly credentials: Credentials;
   readonly electionTimeoutMs: number;
+  /** Time limit of each command. */
+  readonly commandSeconds: number;
 }
 
 interface Written {
-  readonly nodes: readonly (Pick<Node, "endpoint" | "ssh"> & Partial<Pick<Node, "address" | "commands">>)[];
+  readonly nodes: readonly (Pick<Node, "endpoint" | "ssh" | "container"> &
+    Partial<Pick<Node, "address" | "commands">>)[];
   readonly commands?: Commands;
   readonly "ssh-options"?: readonly (string | number)[];
   readonly "election-timeout"?: number;
+  readonly "command-timeout"?: number;
+  readonly user?: string;
+  readonly password?: string;
   readonly cacert?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -63,19 +71,29 @@ const endpointPattern = /^(?:https?:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+)):\d{1,5}
 const text = matching(/\S/, "a string that is not empty");
 const commands = objectOf({}, { kill: text, start: text, pause: text, resume: text, cut: text, heal: text });
 const node = objectOf(
+  { endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379") },
   {
-    endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379"),
     ssh: matching(/^\w\S*$/, "HOST or USER@HOST; options belong in ssh-options"),
+    container: matching(/^\w[\w./-]*$/, "the name of a container or a pod"),
+    address: matching(/^[\w:][\w.:-]*$/, "an IP address or a host name"),
+    commands,
   },
-  { address: matching(/^[\w:][\w.:-]*$/, "an IP address or a host name"), commands },
 );
 const word: Shape = (value, place) => (typeof value === "number" ? undefined : text(value, place));
+/** A message must not repeat the value. */
+const secret: Shape = (value, place) =>
+  typeof value === "string" ? undefined : { place, problem: "is not a string", remedy: "put it in quotes" };
+/** Longer than the 90 s for which systemd waits for a service. */
+const standardCommandSeconds = 120;
 const file = objectOf(
   { nodes: listOf(node) },
   {
     commands,
     "ssh-options": listOf(word),
     "election-timeout": wholeNumber({ min: 10, max: 50_000 }),
+    "command-timeout": wholeNumber({ min: 1, max: 3_600 }),
+    user: text,
+    password: secret,
     cacert: text,
     cert: text,
     key: text,
@@ -113,12 +131,21 @@ export function readNodesFile(path: string): NodesFile {
   const nodes = nodesOf(written);
   if (nodes.length === 0) refuse({ place: ".nodes", problem: "is empty", remedy: "list each voter of the cluster" });
   for (const each of nodes) refuse(issueOf(each, nodes));
+  const { user: name, password = process.env["ETCDCTL_PASSWORD"] } = written;
+  if (name !== undefined && password === undefined) {
+    refuse({ place: ".user", problem: "has no password", remedy: "add password, or set ETCDCTL_PASSWORD" });
+  }
+  if (name === undefined && written.password !== undefined) {
+    refuse({ place: ".password", problem: "has no user", remedy: "add user" });
+  }
+  const user = name === undefined || password === undefined ? undefined : { name, password };
   const beside = (name: string | undefined) => name && resolve(dirname(path), name);
   return {
     path,
     nodes,
     sshOptions: written["ssh-options"]?.map(String) ?? [],
-    credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key) },
+    credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },
+    commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
     electionTimeoutMs: written["election-timeout"] ?? 1_000,
   };
 }
@@ -144,6 +171,15 @@ const nodesOf = (written: Written): Node[] =>
 
 function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
   const place = `.nodes[${all.indexOf(own)}]`;
+  const lines = Object.values(own.commands);
+  // A forgotten `ssh` must not stop the services of the operator's own machine.
+  if (own.container === undefined && lines.some((line) => own.ssh === undefined || line.includes("{container}"))) {
+    return {
+      place,
+      problem: "its commands have no place to run",
+      remedy: "add ssh, or container for commands that run on this machine or contain {container}",
+    };
+  }
   const lasting = damages.find((name) => name in own.commands && !(repairOf[name] in own.commands));
   if (lasting !== undefined) {
     return {

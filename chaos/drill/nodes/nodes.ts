@@ -4,18 +4,22 @@
  */
 import { randomBytes } from "node:crypto";
 import { refusals } from "../../../core/index.ts";
-import { EtcdClient } from "../../client/client.ts";
+import type { EtcdClient } from "../../client/client.ts";
 import { memberListText } from "../../client/member-names.ts";
 import { plainRange } from "../../client/plain-range.ts";
-import { AdminClient, CallError, within } from "../../cluster/admin-client.ts";
+import { AdminClient, CallError, needsToken, within } from "../../cluster/admin-client.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
+import type { ClusterOptions } from "../cluster-options.ts";
 import { KeyScope } from "./key-scope.ts";
+import { LoggedInClient } from "./logged-in-client.ts";
+import { checkLogins } from "./node-commands.ts";
 import { NodeControl } from "./node-control.ts";
 import type { NodesFile } from "./nodes-file.ts";
 import { findOtherWriter } from "./other-writers.ts";
 import { ScopedClient } from "./scoped-client.ts";
 
-const read = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true };
+/** A linearizable read that touches no key of the operator. */
+export const emptyRead = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true };
 const healthyWithinMs = 20_000;
 const cleanWithinMs = 120_000;
 
@@ -26,33 +30,43 @@ export class Nodes {
   readonly clients: readonly EtcdClient[];
   /** Set by `close`: why the checks cannot explain every revision. */
   otherWriter: string | undefined;
+  /** A sentence for each fault whose command succeeded without an effect. */
+  readonly faultsWithoutEffect: string[] = [];
   readonly #admin: AdminClient;
   readonly #scope: KeyScope;
 
   /** @throws ClusterError */
-  static async open(file: NodesFile, signal: AbortSignal): Promise<Nodes> {
+  static async open(
+    file: NodesFile,
+    { signal, directory }: Pick<ClusterOptions, "signal" | "directory">,
+  ): Promise<Nodes> {
     const admin = new AdminClient(file.credentials);
     try {
-      await new NodeControl(file).checkLogins();
+      await checkLogins(file);
       const revision = await within({ timeoutMs: healthyWithinMs, signal }, (limit) =>
         checkCluster(file, admin, limit),
       );
-      return new Nodes(file, admin, new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision));
+      const scope = new KeyScope(randomBytes(8).readBigUInt64BE() >> 2n, revision);
+      return new Nodes(file, admin, scope, new NodeControl(file, directory));
     } catch (error) {
       admin.close();
       if (!(error instanceof CallError)) throw error;
-      throw new ClusterError(
-        `${error.message}; a drill begins only when every node serves; check endpoint, cacert, cert and key in ${file.path}`,
-      );
+      const isAboutUser = needsToken.test(error.reason) || error.reason === refusals.authFailed.text;
+      const remedy = isAboutUser
+        ? "the cluster requires a user with the role root; set user and password"
+        : "a drill begins only when every node serves; check endpoint, cacert, cert and key";
+      throw new ClusterError(`${error.message}; ${remedy} in ${file.path}`);
     }
   }
 
-  private constructor(file: NodesFile, admin: AdminClient, scope: KeyScope) {
+  private constructor(file: NodesFile, admin: AdminClient, scope: KeyScope, control: NodeControl) {
     this.file = file;
     this.#admin = admin;
     this.#scope = scope;
-    this.control = new NodeControl(file);
-    this.clients = file.nodes.map(({ endpoint }) => new ScopedClient(admin.clientOptionsOf(endpoint), scope));
+    this.control = control;
+    this.clients = file.nodes.map(
+      ({ endpoint }) => new ScopedClient(admin.clientOptionsOf(endpoint), scope, file.credentials.user),
+    );
   }
 
   /** @throws ClusterError that says what is left to do */
@@ -79,13 +93,18 @@ export class Nodes {
       });
     }
     const { header } = await this.#admin.call({ type: "deleteRange", ...this.#scope.keys, prevKv: false }, retrying);
-    const client = new EtcdClient(this.#admin.clientOptionsOf(retrying.endpoints[0] ?? ""));
+    const client = new LoggedInClient(
+      this.#admin.clientOptionsOf(retrying.endpoints[0] ?? ""),
+      this.file.credentials.user,
+    );
     this.otherWriter = await findOtherWriter(client, this.#scope, header.revision).finally(() => client.close());
   }
 }
 
 const readEverywhere = ({ nodes }: NodesFile, admin: AdminClient, signal: AbortSignal) =>
-  Promise.all(nodes.map(async ({ endpoint }) => (await admin.call(read, { endpoints: [endpoint], signal })).header));
+  Promise.all(
+    nodes.map(async ({ endpoint }) => (await admin.call(emptyRead, { endpoints: [endpoint], signal })).header),
+  );
 
 /** Checks that the nodes are exactly the voters of one cluster. @returns a revision that all of them have applied */
 async function checkCluster(file: NodesFile, admin: AdminClient, signal: AbortSignal): Promise<number> {

@@ -2,24 +2,25 @@
  * A client whose calls, watches and keep-alives stay inside a key scope.
  */
 import type { LeaseId, Request } from "../../../core/index.ts";
-import {
-  type CallResult,
-  type CallSettings,
-  type ClientOptions,
-  EtcdClient,
-  type KeepAliveResult,
-  type Pending,
-  type WatchHandlers,
-  type WatchStream,
+import type {
+  CallResult,
+  CallSettings,
+  ClientOptions,
+  KeepAliveResult,
+  Pending,
+  WatchHandlers,
+  WatchStream,
 } from "../../client/client.ts";
+import type { Credentials } from "../../cluster/admin-client.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { KeyScope } from "./key-scope.ts";
+import { LoggedInClient } from "./logged-in-client.ts";
 
-export class ScopedClient extends EtcdClient {
+export class ScopedClient extends LoggedInClient {
   readonly #scope: KeyScope;
 
-  constructor(options: ClientOptions, scope: KeyScope) {
-    super(options);
+  constructor(options: ClientOptions, scope: KeyScope, user: Credentials["user"]) {
+    super(options, user);
     this.#scope = scope;
   }
 

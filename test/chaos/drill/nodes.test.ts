@@ -1,7 +1,7 @@
 /*
  * Drills on an operator's nodes. The nodes are local processes, and `ssh` is a script that runs its command here.
  */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -21,6 +21,7 @@ import { type Cluster, startCluster } from "../../../index.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedOperation } from "../../../scenarios/plan/plan.ts";
 import { printedBy } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { atMachineSpeed, drillPlanOf, failedChecks } from "./drill-plan.ts";
 
@@ -36,8 +37,14 @@ const sent = () =>
     .split("\n")
     .filter((line) => !/^$| true$/.test(line));
 
+/** The scripts with due repairs below a directory. */
+const dueRepairs = (out: string): string =>
+  spawnSync("find", [out, "-name", "repair-*.sh", "-exec", "cat", "{}", "+"], { encoding: "utf8" }).stdout;
+
 beforeAll(() => {
-  const script = `while [ "$1" != -- ]; do shift; done; sh -c "$3"; code=$?; echo "$2 $3" >> '${directory}/sent'; exit $code`;
+  // Each character in the file "refusals" is a refused connection.
+  const refuse = `f='${directory}/refusals'; if [ -s "$f" ]; then truncate -s -1 "$f"; exit 255; fi`;
+  const script = `${refuse}; while [ "$1" != -- ]; do shift; done; sh -c "$3"; code=$?; echo "$2 $3" >> '${directory}/sent'; exit $code`;
   write("ssh", `#!/bin/sh\n${script}\n`);
   vi.stubEnv("PATH", `${directory}${delimiter}${process.env["PATH"]}`);
 });
@@ -52,6 +59,19 @@ const planOf = (faults: readonly Fault[], safetyMs: number): Plan =>
     faults.map((fault) => ({ atMs: 300, fault })),
     safetyMs,
   );
+
+async function drill(plan: Plan, text: string, more: Partial<DrillOptions> = {}) {
+  write("sent", "");
+  const target = parseTarget(text);
+  if ("problem" in target) throw new Error(target.problem);
+  const rest = {
+    random: seededRandom("nodes"),
+    sink() {},
+    logFileOf: () => "",
+    signal: new AbortController().signal,
+  };
+  return runDrill({ plan, target, ...(await probeMachine(target, "proxy")), ...rest, ...more });
+}
 
 describe("three nodes with the operator's data", () => {
   let cluster: Cluster;
@@ -77,27 +97,14 @@ describe("three nodes with the operator's data", () => {
     await cluster.close();
   });
 
-  function targetOf(commands: object, members = cluster.members): string {
+  function targetOf(commands: object, members = cluster.members, more: object = {}): string {
     const nodes = members.map(({ name, endpoint, pid }) => ({
       endpoint,
       ssh: name,
       address: name,
       commands: { pause: `kill -STOP ${pid}`, resume: `kill -CONT ${pid}` },
     }));
-    return `nodes:${write("nodes.json", JSON.stringify({ nodes, commands }))}`;
-  }
-
-  async function drill(plan: Plan, text: string, more: Partial<DrillOptions> = {}) {
-    write("sent", "");
-    const target = parseTarget(text);
-    if ("problem" in target) throw new Error(target.problem);
-    const rest = {
-      random: seededRandom("nodes"),
-      sink() {},
-      logFileOf: () => "",
-      signal: new AbortController().signal,
-    };
-    return runDrill({ plan, target, ...(await probeMachine(target, "proxy")), ...rest, ...more });
+    return `nodes:${write("nodes.json", JSON.stringify({ nodes, commands, ...more }))}`;
   }
 
   test("faults run the operator's commands or are skipped with a reason; the operator's data stays", async () => {
@@ -150,41 +157,107 @@ describe("three nodes with the operator's data", () => {
       JSON.stringify(
         planOf(
           [
-            { fault: "kill", target: "n3", powerLoss: false },
             { fault: "cutOneWay", from: "n1", to: "n3" },
+            { fault: "kill", target: "n3", powerLoss: false },
           ],
           240_000,
         ),
       ),
     );
     const target = targetOf({
-      kill: ": kill",
-      start: ": 'start'\n: twice",
+      kill: `kill -STOP ${cluster.member("m3").pid}`,
+      start: `kill -CONT ${cluster.member("m3").pid}\n: 'twice'`,
       cut: ": drop {peer}",
       heal: ": pass {peer}",
     });
-    const { command, args } = faultlineCommand("drill", "--plan", plan, "--target", target, "--out", directory);
+    const out = temporaryFolder();
+    const { command, args } = faultlineCommand("drill", "--plan", plan, "--target", target, "--out", out);
     const child = spawn(command, args, { stdio: "ignore" });
     onTestFinished(() => void child.kill("SIGKILL"));
-    await waitUntil(() => sent().length === 2, "both faults");
+    await waitUntil(() => sent().length === 2 && /repair n3 0 /.test(dueRepairs(out)), "both faults");
+    // The background shell's first attempt fails.
+    if (signal === "SIGKILL") write("refusals", "x");
     child.kill(signal);
     await once(child, "exit");
     if (signal === "SIGINT") expect(await content()).toEqual(before);
-    else await waitUntil(() => sent().length === 5, "the repairs");
-    expect(sent().slice(2)).toEqual(["m3 : pass m1", "m3 : 'start'", ": twice"]);
+    await waitUntil(() => dueRepairs(out) === "", "the repairs");
+    expect(sent().slice(-3)).toEqual(["m3 : pass m1", `m3 kill -CONT ${cluster.member("m3").pid}`, ": 'twice'"]);
+  });
+
+  const killOf = (target: string) => planOf([{ fault: "kill", target, powerLoss: false }], 240_000);
+
+  test("a kill that outlives its ssh connection is repaired after it", async () => {
+    const state = write("state", "up");
+    // The node carries out the kill only after the first repair.
+    const late = `(until grep -q '^m2 echo' ${directory}/sent; do sleep 0.1; done; echo down >${state}) >/dev/null 2>&1 &`;
+    const commands = { kill: `${late} exit 255`, start: `echo start >${state}` };
+    const target = targetOf(commands, cluster.members, { "command-timeout": 6 });
+    await expect(drill(killOf("n2"), target)).rejects.toThrow("failed with exit code 255");
+    expect(sent().filter((line) => line.startsWith("m2 echo start")).length).toBeGreaterThan(1);
+    expect(readFileSync(state, "utf8")).toBe("start\n");
+  });
+
+  test("a repair waits for a node whose sshd is away", async () => {
+    const target = targetOf({ kill: `printf xxx >${directory}/refusals; exit 4`, start: ": start" });
+    await expect(drill(killOf("n2"), target)).rejects.toThrow(/failed with exit code 4$/);
+    expect(sent().at(-1)).toBe("m2 : start");
+  });
+
+  test.each<[Fault, string]>([
+    [{ fault: "kill", target: "n2", powerLoss: false }, "still answers after ssh m2 ': nothing'"],
+    [{ fault: "isolate", target: "n2" }, "still reaches a majority after ssh m2 ': drop m1'"],
+  ])("a run whose fault %j has no effect does not pass", async (fault, text) => {
+    const commands = { kill: ": nothing", start: ":", cut: ": drop {peer}", heal: ":" };
+    const target = targetOf(commands, cluster.members, { "election-timeout": 100 });
+    // On a busy machine, a late answer looks like an effect.
+    await expect
+      .poll(async () => (await drill(planOf([fault], 1_000), target)).checks)
+      .toContainEqual(expect.objectContaining({ verdict: "unknown", detail: expect.stringContaining(text) }));
   });
 
   test("a failed command is repaired too, and a failed repair is printed as a command", async () => {
     const target = targetOf({ kill: "echo denied >&2; exit 4", start: "exit 5" });
-    await expect(drill(planOf([{ fault: "kill", target: "n2", powerLoss: false }], 240_000), target)).rejects.toThrow(
-      /exit code 4: denied\nthe nodes are not repaired: .*run:\n {2}ssh .* m2 'exit 5'\nthen delete the drill's keys: etcdctl del/,
+    const out = temporaryFolder();
+    await expect(drill(killOf("n2"), target, { directory: out })).rejects.toThrow(
+      /exit code 4: denied\nthe nodes are not repaired: .*run:\n {2}ssh .* m2 'exit 5'\nor run them all with: sh .*\nthen delete the drill's keys: etcdctl del/,
     );
+    expect(dueRepairs(out)).toContain("m2 'exit 5'");
   });
 
   test("a file that omits a voter is refused", async () => {
     const target = targetOf({}, cluster.members.slice(1));
     await expect(drill(planOf([], 1), target)).rejects.toThrow("must list each voter of one cluster once");
   });
+});
+
+test("a drill logs in, also after a restart, and runs the commands of a container on this machine", async () => {
+  const cluster = await startCluster({
+    users: { root: { password: "secret" } },
+    linkFaults: false,
+    timeoutMs: 240_000,
+  });
+  onTestFinished(() => cluster.close());
+  const member = cluster.member("m1");
+  await expect(drill(planOf([], 1), new URL(member.endpoint).host)).rejects.toThrow(/requires a user.*nodes:FILE/);
+  write("docker", `#!/bin/sh\necho "docker $*" >>'${directory}/sent'\n[ "$1" = start ] || kill -KILL ${member.pid}\n`);
+  const targetOf = (login: object): string => {
+    const nodes = [{ endpoint: member.endpoint, container: "db" }];
+    const commands = { kill: "docker kill {container}", start: "docker start {container}" };
+    return `nodes:${write("container.json", JSON.stringify({ nodes, commands, ...login }))}`;
+  };
+  for (const login of [{}, { user: "root", password: "wrong" }]) {
+    await expect(drill(planOf([], 1), targetOf(login))).rejects.toThrow("set user and password in");
+  }
+  const plan = planOf([{ fault: "kill", target: "n1", powerLoss: false }], 1_000);
+  const restarted = waitUntil(() => member.state === "down", "the kill").then(() => member.restart());
+  const run = await drill(
+    { ...plan, checks: ["linearizable", "watch"] },
+    targetOf({ user: "root", password: "secret" }),
+  );
+  await restarted;
+  expect(failedChecks(run)).toEqual([]);
+  expect(sent()).toEqual(["docker kill db", "docker start db"]);
+  expect(JSON.stringify(run.history)).not.toMatch(/auth token|user name/);
 });
 
 const oneNode = "nodes:\n  - endpoint: 127.0.0.1:1\n    ssh: a\n";
@@ -214,6 +287,8 @@ test.each([
   [`${oneNode}commands: { kill: x }`, "its command kill cannot be undone; add the command start"],
   [`${oneNode}commands: { cut: x, heal: y }`, "its command cut has no {peer}"],
   [`${oneNode}commands: { start: a\u00a0b }`, ":4: this line has a no-break space"],
+  ["nodes: [{ endpoint: a:1 }]\ncommands: { kill: x, start: y }", "its commands have no place to run; add ssh"],
+  [`${oneNode}user: root`, ":4: user: has no password"],
   [oneNode, "name the scenarios for your own nodes"],
 ])("the file %j is refused before any command", async (text, message) => {
   const { code, stderr } = await printedBy(() => drillCommand(["--target", `nodes:${write("bad.yaml", text)}`]));
