@@ -10,6 +10,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { formatNumber, type Row, writeSection } from "./results.ts";
+import { stockRelease } from "./servers.ts";
 
 type Fields = { readonly [field: string]: unknown };
 
@@ -97,8 +98,9 @@ const programs: Benchmark = {
   reference: "goal",
   rowsOf: (lines) =>
     lines.map((line) => {
-      const [ours, reference] = [numberOf(line, "wallMs"), numberOf(line, "goalMs")];
-      return { what: String(line["what"]), unit: "ms", ours, reference, ratio: reference / ours };
+      const row = { what: String(line["what"]), unit: "ms", ours: numberOf(line, "wallMs") };
+      const { goalMs } = line;
+      return typeof goalMs === "number" ? { ...row, reference: goalMs, ratio: goalMs / row.ours } : row;
     }),
 };
 
@@ -138,7 +140,7 @@ function run(name: string, { file, args, reference, rowsOf }: Benchmark): void {
     const figures = [ours, other].map((value) => formatNumber(value).padStart(10));
     process.stdout.write(`${`${what}, ${unit}`.padEnd(84)} ${figures.join(" ")}   ${ratio?.toFixed(2) ?? ""}\n`);
   }
-  writeSection({ name, command, referenceName: reference === "etcd" ? "stock etcd" : "goal", rows });
+  writeSection({ name, command, referenceName: reference === "etcd" ? stockRelease() : "goal", rows });
 }
 
 const { values } = parseArgs({ options: { only: { type: "string", default: Object.keys(benchmarks).join(",") } } });

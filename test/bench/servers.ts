@@ -2,7 +2,7 @@
  * Starts clusters for benchmarks, ours from dist (run `npx tsc -b` first) or a stock etcd, with the same flags; reads
  * their CPU time and memory; and calls them with little client overhead.
  */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { tmpdir } from "node:os";
@@ -19,7 +19,13 @@ export interface Target {
   readonly command: readonly string[];
 }
 export const ours: Target = { name: "ours", command: [process.execPath, join(root, "dist/faultline.js"), "etcd"] };
-export const stock: Target = { name: "etcd", command: ["etcd"] };
+export const stock: Target = { name: "etcd", command: [process.env["FAULTLINE_ETCD"] || "etcd"] };
+
+/** For example "etcd 3.7.4". */
+export function stockRelease(): string {
+  const [binary = ""] = stock.command;
+  return `etcd ${/Version: (\S+)/.exec(execFileSync(binary, ["--version"], { encoding: "utf8" }))?.[1] ?? "of an unknown version"}`;
+}
 
 export interface Server {
   readonly name: string;

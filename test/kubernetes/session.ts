@@ -6,8 +6,14 @@ import { waitUntil } from "../kit/wait-until.ts";
 import type { ApiObject, ApiServer } from "./api-server.ts";
 
 const varying = new Set(["uid", "resourceVersion", "creationTimestamp", "time", "continue"]);
-const comparable = (value: unknown): string =>
-  JSON.stringify(value, (field, inner: unknown) => (varying.has(field) ? "…" : inner));
+
+function comparable(value: unknown): string {
+  return JSON.stringify(value, (field, inner: unknown) => {
+    if (varying.has(field)) return "…";
+    // Kubernetes orders these by their times in seconds, so the order depends on whether two writes share a second.
+    return field === "managedFields" && Array.isArray(inner) ? inner.map(comparable).sort() : inner;
+  });
+}
 
 export async function runSession(server: ApiServer): Promise<string[]> {
   assert.equal((await server.call("POST", "/api/v1/namespaces", { metadata: { name: "session" } })).status, 201);
