@@ -11,7 +11,7 @@ import { SimRandom } from "../random.ts";
 import type { ClientOptions } from "./client/channel.ts";
 import { Clients } from "./client/clients.ts";
 import { MisuseError } from "./errors.ts";
-import { FaultDriver } from "./fault-driver.ts";
+import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import { sleep } from "./operator-client.ts";
 import { catchUncaught } from "./sandbox/uncaught.ts";
 

@@ -10,7 +10,7 @@ import { recording } from "../../../scenarios/program/recording.ts";
 import type { OpenCall, Transport } from "../../../scenarios/program/transport.ts";
 import { MisuseError } from "../errors.ts";
 import { type ClientOptions, clientOptionsOf } from "./channel.ts";
-import { ClientNetwork } from "./client-network.ts";
+import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
 
 interface ClientsOptions {
   readonly cluster: ProgramCluster;

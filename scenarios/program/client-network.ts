@@ -1,7 +1,7 @@
 /*
  * The network between one client and the members, with its faults. It works the same in both worlds.
  */
-import { callsByPath } from "../../../core/wire/calls.ts";
+import { callsByPath } from "../../core/wire/calls.ts";
 import {
   type CallHead,
   type CallListener,
@@ -10,7 +10,7 @@ import {
   refusedStatus,
   type Status,
   type Transport,
-} from "../../../scenarios/program/transport.ts";
+} from "./transport.ts";
 
 interface Flow {
   readonly member: number;
