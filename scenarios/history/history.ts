@@ -242,7 +242,22 @@ export interface FaultEvent {
   readonly fault: string;
   readonly members: readonly string[];
   readonly result: "done" | "skipped";
+  /** For a fault of a program's client or process: its name. */
   readonly detail: string;
+}
+/** An event in a process of a program under test. No check reads it. */
+export interface ProgramEvent {
+  readonly type: "program";
+  readonly atMs: number;
+  /** The name of the process. Its calls have the same `caller`, unless its client has a name of its own. */
+  readonly caller: string;
+  /**
+   * "log": the program reports an event of its own. "output": a line that the process printed. The other kinds are
+   * changes of its state; after "exited" and "killed" it is down until "started".
+   */
+  readonly kind: "log" | "output" | "started" | "exited" | "killed" | "paused" | "resumed";
+  /** The message, the line, or the reason of an exit. May be empty. */
+  readonly text: string;
 }
 /** A member took a role, as far as the world can observe it. "unreachable": it runs, but does not answer. */
 export interface RoleEvent {
@@ -303,6 +318,7 @@ export type HistoryEvent =
   | WatchAskEvent
   | WatchEndEvent
   | FaultEvent
+  | ProgramEvent
   | RoleEvent
   | IncarnationEvent
   | PhaseEvent

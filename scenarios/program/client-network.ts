@@ -1,7 +1,10 @@
 /*
  * The network between one client and the members, with its faults. It works the same in both worlds.
+ *
+ * An observer sees each message before and after it passes, and may make a fault of this network at once.
  */
 import { callsByPath } from "../../core/wire/calls.ts";
+import type { CallObserver, Side } from "./moments.ts";
 import {
   type CallHead,
   type CallListener,
@@ -12,38 +15,62 @@ import {
   type Transport,
 } from "./transport.ts";
 
+/** Calls `work` after that time; with 0, after the program has handled what it has just received. */
+export type Later = (delayMs: number, work: () => void) => void;
+
+interface NetworkOptions {
+  readonly members: Transport;
+  readonly later: Later;
+  readonly observerOf: (path: string) => CallObserver | undefined;
+}
+
 interface Flow {
-  readonly member: number;
+  readonly head: CallHead;
   readonly listener: CallListener;
-  /** Undefined until the call has left the client. */
+  /** Undefined after the client has canceled the call. */
+  observer: CallObserver | undefined;
+  /** Undefined until the call has left the client, and after its connection has broken. */
   call: OpenCall | undefined;
+  isDropped: boolean;
 }
 
 /** A refusal takes time. Otherwise a client that retries at once would stop virtual time. */
 const refusalMs = 5;
 
 export class ClientNetwork {
-  readonly #members: Transport;
+  readonly #options: NetworkOptions;
   /** Calls that have not ended for the client. */
   readonly #flows = new Set<Flow>();
+  /** Messages in both directions that a slow network still carries, in order. */
+  readonly #delayed: (() => void)[] = [];
   /** Messages in both directions that wait for the repair, in order. */
   readonly #held: (() => void)[] = [];
   #state: "connected" | "cutOff" | "disconnected" = "connected";
+  #isPaused = false;
+  #delayMs = 0;
   #losesReply = false;
+  #isObserving = false;
 
-  constructor(members: Transport) {
-    this.#members = members;
+  constructor(options: NetworkOptions) {
+    this.#options = options;
+  }
+
+  /** False during `cutOff`, `disconnect` and `pause`. */
+  get isWorking(): boolean {
+    return this.#state === "connected" && !this.#isPaused;
   }
 
   readonly open = (head: CallHead, listener: CallListener): OpenCall => {
-    const flow: Flow = { member: head.member, listener, call: undefined };
+    const observer = this.#options.observerOf(head.path);
+    const flow: Flow = { head, listener, observer, call: undefined, isDropped: false };
     this.#flows.add(flow);
-    if (this.#state === "disconnected") setTimeout(() => this.#end(flow, refusedStatus), refusalMs);
-    else this.#carry(() => this.#connect(flow, head));
+    if (this.#state === "disconnected") this.#options.later(refusalMs, () => this.#end(flow, refusedStatus));
+    else this.#carry(() => this.#connect(flow));
     return {
-      send: (bytes) => this.#carry(() => flow.call?.send(bytes)),
+      send: (bytes) => this.#send(flow, bytes),
       halfClose: () => this.#carry(() => flow.call?.halfClose()),
       cancel: (reason) => {
+        flow.observer = undefined;
         // The cancellation follows a held request, so a call can take effect after its deadline.
         if (this.#flows.delete(flow)) this.#carry(() => flow.call?.cancel(reason));
       },
@@ -57,12 +84,29 @@ export class ClientNetwork {
 
   disconnect(): void {
     this.#state = "disconnected";
-    this.#release();
+    // A break at a message must also lose the messages behind it.
+    if (!this.#isObserving) this.#release();
     for (const flow of [...this.#flows]) this.#drop(flow);
+    this.#release();
   }
 
   loseReply(): void {
     this.#losesReply = true;
+  }
+
+  /** Each further message takes that much longer. 0 is the repair. */
+  slow(byMs: number): void {
+    this.#delayMs = byMs;
+  }
+
+  /** Holds all messages while the client's process is paused. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#release();
   }
 
   /** Ends `cutOff` and `disconnect`. */
@@ -71,37 +115,86 @@ export class ClientNetwork {
     this.#release();
   }
 
+  /** Ends all faults but `pause`, which ends with the pause of the process. */
   heal(): void {
     this.#losesReply = false;
+    this.#delayMs = 0;
     this.reconnect();
   }
 
-  #connect(flow: Flow, head: CallHead): void {
-    const receive = (bytes: Uint8Array, taken: () => void): void => {
-      if (!this.#flows.has(flow)) return;
-      if (this.#losesReply && callsByPath.get(head.path)?.kind === "unary") {
-        this.#losesReply = false;
-        for (const other of [...this.#flows]) if (other.member === flow.member) this.#drop(other);
-      } else flow.listener.message(bytes, taken);
-    };
-    flow.call = this.#members(head, {
-      message: (bytes, taken) => this.#carry(() => receive(bytes, taken)),
-      end: (status) => this.#carry(() => this.#end(flow, status)),
+  #send(flow: Flow, bytes: Uint8Array): void {
+    this.#observe(flow, "request", "before", bytes);
+    if (!this.#flows.has(flow)) return;
+    this.#carry(() => {
+      flow.call?.send(bytes);
+      this.#observe(flow, "request", "after", bytes);
     });
   }
 
+  #connect(flow: Flow): void {
+    if (flow.isDropped) return;
+    const isUnary = callsByPath.get(flow.head.path)?.kind === "unary";
+    let unaryReply: Uint8Array | undefined;
+    const receive = (bytes: Uint8Array, taken: () => void): void => {
+      if (!this.#flows.has(flow)) return;
+      if (this.#losesReply && isUnary) {
+        this.#losesReply = false;
+        for (const other of [...this.#flows]) if (other.head.member === flow.head.member) this.#drop(other);
+        return;
+      }
+      flow.listener.message(bytes, taken);
+      if (isUnary) unaryReply = bytes;
+      else this.#observe(flow, "reply", "after", bytes);
+    };
+    flow.call = this.#options.members(flow.head, {
+      message: (bytes, taken) =>
+        this.#carry(() => {
+          this.#observe(flow, "reply", "before", bytes);
+          if (this.#isHolding) this.#held.unshift(() => receive(bytes, taken));
+          else receive(bytes, taken);
+        }),
+      end: (status) =>
+        this.#carry(() => {
+          this.#end(flow, status);
+          // A client accepts the reply of a unary call only with its status.
+          if (unaryReply !== undefined) this.#observe(flow, "reply", "after", unaryReply);
+        }),
+    });
+  }
+
+  #observe(flow: Flow, kind: keyof CallObserver, side: Side, bytes: Uint8Array): void {
+    if (!this.isWorking || flow.isDropped) return;
+    this.#isObserving = true;
+    flow.observer?.[kind](side, bytes);
+    this.#isObserving = false;
+  }
+
+  get #isHolding(): boolean {
+    return this.#state === "cutOff" || this.#isPaused;
+  }
+
   #carry(deliver: () => void): void {
-    if (this.#state === "cutOff" || this.#held.length > 0) this.#held.push(deliver);
+    if (this.#delayMs === 0 && this.#delayed.length === 0) this.#arrive(deliver);
+    else {
+      this.#delayed.push(deliver);
+      // Each timer takes the oldest message, so a change of the delay keeps their order.
+      this.#options.later(this.#delayMs, () => this.#arrive(this.#delayed.shift() ?? deliver));
+    }
+  }
+
+  #arrive(deliver: () => void): void {
+    if (this.#isHolding || this.#held.length > 0) this.#held.push(deliver);
     else deliver();
   }
 
   #release(): void {
-    while (this.#held.length > 0) this.#held.shift()?.();
+    while (!this.#isHolding && this.#held.length > 0) this.#held.shift()?.();
   }
 
   #drop(flow: Flow): void {
     flow.call?.cancel(droppedStatus.text);
     flow.call = undefined;
+    flow.isDropped = true;
     this.#end(flow, droppedStatus);
   }
 
