@@ -3,14 +3,18 @@
  * file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 import type { SimulateOptions } from "./sim/program/options.ts";
-import type { Program } from "./sim/program/run-program.ts";
 import type { Environment, SimulatedRun } from "./sim/program/simulate.ts";
+import type { Program } from "./sim/program/simulation.ts";
 
-export type { ProgramFault, ProgramFaultKind } from "./scenarios/generate/program-faults.ts";
+export type { ProgramFaultKind } from "./scenarios/generate/program-faults.ts";
 export { at } from "./scenarios/plan/timeline.ts";
+export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
+export type { User, Users } from "./scenarios/program/users.ts";
 export type { ClientOptions } from "./sim/program/client/channel.ts";
 export { MisuseError, SimulationFailure } from "./sim/program/errors.ts";
-export type { Simulation } from "./sim/program/run-program.ts";
+export type { MemberSettings } from "./sim/program/member-settings.ts";
+export type { Progress } from "./sim/program/seeds.ts";
+export type { ProcessMain, ProcessStart, ProgramProcess, Simulation, SpawnOptions } from "./sim/program/simulation.ts";
 export type { Program, SimulatedRun, SimulateOptions };
 
 async function load(): Promise<typeof simulate> {
@@ -23,6 +27,11 @@ async function load(): Promise<typeof simulate> {
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
     realWorld: async (settings) => (await import("./chaos/drill/program/real-world.ts")).realWorld(settings),
+    async userRequests(users) {
+      const { checkUsers, requestsFor } = await import("./chaos/cluster/users.ts");
+      checkUsers(users);
+      return requestsFor(users);
+    },
     explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
   };
   return (options, program) => simulateIn(environment, options, program);
@@ -31,14 +40,23 @@ async function load(): Promise<typeof simulate> {
 let loading: Promise<typeof simulate> | undefined;
 
 /**
- * Runs the program once for each seed against a new cluster, and checks the history of its calls.
+ * Runs the program once for each seed against a new cluster, and checks the history of its calls. Time is virtual, and
+ * the same seed gives the same run.
  *
- * @throws SimulationFailure when the program throws or a check does not hold in a seed
- * @throws MisuseError when the options are wrong, or when the program leaves virtual time
+ * @example
+ * await simulate({ seeds: 100, faults: "all" }, async ({ connect, spawn, sleep, heal }) => {
+ *   for (const name of ["w1", "w2"]) spawn(name, () => runWorker(new Etcd3(connect())));
+ *   await sleep(30_000);
+ *   await heal();
+ *   await expectAllJobsDone(new Etcd3(connect()));
+ * });
+ * @returns the runs, in the order of their seeds
+ * @throws SimulationFailure when the program throws, or an invariant or a check does not hold in a seed
+ * @throws MisuseError when the options are wrong, or when the program leaves virtual time even without faults
  */
-export async function simulate<Result>(
-  options: SimulateOptions,
-  program: Program<Result>,
+export async function simulate<Result, Fixture = unknown>(
+  options: SimulateOptions<Fixture>,
+  program: Program<Result, Fixture>,
 ): Promise<readonly SimulatedRun<Result>[]> {
   loading ??= load();
   return (await loading)(options, program);

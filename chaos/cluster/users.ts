@@ -2,17 +2,11 @@
  * Turns a description of users into the requests that create them and enable authentication.
  */
 import type { AuthRequest } from "../../core/index.ts";
+import type { User, Users } from "../../scenarios/program/users.ts";
 import { rangeOf } from "../ctl/etcdctl/operands.ts";
 import { OptionError, refuseUnknownOptions } from "./cluster-error.ts";
 
-/** Each user has a role of the same name. The lists hold key prefixes; "" stands for all keys. */
-export interface User {
-  readonly password: string;
-  readonly read?: readonly string[];
-  readonly write?: readonly string[];
-  readonly readWrite?: readonly string[];
-}
-export type Users = { readonly root: User; readonly [name: string]: User };
+export type { User, Users };
 
 const permissionTypes = ["read", "write", "readWrite"] as const;
 

@@ -2,27 +2,27 @@
  * Describes the faults of a failed program, one sentence for each.
  */
 
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+import type { MadeFault } from "../../scenarios/program/fault-driver.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
 
 /** The history tells which member was the leader, which client was selected, and whether the fault was skipped. */
-export function faultSteps(faults: readonly ProgramFault[], history: readonly HistoryEvent[]): StoryStep[] {
+export function faultSteps(faults: readonly MadeFault[], history: readonly HistoryEvent[]): StoryStep[] {
   const events = history.filter((event) => event.type === "fault");
-  return faults.map(({ atMs, fault, forMs }) => {
+  return faults.map(({ atMs, fault, forMs, moment }) => {
     const position = events.findIndex((event) => event.fault === fault.fault && event.atMs >= atMs);
     const [event] = position < 0 ? [] : events.splice(position, 1);
     const duration = forMs === undefined ? "" : ` for ${durationText(forMs)}`;
     const text =
       event?.result === "done"
-        ? `${faultText(fault, event)}${duration}`
+        ? `${faultText(fault, event)}${duration}${moment === undefined ? "" : `, ${moment}`}`
         : `${fault.fault} is skipped: ${event?.detail ?? "the run ended"}`;
     return { atMs: event?.atMs ?? atMs, kind: "fault", text };
   });
 }
 
-function faultText(fault: ProgramFault["fault"], { members, detail }: FaultEvent): string {
+function faultText(fault: MadeFault["fault"], { members, detail }: FaultEvent): string {
   const member = `${"target" in fault && fault.target === "leader" ? "the leader " : ""}${members.join(", ")}`;
   switch (fault.fault) {
     case "cutOff":
@@ -31,6 +31,20 @@ function faultText(fault: ProgramFault["fault"], { members, detail }: FaultEvent
       return `${detail} loses its connections and cannot connect`;
     case "loseReply":
       return `${detail} loses its next reply`;
+    case "slowClient":
+      return `each message of ${detail} takes ${durationText(fault.byMs)} longer`;
+    case "killProcess":
+      return `the process ${detail} is killed and is down`;
+    case "restartProcess":
+      return `the process ${detail} starts again`;
+    case "pauseProcess":
+      return `the process ${detail} is paused`;
+    case "resumeProcess":
+      return `the process ${detail} continues`;
+    case "moveClock":
+      return `the clock of ${detail} is ${durationText(Math.abs(fault.byMs))} ${fault.byMs < 0 ? "behind" : "ahead"}`;
+    case "slowDisk":
+      return `each sync of ${member} takes ${durationText(fault.byMs)} longer`;
     case "compact":
       return "an operator compacts at the current revision";
     case "kill":

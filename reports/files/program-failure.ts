@@ -41,9 +41,9 @@ export function explain(
   return { message: `${lines}\nreport  ${report}`, report };
 }
 
-function storyOf({ run, faults, endedMs, text }: ProgramFailure): readonly StoryStep[] {
-  const operations = operationSteps(run, endedMs).slice(0, Math.max(operationsMin, stepsMax - faults.length));
-  const steps = [...faultSteps(faults, run.history), ...operations];
+function storyOf({ run, made, endedMs, text }: ProgramFailure): readonly StoryStep[] {
+  const operations = operationSteps(run, endedMs).slice(0, Math.max(operationsMin, stepsMax - made.length));
+  const steps = [...faultSteps(made, run.history), ...operations];
   if (run.checks[0]?.name === programCheck)
     steps.push({ atMs: endedMs, kind: "error", text: text.replace(/\n.*/s, " …") });
   // The last digits of a lease id are enough to tell the leases of a few steps apart.

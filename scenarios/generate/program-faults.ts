@@ -1,6 +1,5 @@
 /*
- * The faults of a program under test, and their generation. A fault and its repair are one item, so that shrinking
- * removes both.
+ * Generates the faults of a program under test.
  *
  * The length of a program is not known beforehand: fifty calls end within a second, and an election runs for minutes.
  * The first fault of each kind therefore comes after milliseconds in some seeds and after seconds in others, and faults
@@ -8,42 +7,22 @@
  * hide another (Groce et al., "Swarm testing", 2012).
  */
 import type { Random } from "../../core/index.ts";
-import { type Fault, faultTable } from "../plan/faults.ts";
+import type { Fault } from "../plan/faults.ts";
+import { isMemberFault, mayHaveDuration, type ProgramFault } from "../program/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
+import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 
-export const clientFaultNames = ["cutOff", "disconnect", "loseReply"] as const;
-
-export interface ClientFault {
-  /**
-   * `cutOff`: messages between the client and all members are held without an error, and arrive after the repair.
-   * `disconnect`: the connections of the client break, and new ones are refused until the repair.
-   * `loseReply`: the next unary call of the client is carried out, but its connection breaks before the reply.
-   */
-  readonly fault: (typeof clientFaultNames)[number];
-  /** The name given to `connect`, or a position among the clients, modulo their number. */
-  readonly client: string | number;
-}
-
-export interface ProgramFault {
-  /** Time since the start of the program. */
-  readonly atMs: number;
-  /** `compact`: an operator compacts at the current revision. */
-  readonly fault: Fault | ClientFault | { readonly fault: "compact" };
-  /** Time until the repair. Absent: the fault stays. */
-  readonly forMs?: number;
-}
-
-export const isMemberFault = (fault: ProgramFault["fault"]): fault is Fault =>
-  !("client" in fault) && fault.fault !== "compact";
-
-/** Whether the fault ends by a repair that needs no target: a role may have moved to another member by then. */
-export function mayHaveDuration(fault: ProgramFault["fault"]): boolean {
-  if (!isMemberFault(fault)) return fault.fault === "cutOff" || fault.fault === "disconnect";
-  const { repair } = faultTable[fault.fault];
-  return repair !== undefined && repair !== "mendDisk";
-}
-
-export const programFaultKinds = ["partitions", "crashes", "pauses", "lostReplies", "compactions"] as const;
+/** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */
+export const basicFaultKinds = ["partitions", "crashes", "pauses", "lostReplies", "compactions"] as const;
+export const programFaultKinds = [
+  ...basicFaultKinds,
+  "criticalMoments",
+  "processCrashes",
+  "processPauses",
+  "clockJumps",
+  "slowClients",
+  "slowDisks",
+] as const;
 export type ProgramFaultKind = (typeof programFaultKinds)[number];
 
 /** A sequence of faults that do not overlap. Faults of different tracks do. */
@@ -55,8 +34,8 @@ interface Track {
   readonly next: (random: Random, members: readonly string[]) => ProgramFault["fault"];
 }
 
-/** 840 is a multiple of 1 to 8, so each of that many clients is equally likely. */
-const anyClient = (random: Random): number => random.below(840);
+/** A position among the clients or processes. 840 is a multiple of 1 to 8, so each of that many is equally likely. */
+const anyPosition = (random: Random): number => random.below(840);
 const anyMember = (random: Random, members: readonly string[]): string =>
   withProbability(random, 50) ? "leader" : oneOf(random, ["leader", ...members]);
 
@@ -66,7 +45,7 @@ export const tracks: readonly Track[] = [
     name: "clients",
     kind: "partitions",
     percent: 85,
-    next: (random) => ({ fault: oneOf(random, ["cutOff", "disconnect"]), client: anyClient(random) }),
+    next: (random) => ({ fault: oneOf(random, ["cutOff", "disconnect"]), client: anyPosition(random) }),
   },
   {
     name: "crashes",
@@ -88,10 +67,61 @@ export const tracks: readonly Track[] = [
     name: "replies",
     kind: "lostReplies",
     percent: 60,
-    next: (random) => ({ fault: "loseReply", client: anyClient(random) }),
+    next: (random) => ({ fault: "loseReply", client: anyPosition(random) }),
   },
   { name: "compactions", kind: "compactions", percent: 75, next: () => ({ fault: "compact" }) },
+  {
+    name: "process crashes",
+    kind: "processCrashes",
+    percent: 50,
+    next: (random) => ({ fault: "killProcess", process: anyPosition(random) }),
+  },
+  {
+    name: "process pauses",
+    kind: "processPauses",
+    percent: 50,
+    next: (random) => ({ fault: "pauseProcess", process: anyPosition(random) }),
+  },
+  {
+    name: "clocks",
+    kind: "clockJumps",
+    percent: 25,
+    next: (random) => ({
+      fault: "moveClock",
+      process: anyPosition(random),
+      byMs: oneOf(random, [-1, 1]) * upTo(random, [2_000, 20_000, 120_000]),
+    }),
+  },
+  {
+    name: "slow clients",
+    kind: "slowClients",
+    percent: 25,
+    next: (random) => ({ fault: "slowClient", client: anyPosition(random), byMs: upTo(random, [50, 400, 2_000]) }),
+  },
+  {
+    name: "slow disks",
+    kind: "slowDisks",
+    percent: 15,
+    next: (random, members) => ({
+      fault: "slowDisk",
+      target: members[random.below(members.length)] ?? "leader",
+      byMs: upTo(random, [50, 400, 2_000]),
+    }),
+  },
 ];
+
+/** The faults that a kind also makes at messages. */
+const momentActions: { readonly [Kind in ProgramFaultKind]?: readonly MomentAction[] } = {
+  criticalMoments: ["disconnect", "cutOff"],
+  processCrashes: ["killProcess"],
+  processPauses: ["pauseProcess"],
+};
+
+/** Returns a number near one of these bounds. */
+function upTo(random: Random, bounds: readonly [number, ...number[]]): number {
+  const max = oneOf(random, bounds);
+  return between(random, { min: max >> 2, max });
+}
 
 function partitionOf(random: Random, members: readonly string[]): Fault {
   const minority = someOf(random, members, members.length >> 1);
@@ -104,19 +134,33 @@ function partitionOf(random: Random, members: readonly string[]): Fault {
 }
 
 interface Generation {
+  readonly seed: number;
   readonly kinds: readonly ProgramFaultKind[];
   readonly members: readonly string[];
   /** All faults are repaired by this time. */
   readonly untilMs: number;
+  /** The user's own faults. */
+  readonly planned?: readonly ProgramFault[];
 }
 
-/** Returns faults in the order of time. */
+/** Returns the plan of a seed: the user's faults and those of the basic kinds in the order of time, then the others. */
 export function generateProgramFaults(random: Random, generation: Generation): ProgramFault[] {
-  const wanted = tracks.filter(({ kind }) => generation.kinds.includes(kind));
-  const subset = wanted.filter(({ name, percent }) => withProbability(random.fork(`uses/${name}`), percent));
-  return (subset.length > 0 ? subset : wanted)
-    .flatMap((track) => faultsOfTrack(track, random.fork(track.name), generation))
-    .sort((a, b) => a.atMs - b.atMs);
+  const { seed, kinds, untilMs, planned = [] } = generation;
+  const isBasic = ({ kind }: Track): boolean => basicFaultKinds.some((basic) => basic === kind);
+  const isUsed = ({ name, percent }: Track): boolean => withProbability(random.fork(`uses/${name}`), percent);
+  const faultsOf = (some: readonly Track[]): ProgramFault[] =>
+    some.flatMap((track) => faultsOfTrack(track, random.fork(track.name), generation));
+  const wanted = tracks.filter(({ kind }) => kinds.includes(kind));
+  const [basic, further] = [wanted.filter(isBasic), wanted.filter((track) => !isBasic(track))];
+  const [usedBasic, usedFurther] = [basic.filter(isUsed), further.filter(isUsed)];
+  const actions = kinds.flatMap((kind) => momentActions[kind] ?? []);
+  // A seed must have some faults. If its subset is empty, it uses all tracks.
+  const needsAll = basic.length === 0 && usedFurther.length === 0 && actions.length === 0;
+  return [
+    ...[...planned, ...faultsOf(usedBasic.length > 0 ? usedBasic : basic)].sort((a, b) => a.atMs - b.atMs),
+    ...faultsOf(needsAll ? further : usedFurther),
+    ...generateMomentFaults(random.fork("moments"), { seed, actions, untilMs }),
+  ];
 }
 
 function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Generation): ProgramFault[] {
@@ -139,14 +183,15 @@ function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Gener
 
 /**
  * Faults of members are mostly about as long as an election: while a cluster is down, the program does nothing new.
- * Faults of a client must outlast its lease, while other clients go on. They grow with the time in which the client
- * could work, because at first it holds nothing.
+ * A killed process is down about as long. Other faults of a client or process must outlast its lease, while the others
+ * go on. They grow with the time in which the client could work, because at first it holds nothing.
  *
  * @param quietMs time without a fault of this track so far
  */
 function durationMs(random: Random, fault: ProgramFault["fault"], quietMs: number): number {
   const longMs = 12_000 + quietMs;
   const ofClientMs = withProbability(random, 10) ? longMs : Math.min(300 + 3 * quietMs, longMs);
-  const max = "client" in fault ? ofClientMs : oneOf(random, [100, 500, 2_500, 4_000 + (quietMs >> 1)]);
+  const isLikeClient = !isMemberFault(fault) && fault.fault !== "killProcess";
+  const max = isLikeClient ? ofClientMs : oneOf(random, [100, 500, 2_500, 4_000 + (quietMs >> 1)]);
   return between(random, { min: max >> 2, max });
 }

@@ -98,6 +98,8 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
       case "meta":
         meta ??= event;
         break;
+      case "program":
+        break;
       case "fault":
       case "autoCompaction":
       case "role":

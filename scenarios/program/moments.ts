@@ -110,7 +110,8 @@ export class Moments {
 }
 
 function matches(when: MessageMoment, { side, kind, call, client, use, keys }: Message): boolean {
-  const isSameEdge = "before" in when ? side === "before" && kind === when.before : side === "after" && kind === when.after;
+  const isSameEdge =
+    "before" in when ? side === "before" && kind === when.before : side === "after" && kind === when.after;
   if (!isSameEdge || (when.call ?? call) !== call) return false;
   if ((when.client ?? client) !== client || (when.use ?? use) !== use) return false;
   if (when.key === undefined) return true;
@@ -148,6 +149,7 @@ function accessesOf(operation: Operation | undefined): readonly Access[] {
 function watchReplyOf(bytes: Uint8Array): (Pick<Message, "kind"> & Partial<Pick<Message, "keys">>) | undefined {
   const reply = streamCalls.watch.decodeReply(bytes);
   if (reply.type !== "watch") return undefined;
-  if (reply.events.length > 0) return { kind: "event", keys: reply.events.map(({ keyValue }) => textOfBytes(keyValue.key)) };
+  if (reply.events.length > 0)
+    return { kind: "event", keys: reply.events.map(({ keyValue }) => textOfBytes(keyValue.key)) };
   return reply.created || reply.canceled ? { kind: "reply" } : undefined;
 }

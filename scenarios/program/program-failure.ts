@@ -2,13 +2,16 @@
  * A failed run of a program, as `simulate` passes it to the report.
  */
 
-import type { ProgramFault } from "../generate/program-faults.ts";
 import type { RunResult } from "../run.ts";
+import type { MadeFault } from "./fault-driver.ts";
+import type { ProgramFault } from "./faults.ts";
 
 /** The name of the check that fails when the program throws. */
 export const programCheck = "program";
 /** The `caller` of the calls that Faultline makes while the program runs. */
 export const operatorCaller = "operator";
+/** The `caller` of the events that the program logs outside its processes. */
+export const programCaller = "program";
 /** The reason with which the end of the program cancels its open calls. */
 export const endOfProgram = "the program ended";
 /** The environment variable that selects one seed, and optionally some of its faults: `17` or `17:2,5`. */
@@ -21,9 +24,11 @@ export interface ProgramFailure {
   readonly text: string;
   /** The time at which the program ended. */
   readonly endedMs: number;
-  /** The faults of that run that began before the program ended. */
+  /** The faults of its plan that began before the program ended. */
   readonly faults: readonly ProgramFault[];
-  /** The number of such faults before shrinking. */
+  /** Those faults and the program's own, with the times at which they began. */
+  readonly made: readonly MadeFault[];
+  /** The number of `faults` before shrinking. */
   readonly faultsBefore: number;
   /** "unrepeatable": the same plan did not fail a second time. */
   readonly shrinking: "done" | "off" | "unrepeatable";

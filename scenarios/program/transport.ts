@@ -35,6 +35,9 @@ export interface OpenCall {
 /** Opens a call. The listener is not called before this function returns. */
 export type Transport = (head: CallHead, listener: CallListener) => OpenCall;
 
+/** A call that is never sent and never answered. */
+export const silentCall: OpenCall = { send: () => {}, halfClose: () => {}, cancel: () => {} };
+
 export const okStatus: Status = { code: 0, text: "OK" };
 /** grpc-js reports this status when the request was not sent. */
 export const refusedStatus: Status = {

@@ -455,6 +455,7 @@ export class World implements HostWorld<MemberHost> {
         digest.addText(event.fault);
         digest.addText(event.result);
         return;
+      case "program":
       case "role":
       case "meta":
       case "watchOpen":

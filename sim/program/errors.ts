@@ -1,12 +1,15 @@
 /*
  * The errors of `simulate`.
  */
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
 
 /** The options or the program cannot be simulated. The message names the remedy. */
 export class MisuseError extends Error {
   override readonly name = "MisuseError";
 }
+
+/** A fault names a client or process that does not exist. No seed can make that right. */
+export class PlanError extends MisuseError {}
 
 interface FailureDetails {
   readonly seed: number;

@@ -8,7 +8,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import type { TrialResult } from "./run-program.ts";
 import { placeOf, placesOf } from "./sandbox/escapes.ts";
 
-export interface Failure extends Pick<TrialResult<unknown>, "faults" | "endedMs"> {
+export interface Failure extends Pick<TrialResult<unknown>, "faults" | "made" | "endedMs"> {
   /** The class and the place of the error, or the name of the check: tells failures with different causes apart. */
   readonly kind: string;
   readonly text: string;

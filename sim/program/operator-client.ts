@@ -1,5 +1,5 @@
 /*
- * The calls that Faultline makes while a program runs: compactions, and the wait for a healed cluster.
+ * The calls that Faultline makes in the run of a program: it creates users, compacts, and waits for a healed cluster.
  */
 import { type Request, refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
@@ -9,7 +9,9 @@ import { requestOf } from "../../scenarios/session/convert.ts";
 /** The revision in the reply, or the reason why there is none. */
 type Result = { readonly revision: number } | { readonly error: string };
 
-const timeoutMs = 2_000;
+const callTimeoutMs = 2_000;
+/** Real members hash passwords slowly. */
+const setupTimeoutMs = 30_000;
 const retryMs = 100;
 const read = requestOf({ op: "range", key: "faultline/revision", countOnly: true });
 /** A real member with authentication refuses the operator's read, but only after it has reached a quorum. */
@@ -24,6 +26,14 @@ export class OperatorClient {
   constructor(transport: Transport, members: readonly string[]) {
     this.#transport = transport;
     this.#members = [...members.keys()];
+  }
+
+  /** Sends the requests one after the other, before the first fault. @throws Error if one fails */
+  async sendAll(requests: readonly Request[]): Promise<void> {
+    for (const request of requests) {
+      const result = await this.#call(0, request, setupTimeoutMs);
+      if ("error" in result) throw new Error(`the request ${request.type} for options.users failed: ${result.error}`);
+    }
   }
 
   /** Compacts at the current revision, through the first member that knows it. The history has the result. */
@@ -49,7 +59,7 @@ export class OperatorClient {
     }
   }
 
-  #call(member: number, request: Request): Promise<Result> {
+  #call(member: number, request: Request, timeoutMs = callTimeoutMs): Promise<Result> {
     const method = unaryCalls[request.type];
     return new Promise((resolve) => {
       const timer = setTimeout(() => {

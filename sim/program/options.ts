@@ -1,25 +1,20 @@
 /*
  * The options of `simulate`: their validation, their defaults, and the plan that they give for a seed.
  */
-
 import {
-  clientFaultNames,
   generateProgramFaults,
-  isMemberFault,
-  mayHaveDuration,
-  type ProgramFault,
   type ProgramFaultKind,
   programFaultKinds,
 } from "../../scenarios/generate/program-faults.ts";
 import { standardChecks } from "../../scenarios/plan/checks.ts";
-import { faultShapes } from "../../scenarios/plan/faults.ts";
 import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
+import { isMemberFault, type ProgramFault } from "../../scenarios/program/faults.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
-import { seedVariable } from "../../scenarios/program/program-failure.ts";
+import type { Users } from "../../scenarios/program/users.ts";
 import { oneOf } from "../../scenarios/random-values.ts";
 import {
-  byTag,
+  aFunction,
   either,
   isRecord,
   issueText,
@@ -33,19 +28,42 @@ import {
 } from "../../scenarios/shape.ts";
 import { SimRandom } from "../random.ts";
 import { MisuseError } from "./errors.ts";
+import { dayMs, duration, durationProblemOf, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
+import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
+import { chooseSeeds, type Progress, progressPrinter, type SeedChoice, seedsMax } from "./seeds.ts";
+import type { Simulation } from "./simulation.ts";
 
 const targets = ["sim", "faultline", "etcd"] as const;
 
-export interface SimulateOptions {
-  /** The number of seeds, counted from 1, or the seeds themselves. Default: 1. */
+export interface SimulateOptions<Fixture = unknown> {
+  /**
+   * The number of seeds, counted from 1, or the seeds themselves. The variable `FAULTLINE_SEEDS` replaces a number, for
+   * example by `5000` or `501-1000`. Default: 1; with `budgetMs`, as many as fit.
+   */
   readonly seeds?: number | readonly number[];
-  /** Default: 3. */
+  /** Real time after which no further seed starts. Shrinking a failure takes time beyond it. Default: no limit. */
+  readonly budgetMs?: number;
+  /** Called after each seed that passes. Default: a line on standard error every 10 s. False: nothing. */
+  readonly progress?: boolean | ((progress: Progress) => void);
+  /** Default: 3. They are named n1, n2, … */
   readonly members?: number;
+  /** Settings of all members. Default: those of etcd. */
+  readonly memberSettings?: MemberSettings;
+  /**
+   * Creates these users and enables authentication before `setup`. It must include root. A client then logs in itself:
+   * `new Etcd3({ ...connect(), auth: { username, password } })`.
+   */
+  readonly users?: Users;
+  /**
+   * Runs in each seed before the program and before the first fault. Its result is the program's second argument.
+   * Generated faults spare the clients that it connects.
+   */
+  readonly setup?: (simulation: Simulation) => Fixture | PromiseLike<Fixture>;
   /** Kinds of faults to generate, and faults with their times. Default: none. */
   readonly faults?: "all" | readonly (ProgramFaultKind | ProgramFault)[];
   /** Generated faults end within this time. Default: half of `limitMs`. */
   readonly faultsForMs?: number;
-  /** A program that runs longer has failed. Default: 600,000. */
+  /** A run that lasts longer, by the program's clock, has failed. Default: 600,000. */
   readonly limitMs?: number;
   /** "faultline" and "etcd" run the program in real time against real processes. Default: "sim". */
   readonly target?: (typeof targets)[number];
@@ -57,35 +75,29 @@ export interface SimulateOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface Settings extends Required<Omit<SimulateOptions, "seeds" | "faults" | "signal">> {
-  readonly seeds: readonly number[];
+type Defaulted = "budgetMs" | "members" | "memberSettings" | "faultsForMs" | "limitMs" | "target" | "shrink" | "out";
+
+export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, SeedChoice {
   readonly kinds: readonly ProgramFaultKind[];
-  readonly timed: readonly ProgramFault[];
-  /** Positions of the faults that the environment selects; undefined: all. */
-  readonly selected: readonly number[] | undefined;
+  readonly planned: readonly ProgramFault[];
+  readonly progress: (progress: Progress) => void;
   readonly signal: AbortSignal | undefined;
 }
 
-const isText = (value: unknown): boolean => typeof value === "string";
-const natural = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
-const dayMs = 86_400_000;
-/** Leaves time for the start of the cluster within the longest fault phase of a plan. */
-const duration = wholeNumber({ min: 1, max: dayMs - 400_000 });
-const clientFault = objectOf({ fault: name, client: either({ yes: name, no: natural }, isText) });
-const fault = byTag("fault", {
-  ...faultShapes,
-  ...Object.fromEntries(clientFaultNames.map((faultName) => [faultName, clientFault])),
-  compact: objectOf({ fault: name }),
-});
-const timedFault = objectOf({ atMs: wholeNumber({ min: 0, max: dayMs }), fault }, { forMs: duration });
-const faultList = listOf(either({ yes: oneOfTexts(programFaultKinds), no: timedFault }, isText));
+const faultList = listOf(either({ yes: oneOfTexts(programFaultKinds), no: plannedFaultShape }, isText));
 const signal: Shape = (value, place) =>
   isRecord(value) && "aborted" in value ? undefined : { place, problem: "is no AbortSignal", remedy: "give one" };
+const anyObject: Shape = (value, place) => (isRecord(value) ? undefined : objectOf({})(value, place));
 const optionsShape = objectOf(
   {},
   {
-    seeds: either({ yes: listOf(natural), no: wholeNumber({ min: 1, max: 1_000_000 }) }, Array.isArray),
+    seeds: either({ yes: listOf(natural), no: wholeNumber({ min: 1, max: seedsMax }) }, Array.isArray),
+    budgetMs: duration,
+    progress: either({ yes: aFunction, no: trueOrFalse }, (value) => typeof value === "function"),
     members: wholeNumber({ min: 1, max: 9 }),
+    memberSettings: memberSettingsShape,
+    users: anyObject,
+    setup: aFunction,
     faults: (value, place) => (value === "all" ? undefined : faultList(value, place)),
     faultsForMs: duration,
     limitMs: duration,
@@ -96,78 +108,87 @@ const optionsShape = objectOf(
   },
 );
 
+/** Remedies for options that users know from `startCluster` and from the commands. */
+const remedies: { readonly [place: string]: string } = {
+  "options.flags": "use memberSettings, for example { quotaBytes: 1_000_000 }",
+  "options.data": "write the data in the function setup, which runs before the first fault",
+  "options.jobs":
+    "a program cannot move to another thread, so run the test several times at once, each with a range such as FAULTLINE_SEEDS=501-1000",
+};
+
 /** @throws MisuseError that names the wrong option */
 export function settingsOf(options: SimulateOptions): Settings {
   const given = isRecord(options) ? Object.entries(options).filter(([, value]) => value !== undefined) : undefined;
   const issue = optionsShape(given === undefined ? options : Object.fromEntries(given), "options");
-  if (issue !== undefined) throw new MisuseError(issueText(issue));
-  const { seeds = 1, members = 3, limitMs = 600_000, target = "sim", shrink = true, out = "reports/out" } = options;
+  if (issue !== undefined)
+    throw new MisuseError(issueText({ ...issue, remedy: remedies[issue.place] ?? issue.remedy }));
+  const { members = 3, limitMs = 600_000, target = "sim", shrink = true, out = "reports/out" } = options;
+  const { budgetMs, progress = true } = options;
   const faults = options.faults === "all" ? programFaultKinds : (options.faults ?? []);
   const settings: Settings = {
+    ...chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax)),
     members,
     limitMs,
     target,
     shrink,
     out,
+    budgetMs: budgetMs ?? Number.POSITIVE_INFINITY,
+    progress: progress === true ? progressPrinter() : progress || (() => {}),
+    memberSettings: options.memberSettings ?? {},
     signal: options.signal,
-    seeds: typeof seeds === "number" ? Array.from({ length: seeds }, (_none, position) => position + 1) : seeds,
     faultsForMs: options.faultsForMs ?? limitMs >> 1,
     kinds: faults.filter((item) => typeof item === "string"),
-    timed: faults.filter((item) => typeof item !== "string"),
-    selected: undefined,
-    ...selectionOf(process.env[seedVariable] ?? ""),
+    planned: faults.filter((item) => typeof item !== "string"),
   };
-  if (settings.seeds.length === 0) throw new MisuseError("options.seeds: the list is empty; give at least one seed");
-  assertTimedFaults(settings);
+  const simulated = simulatedSettings.find((setting) => settings.memberSettings[setting] !== undefined);
+  if (target !== "sim" && simulated !== undefined) {
+    throw new MisuseError(`options.memberSettings.${simulated}: only simulated members take it; remove it or target`);
+  }
+  assertPlan(planOf(settings, 1, []), settings.planned, "options.faults");
   return settings;
 }
 
-function assertTimedFaults(settings: Settings): void {
-  const instant = settings.timed.find(({ fault, forMs }) => forMs !== undefined && !mayHaveDuration(fault));
-  if (instant !== undefined) {
-    throw new MisuseError(`options.faults: ${instant.fault.fault} has no automatic repair; remove its forMs`);
-  }
-  if (settings.timed.length === 0) return;
-  const reading = checkPlan(planOf(settings, 1, settings.timed));
-  if (!reading.ok) throw new MisuseError(reading.error.replace(/^plan\.faults\S*:/, "options.faults:"));
-}
-
-function selectionOf(text: string): Pick<Settings, "seeds" | "selected"> | undefined {
-  if (text === "") return undefined;
-  const [, seed, positions] = /^(\d{1,16})(?::(none|\d+(?:,\d+)*))?$/.exec(text.trim()) ?? [];
-  if (seed === undefined) {
-    throw new MisuseError(`${seedVariable}=${text} is not a seed; write 17, or 17:2,5 as a failure prints it`);
-  }
-  return { seeds: [Number(seed)], selected: positions === "none" ? [] : positions?.split(",").map(Number) };
+/** Checks what the shapes cannot: the names of members, and the limits of their settings. @throws MisuseError */
+export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: string): void {
+  const [problem] = faults.flatMap((fault) => durationProblemOf(fault) ?? []);
+  if (problem !== undefined) throw new MisuseError(`${place}: ${problem}`);
+  const reading = checkPlan({ ...plan, faults: memberFaultsOf(faults) });
+  if (reading.ok) return;
+  const named = reading.error.replace(/^plan\.faults\S*:/, `${place}:`);
+  throw new MisuseError(named.replace(/^plan\.members\S*\.config/, "options.memberSettings"));
 }
 
 const namesOf = ({ members }: Settings): string[] => Array.from({ length: members }, (_none, slot) => `n${slot + 1}`);
 
-/** Returns all faults of the seed in the order of time. They are the same for all targets. */
+const memberFaultsOf = (faults: readonly ProgramFault[]): Plan["faults"] =>
+  faults.flatMap(({ atMs, fault }) => (isMemberFault(fault) ? [{ atMs, fault }] : [])).sort((a, b) => a.atMs - b.atMs);
+
+/** Returns all faults of the seed. They are the same for all targets. */
 export function faultsOf(settings: Settings, seed: number): readonly ProgramFault[] {
-  const generation = { kinds: settings.kinds, members: namesOf(settings), untilMs: settings.faultsForMs };
-  const generated = generateProgramFaults(new SimRandom(seed).fork("program/faults"), generation);
-  return [...settings.timed, ...generated].sort((a, b) => a.atMs - b.atMs);
+  const { kinds, planned, faultsForMs: untilMs } = settings;
+  const random = new SimRandom(seed).fork("program/faults");
+  return generateProgramFaults(random, { seed, kinds, members: namesOf(settings), untilMs, planned });
 }
 
-/** Members have etcd's defaults, and links lose nothing: only the listed faults can explain a failure. */
+/** Links lose nothing, so only the listed faults can explain a failure. */
 export function planOf(settings: Settings, seed: number, faults: readonly ProgramFault[]): Plan {
   const random = new SimRandom(seed).fork("program/cluster");
   const isSimulated = settings.target === "sim";
   const [minDelayMs, maxDelayMs] = isSimulated ? [1, oneOf(random, [2, 5, 10, 20])] : [0, 0];
+  const config = configOf(settings.memberSettings);
   return {
     format: planFormat,
     version: planVersion,
     scenario: programScenario,
     seed,
-    members: namesOf(settings).map((member) => ({ name: member, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
+    members: namesOf(settings).map((member) => ({ name: member, config, clockOffsetMs: 0, clockDriftPpm: 0 })),
     link: { minDelayMs, maxDelayMs, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
     syncMs: { min: 0, max: isSimulated ? oneOf(random, [1, 3, 10, 20]) : 0 },
-    faults: faults.flatMap(({ atMs, fault }) => (isMemberFault(fault) ? [{ atMs, fault }] : [])),
+    faults: memberFaultsOf(faults),
     clients: [],
     watches: [],
     // The fault phase lasts until the program ends. Its watches end with it, so none needs time to catch up.
-    phases: { safetyMs: dayMs, progressBoundMs: 20_000, settleMs: 0 },
+    phases: { safetyMs: dayMs, progressBoundMs: Math.max(20_000, 200 * Number(config["tickMs"] ?? 0)), settleMs: 0 },
     checks: [...standardChecks, "locks"],
   };
 }

@@ -3,16 +3,22 @@
  * timers. Otherwise its keep-alives and loops would run into the next seed, and keep the process alive.
  */
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
+import timersModule from "node:timers";
 import { setImmediate } from "node:timers/promises";
 import { assert } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { processView } from "./process/incarnation.ts";
+import { ownTimers } from "./process/owned-timers.ts";
 import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
+import { replaceWallClock } from "./sandbox/wall-clock.ts";
 
 /** Starts the processes, calls `body`, heals the cluster, and checks the history. `body` tells whether it passed. */
 export type RealWorld = (plan: Plan, body: (cluster: ProgramCluster) => Promise<boolean>) => Promise<RunResult>;
+
+const invariantsEveryMs = 5;
 
 /** True in the program's code, false in the cluster's. */
 type Scope = AsyncLocalStorage<boolean>;
@@ -21,15 +27,24 @@ export async function runReal<Result>(trial: Trial<Result>, world: RealWorld): P
   const scope: Scope = new AsyncLocalStorage();
   let run: ProgramRun<Result> | undefined;
   const result = await world(trial.plan, (cluster) => {
-    run = new ProgramRun(trial, {
-      ...cluster,
-      connect: (caller) => scoped(cluster.connect(caller), scope),
-      makeFault: (fault, salt) => scope.run(false, cluster.makeFault, fault, salt),
-    });
+    run = new ProgramRun(
+      trial,
+      {
+        ...cluster,
+        connect: (caller) => scoped(cluster.connect(caller), scope),
+        makeFault: (fault, salt) => scope.run(false, cluster.makeFault, fault, salt),
+      },
+      ownRealTime,
+    );
     return drive(run, scope);
   });
   assert(run !== undefined, "a world that returns a result has run the program");
   return run.resultWith(result);
+}
+
+function ownRealTime(): readonly (() => void)[] {
+  const { now } = Date;
+  return [ownTimers(globalThis), ownTimers(timersModule), replaceWallClock(() => now() + processView.clockOffsetMs())];
 }
 
 async function drive<Result>(run: ProgramRun<Result>, scope: Scope): Promise<boolean> {
@@ -40,10 +55,14 @@ async function drive<Result>(run: ProgramRun<Result>, scope: Scope): Promise<boo
     },
   }).enable();
   try {
-    scope.run(true, () => run.start());
+    scope.run(true, () => {
+      setInterval(() => run.checkInvariants(), invariantsEveryMs);
+      run.start();
+    });
     await run.ended;
     // Pending promise jobs of the program may still set timers.
     await setImmediate();
+    run.checkInvariants();
     return run.hasReturned;
   } finally {
     hook.disable();

@@ -1,38 +1,32 @@
 /*
- * One run of a program against a cluster of either world: its clients, its faults, its time limit and its outcome.
+ * One run of a program against a cluster of either world: its users, set-up, clients, processes and faults, its time
+ * limit and its outcome.
  */
-import { assert } from "../../core/index.ts";
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import { assert, type Request } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { Later } from "../../scenarios/program/client-network.ts";
+import { FaultDriver, type MadeFault } from "../../scenarios/program/fault-driver.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { Moments } from "../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
-import type { ClientOptions } from "./client/channel.ts";
 import { Clients } from "./client/clients.ts";
-import { MisuseError } from "./errors.ts";
-import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
-import { sleep } from "./operator-client.ts";
+import { PlanError } from "./errors.ts";
+import { OperatorClient } from "./operator-client.ts";
+import { currentIncarnation, outside } from "./process/incarnation.ts";
+import { Processes } from "./process/processes.ts";
 import { catchUncaught } from "./sandbox/uncaught.ts";
-
-/** The argument of the program. */
-export interface Simulation {
-  readonly seed: number;
-  /**
-   * Returns the options of a client on a machine of its own: `new Etcd3(connect())`.
-   *
-   * @param name of the machine, in faults and reports. Default: "client 1", "client 2", …
-   */
-  connect(name?: string): ClientOptions;
-  sleep(ms: number): Promise<void>;
-  /** Repairs all faults and makes no further ones. Resolves when every member serves again. */
-  heal(): Promise<void>;
-}
-export type Program<Result = unknown> = (simulation: Simulation) => Result | PromiseLike<Result>;
+import type { Simulation } from "./simulation.ts";
+import { simulationOf } from "./simulation-of-run.ts";
 
 /** The input of one run. */
 export interface Trial<Result> {
-  readonly program: Program<Result>;
+  /** Runs the set-up, if there is one, and returns the program with its result. */
+  readonly prepare: (simulation: Simulation) => Prepared<Result> | Promise<Prepared<Result>>;
+  /** Requests that create the users and enable authentication. */
+  readonly userRequests: readonly Request[];
   /** The cluster and its checks. */
   readonly plan: Plan;
   readonly faults: readonly ProgramFault[];
@@ -40,36 +34,65 @@ export interface Trial<Result> {
   readonly signal: AbortSignal | undefined;
   readonly withServices: (transport: Transport) => Transport;
 }
+type Prepared<Result> = () => Result | PromiseLike<Result>;
 
-export type Outcome<Result> = { readonly result: Result } | { readonly error: unknown };
+export type ProgramOutcome<Result> = { readonly result: Result } | { readonly error: unknown };
 
 export interface TrialResult<Result> {
-  readonly outcome: Outcome<Result>;
-  /** The faults that began before the program ended. */
+  readonly outcome: ProgramOutcome<Result>;
+  /** The faults of the plan that began before the program ended. */
   readonly faults: readonly ProgramFault[];
+  /** Those faults and the program's own, with the times at which they began. */
+  readonly made: readonly MadeFault[];
   readonly endedMs: number;
   readonly run: RunResult;
 }
 
+/** The timers of faults belong to no process. The end of the run removes them. */
+const later: Later = (delayMs, work) =>
+  void outside(() => (delayMs === 0 ? setImmediate(work) : setTimeout(work, delayMs)));
+
 export class ProgramRun<Result> {
   /** Resolves at the first result or error. All calls and faults have stopped by then. */
   readonly ended: Promise<void>;
-  #outcome: Outcome<Result> | undefined;
+  #outcome: ProgramOutcome<Result> | undefined;
   readonly #trial: Trial<Result>;
+  readonly #cluster: ProgramCluster;
   readonly #clients: Clients;
+  readonly #operator: OperatorClient;
+  readonly #processes: Processes;
   readonly #faults: FaultDriver;
-  readonly #elapsedMs: () => number;
+  readonly #invariants: (() => void)[] = [];
+  readonly #startMs: number;
   #endedMs = 0;
   #resolve: () => void = () => {};
   #restoreHandlers: () => void = () => {};
 
-  constructor(trial: Trial<Result>, cluster: ProgramCluster) {
+  /** @param ownTime makes the world's timers and wall clock belong to processes, and returns functions that undo it */
+  constructor(trial: Trial<Result>, cluster: ProgramCluster, ownTime: () => readonly (() => void)[]) {
     this.#trial = trial;
-    const startMs = cluster.nowMs();
-    this.#elapsedMs = () => cluster.nowMs() - startMs;
+    this.#cluster = cluster;
+    this.#startMs = cluster.nowMs();
     const random = new SimRandom(trial.plan.seed).fork("program/leases");
-    this.#clients = new Clients({ cluster, random, withServices: trial.withServices });
-    this.#faults = new FaultDriver(cluster, this.#clients, this.fail);
+    const moments = new Moments(cluster.nowMs);
+    this.#clients = new Clients({ cluster, random, moments, later, withServices: trial.withServices });
+    this.#operator = new OperatorClient(this.#clients.connectOperator(), cluster.members);
+    this.#processes = new Processes({
+      ownTime,
+      later,
+      fail: this.fail,
+      record: (event) => cluster.recorder.record({ type: "program", atMs: cluster.nowMs(), ...event }),
+    });
+    this.#faults = new FaultDriver({
+      cluster,
+      moments,
+      later,
+      networks: this.#clients.networks,
+      spared: this.#clients.spared,
+      processes: this.#processes.all,
+      compact: () => void this.#operator.compact().catch(this.fail),
+      refuse: (problem) => this.fail(new PlanError(problem)),
+    });
     this.ended = new Promise((resolve) => {
       this.#resolve = resolve;
     });
@@ -85,28 +108,27 @@ export class ProgramRun<Result> {
 
   resultWith(run: RunResult): TrialResult<Result> {
     assert(this.#outcome !== undefined, "a run has a result only after its program has ended");
-    return { outcome: this.#outcome, faults: this.#faults.made, endedMs: this.#endedMs, run };
+    const made = this.#faults.made.map((fault) => ({ ...fault, atMs: fault.atMs - this.#startMs }));
+    return { outcome: this.#outcome, faults: this.#faults.begun, made, endedMs: this.#endedMs, run };
   }
 
   start(): void {
-    const { program, plan, faults, limitMs, signal } = this.#trial;
+    const { limitMs, signal } = this.#trial;
     signal?.throwIfAborted();
-    this.#restoreHandlers = catchUncaught(this.fail);
+    this.#restoreHandlers = catchUncaught((error) => (currentIncarnation()?.crash ?? this.fail)(error));
     signal?.addEventListener("abort", this.fail);
     const remedy = "end its loops, give its calls a deadline, import its modules before simulate(), or raise limitMs";
     setTimeout(() => this.fail(new Error(`the program did not end within ${limitMs} ms; ${remedy}`)), limitMs);
-    const simulation: Simulation = {
-      seed: plan.seed,
-      connect: (name) => this.#clients.connect(name),
-      sleep: (ms) => {
-        if (ms >= 0) return sleep(Math.min(ms, limitMs));
-        throw new MisuseError(`sleep(${ms}): give a number of milliseconds that is not negative`);
-      },
-      heal: () => this.#faults.heal(),
-    };
-    const run = async (): Promise<void> => this.#end({ result: await program(simulation) });
-    run().catch(this.fail);
-    if (!this.isOver) this.#faults.start(faults);
+    this.#run().catch(this.fail);
+  }
+
+  /** Call this whenever the program waits, and once after it has returned. */
+  checkInvariants(): void {
+    try {
+      for (const check of this.#invariants) check();
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   readonly fail = (error: unknown): void => this.#end({ error });
@@ -115,16 +137,47 @@ export class ProgramRun<Result> {
   close(): void {
     this.#trial.signal?.removeEventListener("abort", this.fail);
     this.#restoreHandlers();
+    this.#processes.close();
     this.#clients.close();
   }
 
-  #end(outcome: Outcome<Result>): void {
+  /** Without users and set-up, nothing is awaited before the program starts. */
+  async #run(): Promise<void> {
+    const { prepare, userRequests, faults } = this.#trial;
+    if (userRequests.length > 0) await this.#operator.sendAll(userRequests);
+    const prepared = prepare(this.#simulation());
+    const program = typeof prepared === "function" ? prepared : await prepared;
+    if (this.isOver) return;
+    this.#clients.endSetup();
+    this.#faults.arm(faults);
+    const running = program();
+    if (!this.isOver) this.#faults.start();
+    const result = await running;
+    this.#faults.checkNames();
+    this.#end({ result });
+  }
+
+  #simulation(): Simulation {
+    const { recorder, nowMs, servesClients } = this.#cluster;
+    return simulationOf({
+      ...this.#trial,
+      clients: this.#clients,
+      processes: this.#processes,
+      faults: this.#faults,
+      invariants: this.#invariants,
+      log: (caller, text) => recorder.record({ type: "program", atMs: nowMs(), caller, kind: "log", text }),
+      untilServing: () => this.#operator.untilServing(servesClients),
+      isOver: () => this.isOver,
+    });
+  }
+
+  #end(outcome: ProgramOutcome<Result>): void {
     // An error replaces a result: Node reports an unhandled rejection only after the program may have returned.
     if (this.#outcome !== undefined && "error" in this.#outcome) return;
     this.#outcome = outcome;
-    this.#endedMs = this.#elapsedMs();
+    this.#endedMs = this.#cluster.nowMs() - this.#startMs;
     this.#faults.stop();
-    this.#clients.abandon();
+    outside(() => this.#clients.abandon());
     this.#resolve();
   }
 }

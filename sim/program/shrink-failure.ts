@@ -4,7 +4,7 @@
  * The removal of a fault changes the program's later timing and random choices, so a failure can depend on faults that
  * do not explain it. If many faults remain, the search therefore continues with the same failure in later seeds.
  */
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { shrinkItems } from "../shrink-items.ts";
 import type { Failure } from "./failure.ts";
 

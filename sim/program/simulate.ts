@@ -1,28 +1,32 @@
 /*
  * Runs a program that uses an etcd client once for each seed, and explains the first failure.
  */
-
 import { isDeepStrictEqual } from "node:util";
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import { assert, type Request } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
+import type { Users } from "../../scenarios/program/users.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
-import { MisuseError, SimulationFailure } from "./errors.ts";
+import { MisuseError, PlanError, SimulationFailure } from "./errors.ts";
 import { type Failure, failureOf } from "./failure.ts";
 import { faultsOf, planOf, type Settings, type SimulateOptions, settingsOf } from "./options.ts";
 import { type RealWorld, runReal } from "./real-run.ts";
-import type { Program } from "./run-program.ts";
+import type { Trial } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
+import { seedsMax } from "./seeds.ts";
 import { type Rerun, shrinkFailure } from "./shrink-failure.ts";
 import { runSimulated } from "./simulated-run.ts";
+import type { Program, Simulation } from "./simulation.ts";
 
 /** A run in which the program returned and all checks hold. */
 export interface SimulatedRun<Result = unknown> extends RunResult {
   /** The value that the program returned. */
   readonly result: Result;
-  /** The faults that began before the program ended. */
+  /** The faults of the plan that began before the program ended. */
   readonly faults: readonly ProgramFault[];
 }
 
@@ -31,6 +35,8 @@ export interface Environment {
   readonly release: Release;
   readonly withServices: (transport: Transport) => Transport;
   readonly realWorld: (settings: Settings) => Promise<RealWorld>;
+  /** Returns the requests that create the users. Rejects if their description is wrong. */
+  readonly userRequests: (users: Users) => Promise<readonly Request[]>;
   /** Writes the report below `out`. Returns its path and the message of the error. */
   readonly explain: (
     failure: ProgramFailure,
@@ -41,10 +47,13 @@ export interface Environment {
 /** A simulation owns the timers and the error handlers of the process. */
 let isRunning = false;
 
-export async function simulateIn<Result>(
+/** Further runs lose their history, unless the option `seeds` asks for them. A long search would fill the memory. */
+const historiesMax = 1_000;
+
+export async function simulateIn<Result, Fixture>(
   environment: Environment,
-  options: SimulateOptions,
-  program: Program<Result>,
+  options: SimulateOptions<Fixture>,
+  program: Program<Result, Fixture>,
 ): Promise<readonly SimulatedRun<Result>[]> {
   if (typeof program !== "function") {
     throw new MisuseError("the program is missing; write simulate({ seeds: 100 }, async ({ connect }) => { … })");
@@ -59,39 +68,78 @@ export async function simulateIn<Result>(
   isRunning = true;
   try {
     redirectGrpcChannels();
-    return await runSeeds(environment, settings, program);
+    const { users, seeds = 0 } = options;
+    const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
+    const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
+    return await runSeeds(environment, settings, { userRequests, prepare: preparationOf(options, program) }, histories);
   } finally {
     isRunning = false;
   }
 }
 
+function refuseUsers(error: unknown): never {
+  throw new MisuseError(`options.${messageOf(error)}`);
+}
+
+function preparationOf<Result, Fixture>(
+  { setup }: SimulateOptions<Fixture>,
+  program: Program<Result, Fixture>,
+): Trial<Result>["prepare"] {
+  // Without `setup`, nothing determines the type of the fixture, and the program gets none.
+  if (setup === undefined) return (simulation: Simulation) => () => Reflect.apply(program, undefined, [simulation]);
+  return async (simulation) => {
+    const fixture = await setup(simulation);
+    return () => program(simulation, fixture);
+  };
+}
+
 async function runSeeds<Result>(
   environment: Environment,
   settings: Settings,
-  program: Program<Result>,
+  code: Pick<Trial<Result>, "prepare" | "userRequests">,
+  histories: number,
 ): Promise<readonly SimulatedRun<Result>[]> {
-  const { limitMs, signal, selected } = settings;
+  const { seeds, limitMs, budgetMs, signal, selected } = settings;
   const { withServices, release } = environment;
   const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);
   const faultsOfSeed = (seed: number) =>
     faultsOf(settings, seed).filter((_fault, at) => selected?.includes(at) ?? true);
   const runTrial = async (seed: number, faults: readonly ProgramFault[] = faultsOfSeed(seed)) => {
     signal?.throwIfAborted();
-    const trial = { program, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
+    const trial = { ...code, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
     const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
     signal?.throwIfAborted();
     return { ...done, run: { ...done.run, plan: planOf(settings, seed, done.faults) } };
   };
   const rerun: Rerun = (seed, faults) => runTrial(seed, faults).then(failureOf);
   const runs: SimulatedRun<Result>[] = [];
-  for (const seed of settings.seeds) {
+  const startMs = performance.now();
+  for (const seed of seeds) {
     const done = await runTrial(seed);
     const failure = failureOf(done);
-    if (failure?.cause instanceof MisuseError) throw failure.cause;
-    if (failure !== undefined) throw await errorOf(environment, settings, failure, rerun);
-    if ("result" in done.outcome) runs.push({ ...done.run, result: done.outcome.result, faults: done.faults });
+    if (failure !== undefined) {
+      if (await isPlainMisuse(failure, runs.length, real === undefined ? rerun : undefined)) throw failure.cause;
+      throw await errorOf(environment, settings, failure, rerun);
+    }
+    assert("result" in done.outcome, "a run without a failure has a result");
+    const history = runs.length < histories ? done.run.history : [];
+    runs.push({ ...done.run, history, result: done.outcome.result, faults: done.faults });
+    const elapsedMs = performance.now() - startMs;
+    const total = seeds.length === seedsMax ? undefined : seeds.length;
+    settings.progress({ seed, passed: runs.length, total, elapsedMs });
+    if (elapsedMs >= budgetMs) break;
   }
   return runs;
+}
+
+/**
+ * Whether the error is a mistake in the test, which needs no seed and no report. If only some seeds or some faults lead
+ * to it, it may be a bug of the program, for example an error path that opens a real socket.
+ */
+async function isPlainMisuse(failure: Failure, passed: number, rerun: Rerun | undefined): Promise<boolean> {
+  if (failure.cause instanceof PlanError) return true;
+  if (!(failure.cause instanceof MisuseError) || passed > 0) return false;
+  return failure.faults.length === 0 || (await rerun?.(failure.run.seed, []))?.kind === failure.kind;
 }
 
 async function errorOf(environment: Environment, settings: Settings, first: Failure, rerun: Rerun): Promise<Error> {
@@ -99,15 +147,21 @@ async function errorOf(environment: Environment, settings: Settings, first: Fail
   const shrinks = settings.shrink && settings.target === "sim" && selected === undefined;
   const laterSeeds = seeds.slice(seeds.indexOf(first.run.seed) + 1);
   const shrunk = shrinks ? await shrinkFailure(first, laterSeeds, rerun) : undefined;
-  const { run, text, faults, endedMs, cause } = shrunk?.failure ?? first;
+  const { run, text, faults, made, endedMs, cause } = shrunk?.failure ?? first;
   const positions = shrunk === undefined ? selected : positionsOf(faults, faultsOf(settings, run.seed));
   const selection = positions === undefined ? `${run.seed}` : `${run.seed}:${positions.join(",") || "none"}`;
   const shrinking = !shrinks ? "off" : shrunk === undefined ? "unrepeatable" : "done";
   const faultsBefore = shrunk?.faultsBefore ?? faults.length;
-  const failure = { run, text, faults, endedMs, faultsBefore, shrinking, selection } as const;
+  const failure = { run, text, faults, made, endedMs, faultsBefore, shrinking, selection } as const;
   const { message, report } = await environment.explain(failure, settings.out);
   return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
 }
 
-const positionsOf = (some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] =>
-  some.map((fault) => all.findIndex((other) => isDeepStrictEqual(fault, other)));
+/** Two generated faults can be equal, and each then has a position of its own. */
+function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] {
+  const positions: number[] = [];
+  for (const fault of some) {
+    positions.push(all.findIndex((other, at) => !positions.includes(at) && isDeepStrictEqual(fault, other)));
+  }
+  return positions.sort((a, b) => a - b);
+}

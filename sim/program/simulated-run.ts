@@ -6,8 +6,11 @@ import { type ProgramCluster, progressClient } from "../../scenarios/program/pro
 import { type Release, SimulatedTransport } from "../cluster/clients/simulated-transport.ts";
 import { resultOf, worldOf } from "../cluster/runner.ts";
 import type { World } from "../cluster/world.ts";
+import { processView } from "./process/incarnation.ts";
+import { ownTimers } from "./process/owned-timers.ts";
 import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
 import { detectEscapes } from "./sandbox/escapes.ts";
+import { ThreadPool } from "./sandbox/thread-pool.ts";
 import { Turns } from "./sandbox/turns.ts";
 import { VirtualTime } from "./sandbox/virtual-time.ts";
 
@@ -21,8 +24,7 @@ export async function runSimulated<Result>(trial: Trial<Result>, release: Releas
   while (!world.isOver && !world.hosts.every(({ hasPublished }) => hasPublished)) world.stepEvent();
   world.startOperator();
   const cluster = new SimulatedCluster(world, release);
-  const run = new ProgramRun(trial, cluster);
-  await cluster.drive(run);
+  const run = await cluster.drive(trial);
   if (!world.isOver) {
     world.endFaults();
     world.startClient(progressClient(cluster, trial.plan));
@@ -70,18 +72,28 @@ class SimulatedCluster implements ProgramCluster {
     }).open;
 
   /** Runs the program to its end in virtual time. */
-  async drive<Result>(run: ProgramRun<Result>): Promise<void> {
-    const turns = new Turns();
+  async drive<Result>(trial: Trial<Result>): Promise<ProgramRun<Result>> {
+    const run: ProgramRun<Result> = new ProgramRun(trial, this, () => [ownTimers(time.timers)]);
+    const [turns, pool] = [new Turns(), new ThreadPool()];
     await turns.next();
-    const time = new VirtualTime(this.#world.plan.seed, run.fail);
-    const stopDetecting = detectEscapes(run.fail, turns.isInTurn);
+    const time = new VirtualTime(trial.plan.seed, processView, run.fail);
+    const stopDetecting = detectEscapes(run.fail, turns.isInTurn, (type, resource) => pool.adopt(type, resource));
     try {
       run.start();
-      for (await turns.next(); !run.isOver; await turns.next()) this.#advance(time, run.fail);
+      for (;;) {
+        await turns.next();
+        if (pool.isBusy) {
+          await pool.untilIdle();
+          continue;
+        }
+        run.checkInvariants();
+        if (run.isOver) return run;
+        this.#advance(time, run.fail);
+      }
     } finally {
       stopDetecting();
-      time.restore();
       run.close();
+      time.restore();
     }
   }
 

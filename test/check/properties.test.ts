@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory, faultPlan, type HistoryEvent, kvHistory, kvRequest, toHold } from "../../check.ts";
-import type { ProgramFault } from "../../scenarios/generate/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { settingsOf } from "../../sim/program/options.ts";
 
 expect.extend({ toHold });
@@ -49,7 +49,7 @@ test("requests are of all kinds and use only the given keys", () => {
 
 test.each([1, 5])("simulate accepts the generated faults for %i members", (members) => {
   for (const faults of fc.sample(faultPlan({ members }), { seed: 1, numRuns: 30 })) {
-    expect(settingsOf({ members, faults }).timed).toEqual(faults);
+    expect(settingsOf({ members, faults }).planned).toEqual(faults);
   }
 });
 

@@ -18,6 +18,7 @@ const eventShapes: { readonly [Type in HistoryEvent["type"]]: Shape } = {
   watchAsk: { ...at, watch: "number" },
   watchEnd: { ...at, watch: "number" },
   fault: { ...at, fault: "string", result: "string" },
+  program: { ...at, caller: "string", kind: "string", text: "string" },
   role: { ...at, member: "string", role: "string" },
   life: { ...at, member: "string", event: "string" },
   phase: { ...at, phase: "string" },

@@ -1,29 +1,35 @@
 /*
  * The clients of one run. A call passes through these layers:
  *
- *     grpc-js ─▶ channel ─▶ lock and election services ─▶ recording ─▶ client's network ─▶ member
+ *     grpc-js ─▶ channel ─▶ process ─▶ lock and election services ─▶ recording ─▶ client's network ─▶ member
  */
 import type { Random } from "../../../core/index.ts";
+import { ClientNetwork, type Later } from "../../../scenarios/program/client-network.ts";
+import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
 import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";
 import { recording } from "../../../scenarios/program/recording.ts";
-import type { OpenCall, Transport } from "../../../scenarios/program/transport.ts";
+import { type OpenCall, silentCall, type Transport } from "../../../scenarios/program/transport.ts";
 import { MisuseError } from "../errors.ts";
+import { currentIncarnation, outside } from "../process/incarnation.ts";
+import { ownCalls } from "../process/owned-calls.ts";
 import { type ClientOptions, clientOptionsOf } from "./channel.ts";
-import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
 
 interface ClientsOptions {
   readonly cluster: ProgramCluster;
   readonly random: Random;
+  readonly moments: Moments;
+  readonly later: Later;
   /** Adds the services that a member builds from other calls. */
   readonly withServices: (transport: Transport) => Transport;
 }
 
-const silentCall: OpenCall = { send: () => {}, halfClose: () => {}, cancel: () => {} };
-
 export class Clients {
   /** By name, in the order of `connect`. */
   readonly networks = new Map<string, ClientNetwork>();
+  /** The clients of the set-up, except those of its processes. */
+  readonly spared = new Set<string>();
+  #isInSetup = true;
   readonly #options: ClientsOptions;
   readonly #calls = new Set<OpenCall>();
   /** "ending": the program has ended, but its background work may still make calls. They are never answered. */
@@ -34,14 +40,24 @@ export class Clients {
   }
 
   /** Calls with the same name return clients on one machine, which faults affect together. */
-  connect(name = `client ${this.networks.size + 1}`): ClientOptions {
-    this.#assertNotEnded(name);
-    const { cluster, withServices } = this.#options;
-    const network = this.networks.get(name) ?? new ClientNetwork(cluster.connect("program"));
+  connect(givenName?: string): ClientOptions {
+    const creator = currentIncarnation();
+    const name = givenName ?? creator?.owner.name ?? `client ${this.networks.size + 1}`;
+    this.assertNotEnded(name);
+    const { cluster, moments, later, withServices } = this.#options;
+    const network =
+      this.networks.get(name) ??
+      new ClientNetwork({
+        members: outside(() => cluster.connect("program")),
+        later,
+        observerOf: (path) => moments.observerOf(name, path),
+      });
     this.networks.set(name, network);
-    const served = withServices(this.#recorded(network.open, name));
+    if (this.#isInSetup && creator === undefined) this.spared.add(name);
+    else this.spared.delete(name);
+    const served = ownCalls(withServices(this.#recorded(network.open, name)), name, creator);
     const transport = (): Transport => {
-      this.#assertNotEnded(name);
+      this.assertNotEnded(name);
       return served;
     };
     return clientOptionsOf({
@@ -49,6 +65,10 @@ export class Clients {
       members: cluster.members,
       transport,
     });
+  }
+
+  endSetup(): void {
+    this.#isInSetup = false;
   }
 
   connectOperator(): Transport {
@@ -67,7 +87,8 @@ export class Clients {
     this.#state = "ended";
   }
 
-  #assertNotEnded(name: string): void {
+  /** @throws MisuseError after the run */
+  assertNotEnded(name: string): void {
     if (this.#state !== "ended") return;
     throw new MisuseError(
       `"${name}" belongs to a simulation that has ended; create each client inside the program, which runs once for each seed, and await its work there`,

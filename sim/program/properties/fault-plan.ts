@@ -6,20 +6,18 @@ import fc from "fast-check";
 import seedrandom from "seedrandom";
 import type { Random } from "../../../core/index.ts";
 import { memberNames } from "../../../scenarios/generate/generate-plan.ts";
-import {
-  mayHaveDuration,
-  type ProgramFault,
-  type ProgramFaultKind,
-  programFaultKinds,
-  tracks,
-} from "../../../scenarios/generate/program-faults.ts";
+import { basicFaultKinds, type ProgramFaultKind, tracks } from "../../../scenarios/generate/program-faults.ts";
+import { mayHaveDuration, type ProgramFault } from "../../../scenarios/program/faults.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
+
+/** Only `simulate` generates faults that wait for a message. */
+type TimedKind = Exclude<ProgramFaultKind, "criticalMoments">;
 
 export interface FaultPlanOptions {
   /** Must equal the size of the simulated cluster. Default: 3. */
   readonly members?: number;
-  /** Default: all kinds. */
-  readonly kinds?: readonly [ProgramFaultKind, ...ProgramFaultKind[]];
+  /** Default: partitions, crashes, pauses, lostReplies and compactions. */
+  readonly kinds?: readonly [TimedKind, ...TimedKind[]];
   /** All faults are repaired by this time. Default: 30,000. */
   readonly durationMs?: number;
   /** Largest number of faults. Default: 10. */
@@ -30,7 +28,7 @@ const optionsShape = objectOf(
   {},
   {
     members: wholeNumber({ min: 1, max: 15 }),
-    kinds: listOf(oneOfTexts(programFaultKinds)),
+    kinds: listOf(oneOfTexts([...new Set(tracks.map(({ kind }) => kind))])),
     durationMs: wholeNumber({ min: 10, max: 86_400_000 }),
     faultsMax: wholeNumber({ min: 0, max: 10_000 }),
   },
@@ -39,10 +37,10 @@ const optionsShape = objectOf(
 /** Faults sorted by time, for `simulate({ faults })`. Shrinks to fewer, earlier and shorter faults. */
 export function faultPlan(options: FaultPlanOptions = {}): fc.Arbitrary<ProgramFault[]> {
   requireShape(optionsShape, options, "faultPlan");
-  const { members = 3, kinds = programFaultKinds, durationMs = 30_000, faultsMax = 10 } = options;
+  const { members = 3, kinds = basicFaultKinds, durationMs = 30_000, faultsMax = 10 } = options;
   const planned = fc
     .record({
-      track: fc.constantFrom(...tracks.filter(({ kind }) => kinds.includes(kind))),
+      track: fc.constantFrom(...tracks.filter(({ kind }) => kinds.some((wanted) => wanted === kind))),
       atMs: fc.nat(durationMs - 1),
       forMs: fc.integer({ min: 1, max: durationMs >> 1 }),
       stream: fc.noShrink(fc.nat()),

@@ -27,12 +27,21 @@ const escapes: ReadonlyMap<string, string> = new Map([
 
 /**
  * @param isProgramRunning false while other code of the process runs, for example the callback of an earlier test
+ * @param adopt receives all other resources of the program
  * @returns a function that ends the detection
  */
-export function detectEscapes(fail: (error: unknown) => void, isProgramRunning: () => boolean): () => void {
-  const init = (_id: number, type: string): void => {
-    const problem = type === "PROMISE" ? undefined : escapes.get(type);
-    if (problem === undefined || !isProgramRunning()) return;
+export function detectEscapes(
+  fail: (error: unknown) => void,
+  isProgramRunning: () => boolean,
+  adopt: (type: string, resource: object) => void,
+): () => void {
+  const init = (_id: number, type: string, _trigger: number, resource: object): void => {
+    if (type === "PROMISE" || !isProgramRunning()) return;
+    const problem = escapes.get(type);
+    if (problem === undefined) {
+      adopt(type, resource);
+      return;
+    }
     const callers = callersOf(init);
     const [caller] = callers;
     // Node and the test runner keep timers of their own, for example to flush the console.

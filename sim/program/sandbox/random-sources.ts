@@ -4,18 +4,7 @@
  */
 import crypto from "node:crypto";
 import seedrandom from "seedrandom";
-
-/** Sets properties of an object. @returns a function that restores them */
-export function replace(target: object, values: { readonly [name: string]: unknown }): () => void {
-  const saved = Object.keys(values).map((name) => [name, Object.getOwnPropertyDescriptor(target, name)] as const);
-  Object.assign(target, values);
-  return () => {
-    for (const [name, descriptor] of saved) {
-      if (descriptor === undefined) Reflect.deleteProperty(target, name);
-      else Object.defineProperty(target, name, descriptor);
-    }
-  };
-}
+import { replace } from "./replace.ts";
 
 /** @returns functions that restore the real sources */
 export function seedRandomSources(seed: number): readonly (() => void)[] {
@@ -29,6 +18,10 @@ export function seedRandomSources(seed: number): readonly (() => void)[] {
     return target;
   };
   const randomBytes = (size: number, callback?: unknown) => returnOrCall(randomFillSync(Buffer.alloc(size)), callback);
+  const randomFill = (target: ArrayBufferView, ...rest: readonly unknown[]) => {
+    const [offset, size] = rest.filter((value) => typeof value === "number");
+    returnOrCall(randomFillSync(target, offset, size), rest.at(-1));
+  };
   const randomInt = (first: number, ...rest: readonly unknown[]) => {
     const [min, max] = typeof rest[0] === "number" ? [first, rest[0]] : [0, first];
     return returnOrCall(min + Math.floor(next.double() * (max - min)), rest.at(-1));
@@ -40,7 +33,7 @@ export function seedRandomSources(seed: number): readonly (() => void)[] {
     );
   return [
     replace(Math, { random: seedrandom.alea(`${seed}/Math.random`).double }),
-    replace(crypto, { randomBytes, randomFillSync, randomInt, randomUUID }),
+    replace(crypto, { randomBytes, randomFill, randomFillSync, randomInt, randomUUID }),
     replace(crypto.webcrypto, { getRandomValues: randomFillSync, randomUUID }),
   ];
 }

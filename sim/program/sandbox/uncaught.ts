@@ -3,16 +3,22 @@
  * meanwhile: they would report the error again for each run of the shrinking.
  */
 import type { EventEmitter } from "node:events";
+import { runInThisContext } from "node:vm";
+
+/** Jest gives each test file a copy of `process`, on which Node emits nothing. */
+const realProcess: EventEmitter = runInThisContext("process");
 
 /** @returns a function that restores the previous handlers */
 export function catchUncaught(fail: (error: unknown) => void): () => void {
-  const emitter: EventEmitter = process;
-  const exceptions = process.listeners("uncaughtException");
-  const rejections = process.listeners("unhandledRejection");
-  for (const event of ["uncaughtException", "unhandledRejection"]) emitter.removeAllListeners(event).on(event, fail);
+  const saved = ["uncaughtException", "unhandledRejection"].map((event) => {
+    const listeners = realProcess.rawListeners(event);
+    realProcess.removeAllListeners(event).on(event, fail);
+    return { event, listeners };
+  });
   return () => {
-    process.off("uncaughtException", fail).off("unhandledRejection", fail);
-    for (const listener of exceptions) process.on("uncaughtException", listener);
-    for (const listener of rejections) process.on("unhandledRejection", listener);
+    for (const { event, listeners } of saved) {
+      realProcess.off(event, fail);
+      for (const listener of listeners) Reflect.apply(realProcess.on, realProcess, [event, listener]);
+    }
   };
 }

@@ -6,7 +6,9 @@ import { syncBuiltinESMExports } from "node:module";
 import FakeTimers from "@sinonjs/fake-timers";
 import { MisuseError } from "../errors.ts";
 import { callersOf, placeOf } from "./escapes.ts";
-import { replace, seedRandomSources } from "./random-sources.ts";
+import { seedRandomSources } from "./random-sources.ts";
+import { replace } from "./replace.ts";
+import { replaceWallClock } from "./wall-clock.ts";
 
 const epochMs = Date.UTC(2026, 0, 1);
 /** A program that sets more immediates without a pause polls. Each further one takes a millisecond. */
@@ -17,7 +19,16 @@ const clockReadsMax = 100_000;
 /** @throws MisuseError while the fake timers of a test runner are installed */
 export function assertRealTimers(): void {
   if (!("clock" in setTimeout || "clock" in Date)) return;
-  throw new MisuseError("fake timers are installed, but simulate() has its own; call vi.useRealTimers() before it");
+  throw new MisuseError(
+    "fake timers are installed, but simulate() has its own; call vi.useRealTimers() or jest.useRealTimers() before it",
+  );
+}
+
+/** How the process that is running sees the time. */
+export interface ProcessView {
+  clockOffsetMs(): number;
+  /** The value of `performance.now` at its start. */
+  startMs(): number;
 }
 
 export class VirtualTime {
@@ -27,13 +38,12 @@ export class VirtualTime {
   #clockReads = 0;
 
   /** @param fail receives the errors that timers throw */
-  constructor(seed: number, fail: (error: unknown) => void) {
+  constructor(seed: number, view: ProcessView, fail: (error: unknown) => void) {
     this.#fail = fail;
     this.#clock = FakeTimers.install({
       now: epochMs,
       shouldClearNativeTimers: true,
       toFake: [
-        "Date",
         "performance",
         "hrtime",
         "setTimeout",
@@ -44,15 +54,21 @@ export class VirtualTime {
         "clearImmediate",
       ],
     });
-    Date.now = this.#counted(Date.now);
     performance.now = this.#counted(performance.now);
     this.#restorers = [
       this.#delayTimers(),
+      replaceWallClock(this.#counted(() => this.#clock.now + view.clockOffsetMs())),
+      replace(process, { uptime: () => (performance.now() - view.startMs()) / 1_000 }),
       ...seedRandomSources(seed),
       replace(AbortSignal, { timeout: timeoutSignal }),
     ];
     // Updates named imports, for example `setTimeout` of node:timers/promises.
     syncBuiltinESMExports();
+  }
+
+  /** The object through which all timers are set and cleared. */
+  get timers(): object {
+    return this.#clock;
   }
 
   /** Time of the program's next timer. */
@@ -110,7 +126,7 @@ export class VirtualTime {
       this.#clockReads += 1;
       if (this.#clockReads === clockReadsMax) {
         const problem = `the program read the clock ${clockReadsMax} times without waiting${placeOf(callersOf(read))}`;
-        this.#fail(new MisuseError(`${problem}, so virtual time cannot pass; sleep in loops that retry or poll`));
+        this.#fail(new Error(`${problem}, so virtual time cannot pass; sleep in loops that retry or poll`));
       }
       if (this.#clockReads > clockReadsMax) this.#clock.now += 1_000;
       return now();

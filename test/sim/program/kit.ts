@@ -35,7 +35,7 @@ export async function failureOf(options: SimulateOptions, program: Program): Pro
 
 /** The faults and operations in the message. */
 export const stepsOf = ({ message }: Error): readonly string[] =>
-  message.match(/(?<=^ +[\d.]+ s {2})(?:fault|call|watch|lease).*/gm) ?? [];
+  message.match(/(?<=^ +[\d.]+ s {2})(?:fault|call|watch|lease|event).*/gm) ?? [];
 
 interface Method<In, Out> {
   readonly parent: { readonly typeName: string };

@@ -1,0 +1,116 @@
+/*
+ * Builds the argument of the program from the parts of its run, and validates what the program passes to it.
+ */
+import { types } from "node:util";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { FaultDriver } from "../../scenarios/program/fault-driver.ts";
+import type { ProcessFault } from "../../scenarios/program/faults.ts";
+import { operatorCaller, programCaller } from "../../scenarios/program/program-failure.ts";
+import { aFunction, name as aName, issueText, objectOf, type Shape } from "../../scenarios/shape.ts";
+import type { Clients } from "./client/clients.ts";
+import { MisuseError } from "./errors.ts";
+import { duration, faultShape, timing } from "./fault-shapes.ts";
+import { sleep } from "./operator-client.ts";
+import { assertPlan } from "./options.ts";
+import { currentIncarnation, outside } from "./process/incarnation.ts";
+import type { Processes, SpawnedProcess } from "./process/processes.ts";
+import type { ProgramProcess, Simulation } from "./simulation.ts";
+
+export interface RunParts {
+  readonly plan: Plan;
+  readonly limitMs: number;
+  readonly clients: Clients;
+  readonly processes: Processes;
+  readonly faults: FaultDriver;
+  /** Each throws if its invariant does not hold. */
+  readonly invariants: (() => void)[];
+  readonly log: (caller: string, text: string) => void;
+  readonly untilServing: () => Promise<void>;
+  readonly isOver: () => boolean;
+}
+
+export function simulationOf(parts: RunParts): Simulation {
+  const { plan, limitMs, clients, processes, faults, invariants, isOver } = parts;
+  /** The rest of a statement can still run after its process or the program has ended. It has no effect. */
+  const isEnded = (): boolean => isOver() || currentIncarnation()?.hasEnded === true;
+  const inject: Simulation["inject"] = (fault, options = {}) => {
+    check(faultShape, fault, "inject(fault)");
+    check(objectOf({}, timing), options, "inject(options)");
+    const planned = { atMs: 0, fault, ...options };
+    assertPlan(plan, [planned], "inject(fault)");
+    if (!isEnded()) outside(() => faults.add(planned));
+  };
+  const invariant: Simulation["invariant"] = (name, holds) => {
+    check(aName, name, "invariant(name)");
+    check(aFunction, holds, "invariant(holds)");
+    // The place of the error tells failures apart, so it is the place of this call.
+    const broken = new Error(`the invariant "${name}" does not hold`);
+    Error.captureStackTrace(broken, invariant);
+    invariants.push(() => {
+      const result = holds();
+      if (result === false) throw broken;
+      if (!types.isPromise(result)) return;
+      throw new MisuseError(`the invariant "${name}" is asynchronous; let it read variables that the program updates`);
+    });
+  };
+  return {
+    seed: plan.seed,
+    inject,
+    invariant,
+    connect: (name) => clients.connect(name),
+    sleep(ms) {
+      if (ms >= 0) return sleep(Math.min(ms, limitMs));
+      throw new MisuseError(`sleep(${ms}): give a number of milliseconds that is not negative`);
+    },
+    heal() {
+      if (!isEnded()) outside(() => faults.heal());
+      return outside(parts.untilServing);
+    },
+    spawn(name, main, options = {}) {
+      check(aName, name, "spawn(name)");
+      check(aFunction, main, "spawn(main)");
+      check(objectOf({}, { restartAfterMs: duration }), options, "spawn(options)");
+      if (["self", programCaller, operatorCaller].includes(name)) {
+        throw new MisuseError(`spawn(name): "${name}" has a meaning in plans and reports; choose another name`);
+      }
+      clients.assertNotEnded(name);
+      return handleOf(
+        outside(() => processes.spawn(name, main, options)),
+        inject,
+      );
+    },
+    log(text) {
+      if (!isEnded()) parts.log(currentIncarnation()?.owner.name ?? programCaller, String(text));
+    },
+  };
+}
+
+function handleOf<Result>(spawned: SpawnedProcess<Result>, inject: Simulation["inject"]): ProgramProcess<Result> {
+  const { name, result } = spawned;
+  const make = (fault: Exclude<ProcessFault["fault"], "moveClock">): void => inject({ fault, process: name });
+  return {
+    name,
+    result,
+    get state() {
+      return spawned.state;
+    },
+    get incarnation() {
+      return spawned.incarnation;
+    },
+    kill: () => make("killProcess"),
+    // A process may restart itself, and has ended after the first of the two faults.
+    restart: () =>
+      outside(() => {
+        if (spawned.state === "running" || spawned.state === "paused") make("killProcess");
+        make("restartProcess");
+      }),
+    pause: () => make("pauseProcess"),
+    resume: () => make("resumeProcess"),
+    moveClock: (byMs) => inject({ fault: "moveClock", process: name, byMs }),
+  };
+}
+
+function check(shape: Shape, value: unknown, place: string): void {
+  const issue = shape(value, place);
+  if (issue !== undefined) throw new MisuseError(issueText(issue));
+}
