@@ -60,7 +60,7 @@ export interface StoryStep {
   /** In a small scope: the number of the plan's step, from 1. */
   readonly planStep?: number;
   /** "member": a member acts by itself, as in an election. "step": any other step of a small scope. */
-  readonly kind: "fault" | "call" | "watch" | "lease" | "member" | "step" | "error";
+  readonly kind: "fault" | "call" | "watch" | "lease" | "event" | "member" | "step" | "error";
   readonly text: string;
   /** The role and term of each member after the step. */
   readonly beliefs?: string;

@@ -10,14 +10,17 @@ import { messageOf } from "../../core/text.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { currentTest } from "../explain/current-test.ts";
+import { eventSteps } from "../explain/event-steps.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
 import { faultSteps } from "../explain/fault-steps.ts";
 import { operationSteps } from "../explain/operation-steps.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
-/** Operations fill the story up to this number of steps. Faults are never left out. */
-const stepsMax = 10;
+/** Events and operations fill the story up to this number of steps, before the error. Faults are never left out. */
+const stepsMax = 9;
 const operationsMin = 3;
+/** The directories that this process has written. Two programs of one test can have the same repeat command. */
+const written = new Set<string>();
 
 /** Writes the directory of the run below `out`. If that fails, the message gives the reason in place of the path. */
 export function explain(
@@ -30,7 +33,10 @@ export function explain(
   const lines = [failure.text, "", headingOf(failure), ...linesOfSteps(story), "", `repeat  ${repeat}`].join("\n");
   // The hash separates tests of the same name in different files, and different plans of one seed.
   const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
-  const path = resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${failure.run.seed}`));
+  const first = resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${failure.run.seed}`));
+  let path = first;
+  for (let copy = 2; written.has(path); copy++) path = `${first}-${copy}`;
+  written.add(path);
   try {
     writeRun(path, { ...failure.run, scenario: name, repeat, story });
   } catch (error) {
@@ -42,8 +48,10 @@ export function explain(
 }
 
 function storyOf({ run, made, endedMs, text }: ProgramFailure): readonly StoryStep[] {
-  const operations = operationSteps(run, endedMs).slice(0, Math.max(operationsMin, stepsMax - made.length));
-  const steps = [...faultSteps(made, run.history), ...operations];
+  const room = Math.max(operationsMin, stepsMax - made.length);
+  const events = eventSteps(run.history, text).slice(0, room >> 1);
+  const operations = operationSteps(run, endedMs).slice(0, room - events.length);
+  const steps = [...events, ...faultSteps(made, run.history), ...operations];
   if (run.checks[0]?.name === programCheck)
     steps.push({ atMs: endedMs, kind: "error", text: text.replace(/\n.*/s, " …") });
   // The last digits of a lease id are enough to tell the leases of a few steps apart.
@@ -52,13 +60,14 @@ function storyOf({ run, made, endedMs, text }: ProgramFailure): readonly StorySt
     .sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
 }
 
-function headingOf({ run, faults, faultsBefore, shrinking }: ProgramFailure): string {
+function headingOf({ run, faults, made, faultsBefore, shrinking }: ProgramFailure): string {
   const seed = `Seed ${run.seed}${run.world === "real" ? ` on real ${run.target} processes` : ""}`;
   const count = faults.length === 1 ? "1 fault" : `${faults.length} faults`;
   if (shrinking === "unrepeatable") {
     return `${seed} failed once with ${count}, but not again. The program keeps state between runs; create all state inside it.`;
   }
-  if (faults.length === 0) return `${seed} fails without any fault:`;
+  if (faults.length === 0)
+    return `${seed} fails ${made.length === 0 ? "without any fault" : "with only its own faults"}:`;
   if (shrinking === "off") return `${seed} fails with ${count}:`;
   return `${seed} fails. The shortest plan found has ${count} of ${faultsBefore}:`;
 }

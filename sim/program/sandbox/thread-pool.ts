@@ -1,5 +1,5 @@
 /*
- * Makes the asynchronous functions of `zlib` and `crypto` take no virtual time. Node runs them on its thread pool, where
+ * Makes the asynchronous functions of `zlib` and `crypto` work in virtual time. Node runs them on its thread pool, where
  * they end in any order. Here each delivers its result in an immediate of the virtual clock, in the order of the calls.
  *
  * A program may have saved these functions before the simulation, as in `promisify(gzip)`. The change is therefore made

@@ -87,7 +87,11 @@ test("a break at one event of a backlog loses the later ones, and a hold keeps t
 test("a slow client's call takes twice the delay longer, until the repair", () =>
   simulate(one, async ({ connect, inject, sleep }) => {
     const etcd = new Etcd3(connect("slow"));
-    const tookMs = async (startMs = performance.now()) => etcd.get("key").then(() => performance.now() - startMs);
+    const tookMs = async (startMs = performance.now()) =>
+      etcd
+        .get("key")
+        .exec()
+        .then(() => performance.now() - startMs);
     inject({ fault: "slowClient", client: "slow", byMs: 500 }, { forMs: 2_000 });
     expect(Math.floor((await tookMs()) / 100)).toBe(10);
     await sleep(1_000);

@@ -9,7 +9,7 @@ import { MisuseError, type Program, type Simulation, simulate } from "../../../s
 import { failureOf, stepsOf } from "./kit.ts";
 
 const one = { members: 1 };
-const run = (program: Program) => simulate(one, program);
+const run = async (program: Program): Promise<void> => void (await simulate(one, program));
 
 /** Each wait ends 100 ms after the start. */
 const waits: [string, (simulation: Simulation, shared: Promise<unknown>, bus: EventEmitter) => PromiseLike<unknown>][] =
@@ -25,7 +25,7 @@ const waits: [string, (simulation: Simulation, shared: Promise<unknown>, bus: Ev
       ({ connect, inject }) => {
         const etcd = new Etcd3(connect());
         inject({ fault: "cutOff", client: "worker" }, { forMs: 100 });
-        return etcd.get("key");
+        return etcd.get("key").exec();
       },
     ],
   ];

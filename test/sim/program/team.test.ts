@@ -29,9 +29,7 @@ test("the set-up runs before the first fault, and generated faults spare its cli
     return admin.get("key").string();
   });
   expect(runs.map(({ result }) => result)).toEqual(Array(4).fill("value"));
-  const made = runs.flatMap(({ history }) =>
-    history.filter((event) => event.type === "fault" && event.members.length === 0),
-  );
+  const made = runs.flatMap(({ history }) => history.filter((event) => event.type === "fault"));
   expect(made).toContainEqual(expect.objectContaining({ fault: "loseReply", detail: "app" }));
   expect(made).not.toContainEqual(expect.objectContaining({ detail: "admin" }));
   expect(Math.min(...made.map(({ atMs }) => atMs))).toBeGreaterThan(5_000);
@@ -83,7 +81,7 @@ const [zip, unzip, brotli, unbrotli] = [
 ];
 const derive = promisify(pbkdf2);
 
-test("asynchronous zlib and crypto take no time, and end in the order of their calls", () =>
+test("asynchronous zlib and crypto work in virtual time, and end in the order of their calls", () =>
   simulate(one, async () => {
     const long = "text ".repeat(200_000);
     expect(`${await unzip(await zip(long))}`).toBe(long);
@@ -99,7 +97,7 @@ test("asynchronous zlib and crypto take no time, and end in the order of their c
     const digest = Buffer.from(await crypto.subtle.digest("SHA-256", Buffer.from("abc")));
     expect(digest.toString("hex")).toMatch(/^ba7816bf/);
     expect(await promisify(randomFill)(Buffer.alloc(8))).not.toEqual(Buffer.alloc(8));
-    expect(performance.now()).toBe(0);
+    expect(performance.now(), "a millisecond for each chunk of a stream").toBeLessThan(100);
   }));
 
 test("a retry without a pause is a failure with its fault, seed and report", async () => {
@@ -117,13 +115,13 @@ test("a retry without a pause is a failure with its fault, seed and report", asy
 
 test("a misuse that needs a fault or a certain seed is a failure, and any other is thrown as it is", async () => {
   const faults = [{ atMs: 0, fault: { fault: "disconnect", client: "app" } }] as const;
-  const escape = () => readFile(import.meta.filename);
+  const leave = () => readFile(import.meta.filename);
   const onError = await failureOf({ ...one, faults }, ({ connect }) =>
-    new Etcd3(connect("app")).get("k").then(idle, escape),
+    new Etcd3(connect("app")).get("k").then(idle, leave),
   );
   expect([onError.cause, onError.faults]).toEqual([expect.any(MisuseError), faults]);
-  expect((await failureOf({ ...one, seeds: 3 }, ({ seed }) => seed === 2 && escape())).seed).toBe(2);
-  const always = simulate({ ...one, faults }, ({ connect, sleep }) => sleep(Number(!!connect("app"))).then(escape));
+  expect((await failureOf({ ...one, seeds: 3 }, ({ seed }) => seed === 2 && leave())).seed).toBe(2);
+  const always = simulate({ ...one, faults }, ({ connect, sleep }) => sleep(Number(!!connect("app"))).then(leave));
   await expect(always).rejects.toBeInstanceOf(MisuseError);
 });
 
