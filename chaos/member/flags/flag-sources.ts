@@ -40,7 +40,7 @@ export function readCommandLine(argv: readonly string[], version: readonly strin
     const written = equals < 0 ? body : body.slice(0, equals);
     const name = presentName(written, writtenAs);
     if (name === "help" || name === "h") {
-      throw new FlagError({ kind: "print", stdout: helpText(), stderr: "", exitCode: 0 });
+      throw new FlagError({ kind: "print", stdout: helpText(argv[position + 1]), stderr: "", exitCode: 0 });
     }
     if (name === "version") {
       throw new FlagError({ kind: "print", stdout: `${version.join("\n")}\n`, stderr: "", exitCode: 0 });

@@ -144,6 +144,12 @@ describe("every flag", () => {
     for (const name of names) expect(text).toContain(name);
   });
 
+  test("is described with its default by --help and its name", () => {
+    for (const name of names) {
+      expect(read("--help", name)).toMatchObject({ stdout: expect.stringContaining(`  --${name} '`) });
+    }
+  });
+
   test("that was renamed in 3.6 is accepted under its old name, but not under both", () => {
     expect(Object.keys(formerFlags).length).toBeGreaterThan(10);
     for (const [former, name] of Object.entries(formerFlags)) {
