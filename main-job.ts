@@ -19,11 +19,10 @@ import { writeCampaign } from "./reports/files/campaign.ts";
 import { explainedSummaryOf, summaryOf } from "./reports/files/run-directory.ts";
 import { requireWritableDirectory } from "./reports/files/text-file.ts";
 import { countText, durationText } from "./reports/html.ts";
-import { scenarioNamed, simulatedScenarios } from "./scenarios/catalog/index.ts";
+import { simulatedScenarios } from "./scenarios/catalog/index.ts";
+import { tourScenarios } from "./scenarios/catalog/search/tour.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
-import type { Scenario } from "./scenarios/plan/scenario.ts";
-import { at } from "./scenarios/plan/timeline.ts";
 import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";
@@ -40,15 +39,6 @@ interface Flags {
   readonly shrinkS?: number;
   readonly shrink: boolean;
 }
-
-const drilled = ["leader-killed", "leader-cut-off", "stale-snapshot-restored"];
-/** Shorter than with `faultline drill`, so that `npm start` ends soon. */
-const drillMs = 10_000;
-/** A generated fault can miss so short a run, or end before the other members have elected a leader. */
-const drillFaults: { readonly [scenario: string]: Scenario["faults"] } = {
-  "leader-killed": [at(1_000).kill("leader"), at(9_000).restart("all")],
-  "leader-cut-off": [at(1_000).isolate("leader"), at(9_000).healNetwork()],
-};
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
@@ -87,7 +77,7 @@ async function mainJob(flags: Flags): Promise<number> {
   const interruption = new Interruption();
   const { signal } = interruption;
   const rows: ListedRun[] = [];
-  const planned = flags.seeds + drilled.length;
+  const planned = flags.seeds + tourScenarios.length;
   let errorCode: number | undefined;
   try {
     await simulate({ ...flags, limits }, signal, rows);
@@ -144,13 +134,8 @@ async function simulate(
 async function drill(flags: Flags, signal: AbortSignal, rows: ListedRun[]): Promise<void> {
   const target = parseTarget("faultline");
   if ("problem" in target) throw new Error(target.problem);
-  const chosen = drilled
-    .map(scenarioNamed)
-    .filter((scenario) => scenario !== undefined)
-    .map((scenario) => ({ ...scenario, durationMs: { ...scenario.durationMs, real: drillMs } }))
-    .map((scenario) => ({ ...scenario, faults: drillFaults[scenario.name] ?? scenario.faults }))
-    .map((scenario) => generateDrill(scenario, flags.seed));
-  process.stderr.write(`drilling real processes: ${drilled.join(", ")}\n`);
+  const chosen = tourScenarios.map((scenario) => generateDrill(scenario, flags.seed));
+  process.stderr.write(`drilling real processes: ${tourScenarios.map(({ name }) => name).join(", ")}\n`);
   const told = new ToldCauses();
   await drillSideBySide(chosen, {
     target,

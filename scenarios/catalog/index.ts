@@ -25,6 +25,7 @@ import staleDuringElection from "./disk/stale-during-election.ts";
 import staleSnapshotRestored from "./disk/stale-snapshot-restored.ts";
 import twoForgetOfFive from "./disk/two-forget-of-five.ts";
 import wipedMember from "./disk/wiped-member.ts";
+import heavyLoad from "./heavy-load.ts";
 import autoCompaction from "./maintenance/auto-compaction.ts";
 import leaseCheckpoints from "./maintenance/lease-checkpoints.ts";
 import longReads from "./maintenance/long-reads.ts";
@@ -63,6 +64,7 @@ export const scenarios: readonly Scenario[] = [
   flappingLinks,
   founderRestored,
   growAndShrink,
+  heavyLoad,
   isolatedLeaderFlooded,
   leaderCutOff,
   leaderKilled,
