@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { compareIds, type MemberId } from "../../core/index.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
+import { plainRange } from "../client/plain-range.ts";
 import { needsToken } from "../cluster/admin-client.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { crashReason, lastLogLines } from "../cluster/crash-reason.ts";
@@ -134,6 +135,16 @@ export class Cluster {
       .sort((a, b) => (b?.term ?? 0) - (a?.term ?? 0))[0];
     const position = all.findIndex((status) => status !== undefined && status.memberId === best?.leaderId);
     return this.names[position];
+  }
+
+  /** Whether every running member answers a linearizable read soon. */
+  async allServe(): Promise<boolean> {
+    const read = { ...plainRange, key: Uint8Array.of(0) };
+    const answers = this.names.map(async (name, member) => {
+      if (this.stateOf(name) !== "running" || !this.servesClients(member)) return true;
+      return (await this.clients[member]?.call(read, { timeoutMs: 300 }).result)?.type === "reply";
+    });
+    return (await Promise.all(answers)).every(Boolean);
   }
 
   /** Disarms NOSPACE alarms for some seconds. */

@@ -12,6 +12,7 @@ import { type PhaseOutput, PhaseSchedule } from "../../scenarios/session/phase-s
 import type { Recorder } from "../../scenarios/session/recorder.ts";
 import { WatchSession } from "../../scenarios/session/watch.ts";
 import type { EtcdClient } from "../client/client.ts";
+import { makePacedFaults } from "./load/paced-faults.ts";
 import { CallDriver, type SessionOptions, Timers, WatchDriver } from "./sessions.ts";
 
 export interface PlanRunnerOptions {
@@ -29,6 +30,8 @@ export interface PlanRunnerOptions {
   readonly nowMs: () => number;
   /** Resolves when the result of the fault is in the history. */
   readonly makeFault: (fault: Fault) => Promise<void>;
+  /** Whether every running member serves. Absent: the plan does not wait for restarts. */
+  readonly allServe?: () => Promise<boolean>;
   /** Aborted: the run ends immediately, and its sessions close in order. */
   readonly signal: AbortSignal;
 }
@@ -66,6 +69,7 @@ export class PlanRunner {
   readonly #sessionOptions: SessionOptions;
   readonly #observerOptions: SessionOptions;
   readonly #timers = new Timers();
+  readonly #closing = new AbortController();
   readonly #calls: CallDriver[] = [];
   readonly #watches: WatchDriver[] = [];
   #clients: readonly { readonly planned: PlannedClient; readonly session: ClientSession }[] = [];
@@ -81,7 +85,10 @@ export class PlanRunner {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    this.#schedule = new PhaseSchedule({ plan: options.plan, recorder: options.recorder });
+    this.#schedule = new PhaseSchedule({
+      plan: options.plan.phases.awaitsRestarts === true ? { ...options.plan, faults: [] } : options.plan,
+      recorder: options.recorder,
+    });
     this.#sessionOptions = { clients: options.clients, nowMs: options.nowMs, broken: this.#reject };
     this.#observerOptions = { ...this.#sessionOptions, clients: options.observers ?? options.clients };
     const { plan, members, recorder } = options;
@@ -95,6 +102,11 @@ export class PlanRunner {
   }
 
   begin(): void {
+    const { plan, nowMs, makeFault, allServe } = this.#options;
+    if (plan.phases.awaitsRestarts === true) {
+      this.#faults = makePacedFaults(plan, { nowMs, makeFault, allServe, signal: this.#closing.signal });
+      this.#faults.catch(this.#reject);
+    }
     this.#carryOut(this.#schedule.wake(this.#options.nowMs()));
     for (const driver of [...this.#watches, ...this.#calls]) driver.begin();
   }
@@ -134,6 +146,7 @@ export class PlanRunner {
   }
 
   close(): void {
+    this.#closing.abort();
     this.#timers.close();
     for (const driver of [...this.#watches, ...this.#calls]) driver.close();
   }

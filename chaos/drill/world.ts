@@ -193,6 +193,7 @@ class DrillRun {
       recorder: this.#recorder,
       members: cluster.names,
       clients: cluster.clients,
+      allServe: () => cluster.allServe(),
       clientsOf: (user) => cluster.clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
       servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),

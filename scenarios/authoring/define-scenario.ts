@@ -119,6 +119,7 @@ const optionsShape = objectOf({ name }, {
   shortRun: aFunction,
   variant: aFunction,
   settleMs: timeMs,
+  awaitsRestarts: trueOrFalse,
   meets: listOf(oneOfTexts(Object.keys(situations))),
   checks: listOf(oneOfTexts(checkNames)),
   meant: validatedInPlan,

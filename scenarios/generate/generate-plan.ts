@@ -65,6 +65,7 @@ export function generatePlan(
       ...(core === undefined ? undefined : { core }),
       progressBoundMs,
       settleMs: scenario.settleMs ?? settleMs[world],
+      ...(scenario.awaitsRestarts === true && world === "real" ? { awaitsRestarts: true } : undefined),
     },
     checks: scenario.checks,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),

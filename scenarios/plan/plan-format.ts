@@ -292,9 +292,18 @@ export function serialisePlan(plan: Plan | StepPlan): string {
   return `${pretty(plan, "")}\n`;
 }
 
+/** Saves writing all calls of a plan as one line, at each level, only to learn that the line is too long. */
+function hasLongList(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return Array.isArray(value)
+    ? value.length > lineMax || value.some(hasLongList)
+    : Object.values(value).some(hasLongList);
+}
+
 function pretty(value: unknown, indent: string): string {
-  const line = JSON.stringify(value);
-  if (typeof value !== "object" || value === null || indent.length + line.length <= lineMax) return line;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const line = hasLongList(value) ? undefined : JSON.stringify(value);
+  if (line !== undefined && indent.length + line.length <= lineMax) return line;
   const inner = `${indent}  `;
   const parts = Array.isArray(value)
     ? value.map((item) => `${inner}${pretty(item, inner)}`)

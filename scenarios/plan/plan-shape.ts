@@ -238,7 +238,7 @@ export const planShape = objectOf(
     watches: listOf(watch),
     phases: objectOf(
       { safetyMs: milliseconds, progressBoundMs: milliseconds, settleMs: milliseconds },
-      { core: listOf(name) },
+      { core: listOf(name), awaitsRestarts: trueOrFalse },
     ),
     checks: listOf(name),
   },

@@ -140,6 +140,11 @@ export interface Plan {
     readonly progressBoundMs: number;
     /** Time without calls between that write and the final reads. */
     readonly settleMs: number;
+    /**
+     * A drill keeps the planned gaps between faults, and counts the gap after a restart from the moment the members
+     * serve again. Faults that do not fit into the phase any more are left out. The simulator ignores this field.
+     */
+    readonly awaitsRestarts?: true;
   };
   /** Names of checks. */
   readonly checks: readonly string[];

@@ -89,6 +89,8 @@ export interface Scenario {
   readonly variant?: (random: Random, world: World) => Variant;
   /** Time without calls before the final reads. Absent: some seconds. */
   readonly settleMs?: number;
+  /** As `phases.awaitsRestarts` of a plan: a slow machine then gets fewer faults, instead of members that never serve. */
+  readonly awaitsRestarts?: boolean;
   /** The situations that a drill must meet. If it misses one, its verdict is "unknown". */
   readonly meets?: readonly Situation[];
   /** Names of checks. */
@@ -108,7 +110,7 @@ export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "w
   readonly safetyMs: number;
 }
 
-export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs" | "checks">>;
+export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs">>;
 
 /** Short runs of this length in 19 of 20 seeds. */
 export const inMostSeeds =

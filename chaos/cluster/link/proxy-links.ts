@@ -13,17 +13,22 @@ import { LinkProxy } from "./proxy.ts";
 export class ProxyLinks implements Links {
   readonly #proxy: LinkProxy;
   #names: readonly string[] = [];
+  /** By the port of their proxy. */
+  readonly #memberAtPort = new Map<number, string>();
   readonly #dialFlags = new Map<string, string>();
 
   /** @param options.pidOf returns the current process id of a member */
   constructor(options: { readonly pidOf: (name: string) => number | undefined; readonly random: Random }) {
     const { pidOf, random } = options;
     this.#proxy = new LinkProxy({
-      senderOf: (dialled) =>
-        connectionOwner(
+      senderOf: (dialled) => {
+        // Members dial a peer that is down many times a second. Those connections fail, and the lookup is slow.
+        if (pidOf(this.#memberAtPort.get(dialled.remotePort) ?? "") === undefined) return undefined;
+        return connectionOwner(
           dialled,
           this.#names.map((name) => ({ name, pid: pidOf(name) })),
-        ),
+        );
+      },
       random,
     });
   }
@@ -35,6 +40,7 @@ export class ProxyLinks implements Links {
     for (const [position, name] of names.entries()) {
       const peerPort = ports[position * 2 + 1] ?? 0;
       const proxyPort = await this.#proxy.addMember(name, { at: loopback, to: { host: loopback, port: peerPort } });
+      this.#memberAtPort.set(proxyPort, name);
       endpoints.push({
         client: `${loopback}:${ports[position * 2] ?? 0}`,
         peerListen: `${loopback}:${peerPort}`,

@@ -10,8 +10,8 @@ import { fromTheCompaction } from "../../generate/workload/watch-kinds.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 import { type SearchTopic, times } from "./search-scenario.ts";
 
-/** A member is started again at once, and has just enough time to serve before the next crash. */
-const rapid = { quietMs: { min: 500, max: 1_000 }, lengthMs: { min: 1, max: 20 } } as const;
+/** A member is started again at once. After a short quiet time it may crash again before it has recovered. */
+const rapid = { quietMs: { min: 40, max: 500 }, lengthMs: { min: 1, max: 20 } } as const;
 
 export const crashesInCompaction: SearchTopic = {
   name: "crashes-in-compaction",

@@ -15,7 +15,7 @@ import { type SearchTopic, times } from "./search-scenario.ts";
  * Releases before 3.5.13 always keep 5,000 entries for a slow follower, so only this many writes cause a snapshot. Most
  * of the deletes find no key: they fill the log without costing the watchers anything.
  */
-export const flood: ClientGroup = { clients: 64, callsPerSecond: 6_000, sources: [puts(1), deletes(9)] };
+export const flood: ClientGroup = { clients: 200, callsPerSecond: 4_000, sources: [puts(1), deletes(9)] };
 export const floodTimes = { quietMs: { min: 500, max: 900 }, lengthMs: { min: 2_500, max: 7_000 } } as const;
 export const smallLog = { snapshotEntries: 50, snapshotCatchUpEntries: 10 } as const;
 

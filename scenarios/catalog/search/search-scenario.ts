@@ -16,7 +16,7 @@ export interface SearchRun {
   readonly memberConfig?: NonNullable<Scenario["cluster"]["memberConfig"]>;
   readonly workload: Workload;
   readonly faults: Scenario["faults"];
-  /** Absent: 8 s. */
+  /** Of a drill. Absent: 8 s. */
   readonly durationMs?: number;
 }
 
@@ -46,7 +46,7 @@ export function variantOf(topic: SearchTopic, random: Random, world: World) {
     config: { ...commonConfig(random.fork("config")), ...config },
     ...(memberConfig === undefined ? undefined : { memberConfig }),
   };
-  return { cluster, workload, faults, durationMs: { sim: Math.min(durationMs, 4_000), real: durationMs } };
+  return { cluster, workload, faults, durationMs: { sim: 2_500, real: durationMs } };
 }
 
 /** The fields that every variant replaces, and the checks. */
@@ -67,6 +67,7 @@ export const searchScenario = (topic: SearchTopic): Scenario => ({
   worldsWhy: "the scenario heavy-load runs its load and faults there",
   variant: (random, world) => variantOf(topic, random, world),
   settleMs: 100,
+  awaitsRestarts: true,
 });
 
 /** `count` results of `make`. */

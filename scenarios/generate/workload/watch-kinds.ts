@@ -24,11 +24,13 @@ export const watchOfAll: Omit<PlannedWatch, "client" | "home"> = {
   slowByMs: 0,
 };
 
-/** Starts again and again, each time for long enough to catch up. */
+/**
+ * Starts again and again, each time for long enough to catch up. It requests no previous values, because etcd omits them
+ * from the events that it sends between a request to cancel and its confirmation.
+ */
 const repeated = (random: Random): Partial<PlannedWatch> => ({
   atMs: random.below(500),
   cancelAfterMs: between(random, { min: 150, max: 600 }),
-  prevKv: withProbability(random, 30),
 });
 
 export const fromThePast: WatchKind = (random) => ({
