@@ -154,6 +154,8 @@ export class FinalSession {
       this.#advance();
     } else if (step.kind === "hash" && this.#needsNewRound(step, outcome.error, nowMs) && this.#rounds < roundsMax) {
       this.#startOver();
+    } else if (outcome.error === refusals.compacted.text) {
+      this.#skip(outcome.error);
     } else if (nowMs >= (this.#stepEndsMs ?? nowMs) || this.#fallenBack.has(step.member)) this.#skip(outcome.error);
     else this.#notBeforeMs = nowMs + pauseMs;
   }

@@ -122,6 +122,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "simulator on two cores": versusGoals("cost/campaign.ts"),
   "cost of an event": versusGoals("cost/event.ts"),
   "cost of a request": versusGoals("cost/request.ts"),
+  drills: versusGoals("drill.ts"),
   "programs in virtual time": programs,
   checking,
 };

@@ -47,7 +47,7 @@ export function findingsOf(run: FailedRun): Finding[] {
 }
 
 function detailOf(run: FailedRun, check: string, violation: Violation): string {
-  if (check === "members-stay-up") return withoutValues(violation.text.replace(/^.*?(?:last log message: |; )/, ""));
+  if (check === "members-stay-up") return withoutValues(violation.text.replace(/^.*?; (?:last log message: )?/, ""));
   return check === "watch" ? describeWrongWatch(run, violation) : violation.rule;
 }
 

@@ -3,7 +3,7 @@
  */
 import { generateDrill } from "../../../chaos/drill/drill-plan-command.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -18,13 +18,7 @@ export function drillPlanOf(faults: readonly PlannedFault[], safetyMs: number, m
     members: plan.members.slice(0, members).map((member) => ({ ...member, config })),
     faults,
     clients: plan.clients.map((client) => ({ ...client, home: client.home % members, timeoutMs: 1_000 })),
-    // etcd 3.4 can send a progress notification before events that it covers (etcd#15220).
-    watches: plan.watches.map(({ asksAtOnce, ...watch }) => ({
-      ...watch,
-      home: watch.home % members,
-      progressNotify: false,
-      progressRequestMs: 0,
-    })),
+    watches: plan.watches.map((watch) => ({ ...watch, home: watch.home % members })),
     phases: { safetyMs, progressBoundMs: 15_000, settleMs: 300 },
   };
 }
@@ -32,15 +26,25 @@ export function drillPlanOf(faults: readonly PlannedFault[], safetyMs: number, m
 export interface Drilled {
   readonly target: string;
   readonly history: readonly HistoryEvent[];
-  readonly checks: readonly Pick<CheckResult, "name" | "verdict" | "detail">[];
+  readonly checks: readonly Pick<CheckResult, "name" | "verdict" | "detail" | "violations">[];
 }
 
-/**
- * The checks that do not hold. The leases of a stock etcd do not count: in 3.4, a deposed leader still renews and
- * revokes leases, and reports 2^63 ns as their remaining time.
- */
-export const failedChecks = ({ target, checks }: Drilled) =>
-  checks.filter(({ name, verdict }) => verdict !== "holds" && !(name === "leases" && target === "etcd"));
+/** The rules that etcd 3.4 is known to break. */
+function isKnownOfEtcd({ rule, text }: Violation, run: Drilled): boolean {
+  // It notifies watches of progress before they have the events (etcd#15220), or before their start (etcd#20221).
+  if (["watch-after-progress", "watch-progress-back", "watch-progress-early"].includes(rule)) return true;
+  if (rule === "watch-gap") return text.includes("but received a progress notification");
+  // A deposed leader still renews and revokes leases, and reports 2^63 ns as their remaining time.
+  const hadFault = run.history.some((event) => event.type === "fault" && !event.fault.startsWith("heal"));
+  return hadFault && ["lease-renewed-after-end", "lease-early", "lease-time-left"].includes(rule);
+}
+
+/** The checks that do not hold, except those in which a stock etcd shows only its known faults. */
+export const failedChecks = (run: Drilled) =>
+  run.checks.filter(({ verdict, violations }) => {
+    const isExcused = run.target === "etcd" && violations.every((violation) => isKnownOfEtcd(violation, run));
+    return verdict === "unknown" || (verdict === "violated" && !isExcused);
+  });
 
 export const leadersOf = ({ history }: Drilled): string[] => [
   ...new Set(history.flatMap((event) => (event.type === "role" && event.role === "leader" ? [event.member] : []))),

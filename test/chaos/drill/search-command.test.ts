@@ -1,0 +1,90 @@
+/*
+ * `faultline drill --search-s` as users run it, and drills of programs that are no working etcd.
+ */
+import { execFile } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import type { SearchSummary } from "../../../chaos/drill/search/summary.ts";
+import { builtProgram } from "../../kit/build.ts";
+import { whyNoStockEtcd } from "../stock-etcd.ts";
+
+let directory: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "faultline-search-"));
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+function faultline(args: string, env: { readonly FAULTLINE_ETCD?: string } = {}) {
+  return new Promise<{ code: number | null; stdout: string; stderr: string }>((resolve) => {
+    const options = { cwd: directory, env: { ...process.env, ...env } };
+    const child = execFile(process.execPath, [builtProgram, ...args.split(" ")], options, (_error, stdout, stderr) =>
+      resolve({ code: child.exitCode, stdout, stderr }),
+    );
+  });
+}
+
+/** A watcher of a future revision requests progress. etcd 3.4 answers with its current revision; our member waits. */
+const writeScenario = (): void =>
+  writeFileSync(
+    join(directory, "future.ts"),
+    `import { workload } from "faultline";
+    export default {
+      name: "future", cluster: { voters: 1, swarm: false, config: { tickMs: 20 } }, durationMs: 500, settleMs: 500,
+      workload: (context) => {
+        const { clients, watches } = workload({ watchers: 0, operations: { put: 1 } })(context);
+        return { clients, watches: [{ ...watches[0], startRevision: 100000, progressRequestMs: 50 }] };
+      },
+    };`,
+  );
+const search = "drill --search-s 1 --from future.ts --seed 1 --out out";
+
+test.skipIf(whyNoStockEtcd !== undefined)(
+  "a new cause fails a search and is repeated; once it is known the search passes, and the first run is kept",
+  async () => {
+    writeScenario();
+    const first = await faultline(`${search} --target etcd --known known --shrink-s 2`);
+    expect(first.stdout).toContain("new      watch: progress before the start revision");
+    expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times/);
+    expect(first.code).toBe(1);
+    expect(readdirSync(join(directory, "known", "watch-progress-before-the-start-revision"))).toEqual(["plan.json"]);
+
+    const second = await faultline(`${search} --target etcd --known known --json`);
+    const { causes }: SearchSummary = JSON.parse(second.stdout);
+    expect(causes).toMatchObject([{ isKnown: true, rule: "watch-progress-early", run: "out/future-1-etcd-2" }]);
+    expect(second.code).toBe(0);
+    expect(existsSync(join(directory, "out", "future-1-etcd", "report.html"))).toBe(true);
+  },
+);
+
+test("shards search different seeds, keep no run that holds, and can be merged", async () => {
+  writeScenario();
+  const shards = await Promise.all([1, 2].map((index) => faultline(`${search} --shard ${index}/2`)));
+  expect(shards.map(({ stderr }) => /holds +future seed (\d+)/.exec(stderr)?.[1])).toEqual(["2", "1"]);
+  expect(readdirSync(join(directory, "out")).filter((name) => name.startsWith("future"))).toEqual([]);
+  expect(await faultline("merge out --out merged")).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds/) });
+});
+
+test.each([
+  ["drill --known known", "--known needs --search-s"],
+  ["drill --search-s 5 --plan plan.json", "leave --plan out"],
+  ["drill --search-s 5 --target 127.0.0.1:1", "starts a new cluster for each run"],
+  ["drill --search-s 5 --shard 3/2", "give a shard like 2/8"],
+])("%s is refused with the remedy", async (args, remedy) => {
+  expect(await faultline(args)).toMatchObject({ code: 2, stderr: expect.stringContaining(remedy) });
+});
+
+test.each([
+  ["exits at once", "exit 7", "ended while the cluster started (exit code 7)"],
+  ["never becomes ready", "exec sleep 600", "no leader that all members know"],
+])("a program that %s ends the search with its last log lines", async (_what, end, message) => {
+  writeScenario();
+  const binary = join(directory, "server");
+  const script = `#!/bin/sh\ncase "$*" in *--data-dir*) echo first line; echo second line; ${end};; esac\n`;
+  writeFileSync(binary, script, { mode: 0o755 });
+  const { code, stderr } = await faultline(`${search} --target etcd`, { FAULTLINE_ETCD: binary });
+  expect(stderr).toContain(message);
+  expect(stderr).toContain("last lines of its log:\n  first line\n  second line");
+  expect(code).toBe(3);
+});
