@@ -18,12 +18,12 @@ import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/super
 import { readDurableRecord } from "../member/disk/durable-record.ts";
 import { durableRecordOf, type FaultPoint, faultPointsVariable, setFaultPoints } from "../member/disk/fault-points.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
-import { backendsOf, flipStoredValue } from "./faults/backend-file.ts";
-import { flipBitInLog } from "./faults/log-damage.ts";
-import { losePower } from "./faults/power-loss.ts";
+import { backendsOf, flipStoredValue } from "./disk/backend-file.ts";
+import { flipBitInLog } from "./disk/log-damage.ts";
+import { losePower } from "./disk/power-loss.ts";
+import { SmallDisks } from "./disk/small-disk.ts";
 import { NamespaceLinks } from "./link/namespace-links.ts";
 import { whyNot } from "./machine/capabilities.ts";
-import { SmallDisks } from "./machine/small-disk.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
 import { commandOf, type Target } from "./target.ts";
 

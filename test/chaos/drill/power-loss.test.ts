@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { cutLog } from "../../../chaos/drill/faults/power-loss.ts";
+import { cutLog } from "../../../chaos/drill/disk/power-loss.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { recordOverheadBytes, sealRecord } from "../../../core/storage/record.ts";
 

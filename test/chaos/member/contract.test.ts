@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { cutBackend, cutLog } from "../../../chaos/drill/faults/power-loss.ts";
+import { cutBackend, cutLog } from "../../../chaos/drill/disk/power-loss.ts";
 import { type LmdbBackend, openBackend } from "../../../chaos/member/backend.ts";
 import { MemberClock } from "../../../chaos/member/clock.ts";
 import { DurableRecord, endOfLog, readDurableRecord } from "../../../chaos/member/disk/durable-record.ts";

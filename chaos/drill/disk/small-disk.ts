@@ -5,7 +5,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
-import { runTool } from "./tools.ts";
+import { runTool } from "../machine/tools.ts";
 
 /** A stock etcd preallocates two log segments of 64 MB each. */
 const sizeMegabytes = 256;
