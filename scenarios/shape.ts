@@ -93,7 +93,7 @@ export const bytes: Shape<string> = (value, place) => {
 };
 
 export const oneOfTexts =
-  <Text extends string>(texts: readonly Text[]): Shape<Text> =>
+  <const Text extends string>(texts: readonly Text[]): Shape<Text> =>
   (value, place) =>
     typeof value === "string" && texts.some((text) => text === value)
       ? undefined

@@ -50,11 +50,12 @@ function messageOf(line: string): string {
   }
 }
 
-function tailOf(path: string): string {
+/** The end of a log, but nothing from before that offset. */
+export function tailOf(path: string, offset = 0): string {
   const file = openSync(path, "r");
   try {
     const { size } = fstatSync(file);
-    const bytes = Buffer.alloc(Math.min(size, tailBytes));
+    const bytes = Buffer.alloc(Math.max(0, Math.min(size - offset, tailBytes)));
     readSync(file, bytes, 0, bytes.length, size - bytes.length);
     return bytes.toString("utf8");
   } finally {

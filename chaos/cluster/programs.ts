@@ -10,6 +10,8 @@ import type { Command } from "./link/links.ts";
 export interface StockEtcd {
   readonly kind: "etcd";
   readonly binary: string;
+  /** Other releases, to which a drill may upgrade or downgrade members. */
+  readonly releases?: readonly StockEtcd[];
 }
 export type MemberProgram = { readonly kind: "faultline" } | StockEtcd;
 

@@ -1,6 +1,6 @@
 /*
  * Starts, kills, pauses and resumes processes, each with a log file. It signals only processes that it started, by
- * process id. It removes them and its temporary directories on `close`, or else after the end of this process.
+ * the id of their process group. It removes them and its temporary directories on `close`, or else after the end of this process.
  * It knows nothing about clusters.
  */
 
@@ -35,7 +35,6 @@ export interface ProcessEnd {
 export type ProcessState = "running" | "paused" | "down";
 
 interface ProcessRun {
-  readonly child: ChildProcess;
   readonly pid: number;
   readonly ended: Promise<ProcessEnd>;
   paused: boolean;
@@ -124,7 +123,7 @@ export class Supervisor {
         resolve(end);
       });
     });
-    const run: ProcessRun = { child, pid, ended, paused: false, endExpected: false };
+    const run: ProcessRun = { pid, ended, paused: false, endExpected: false };
     this.#runs.set(name, run);
     this.#updateGuard();
   }
@@ -138,7 +137,8 @@ export class Supervisor {
 
   /** Does nothing if the process is down. */
   signal(name: string, signal: NodeJS.Signals): void {
-    this.#runs.get(name)?.child.kill(signal);
+    const run = this.#runs.get(name);
+    if (run !== undefined) signalGroup(run, signal);
   }
 
   /** Sends SIGKILL and waits for the end of the process. Does nothing if it is down. */
@@ -146,7 +146,7 @@ export class Supervisor {
     const run = this.#runs.get(name);
     if (run === undefined) return;
     run.endExpected = true;
-    run.child.kill("SIGKILL");
+    signalGroup(run, "SIGKILL");
     await run.ended;
   }
 
@@ -155,9 +155,9 @@ export class Supervisor {
     const run = this.#runs.get(name);
     if (run === undefined) return;
     run.endExpected = true;
-    if (run.paused) run.child.kill("SIGCONT");
-    run.child.kill("SIGTERM");
-    const timer = setTimeout(() => run.child.kill("SIGKILL"), this.#gracefulMs);
+    if (run.paused) signalGroup(run, "SIGCONT");
+    signalGroup(run, "SIGTERM");
+    const timer = setTimeout(() => signalGroup(run, "SIGKILL"), this.#gracefulMs);
     await run.ended;
     clearTimeout(timer);
   }
@@ -172,7 +172,7 @@ export class Supervisor {
   pause(name: string): boolean {
     const run = this.#runs.get(name);
     if (run === undefined || run.paused) return false;
-    run.paused = run.child.kill("SIGSTOP");
+    run.paused = signalGroup(run, "SIGSTOP");
     return run.paused;
   }
 
@@ -180,7 +180,7 @@ export class Supervisor {
   resume(name: string): boolean {
     const run = this.#runs.get(name);
     if (run === undefined || !run.paused) return false;
-    run.child.kill("SIGCONT");
+    signalGroup(run, "SIGCONT");
     run.paused = false;
     return true;
   }
@@ -199,9 +199,20 @@ export class Supervisor {
   }
 
   #updateGuard(...moreKills: readonly string[]): void {
-    const kills = [...this.#runs.values()].map(({ pid }) => `kill -9 ${pid}`);
+    const kills = [...this.#runs.values()].map(({ pid }) => `kill -9 -${pid}`);
     // A process that is being killed can still create a file, which makes the first removal fail.
     const removals = this.#directories.map(shellWord).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
     this.#guard.set([...kills, ...moreKills, ...removals].join("; "));
+  }
+}
+
+/** Also reaches the children of a script that starts a server without `exec`. Returns false if all have ended. */
+function signalGroup({ pid }: ProcessRun, signal: NodeJS.Signals): boolean {
+  try {
+    return process.kill(-pid, signal);
+  } catch (error) {
+    // macOS reports EPERM for a group whose processes have ended but were not yet reaped.
+    if (error instanceof Error && "code" in error && (error.code === "ESRCH" || error.code === "EPERM")) return false;
+    throw error;
   }
 }

@@ -3,32 +3,37 @@
  * members belong to the cluster. `close` leaves no process and no file behind.
  */
 
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
 import { type ClusterCertificates, makeCertificates } from "../cluster/certificates.ts";
+import { tailOf } from "../cluster/crash-reason.ts";
+import { freePorts } from "../cluster/link/free-ports.ts";
 import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import type { MemberAddresses } from "../cluster/member-flags.ts";
-import { memberEnvironment } from "../cluster/programs.ts";
+import { type MemberProgram, memberEnvironment } from "../cluster/programs.ts";
+import { failpointVariable, type Release, releasesOf } from "../cluster/releases.ts";
 import { settingsOf } from "../cluster/settings.ts";
 import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
-import { readDurableRecord } from "../member/disk/durable-record.ts";
-import { durableRecordOf, type FaultPoint, faultPointsVariable, setFaultPoints } from "../member/disk/fault-points.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
-import { backendsOf, flipStoredValue } from "./disk/backend-file.ts";
-import { flipBitInLog } from "./disk/log-damage.ts";
-import { losePower } from "./disk/power-loss.ts";
-import { SmallDisks } from "./disk/small-disk.ts";
+import type { Disks } from "./disk/disks.ts";
+import { FaultPointFiles } from "./disk/fault-point-files.ts";
+import { openDisks } from "./disk/open-disks.ts";
+import { ServedDisks } from "./disk/served-disks.ts";
 import { NamespaceLinks } from "./link/namespace-links.ts";
+import type { Ability } from "./machine/abilities.ts";
 import { whyNot } from "./machine/capabilities.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
 import { commandOf, type Target } from "./target.ts";
 
 /** Exit code of Faultline's own member when its disk fails. */
 const diskExitCode = 74;
+/** What other programs log when they stop because of their disk. */
+const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
+const shutdownMsMax = 5_000;
 
 export type OwnClusterOptions = ClusterOptions & { readonly target: Exclude<Target, { kind: "endpoints" }> };
 
@@ -51,7 +56,10 @@ interface Parts {
   readonly root: string;
   readonly addresses: readonly MemberAddresses[];
   readonly links: Links;
-  readonly disks: SmallDisks | undefined;
+  readonly disks: Disks;
+  readonly points: FaultPointFiles;
+  /** `host:port` by member. Empty if the plan sets no failpoint. */
+  readonly failpointAddresses: ReadonlyMap<string, string>;
   readonly clocks: WallClocks;
   readonly supervisor: Supervisor;
   readonly certificates: ClusterCertificates | undefined;
@@ -65,14 +73,22 @@ export class MemberProcesses {
   readonly #options: OwnClusterOptions;
   readonly #supervisor: Supervisor;
   readonly #root: string;
-  readonly #disks: SmallDisks | undefined;
+  readonly disks: Disks;
+  readonly points: FaultPointFiles;
+  readonly #failpointAddresses: ReadonlyMap<string, string>;
   readonly #clocks: WallClocks;
   /** Certificates of the members and their clients; undefined: no TLS. */
   readonly certificates: ClusterCertificates | undefined;
-  /** Fault points of each member. They stay set when its process restarts. */
-  readonly #points = new Map<string, Map<FaultPoint, number | undefined>>();
-  /** Members whose disk the drill made fail since their process started. */
+  /** Members whose disk fails or is full until its repair. */
+  readonly #brokenDisks = new Set<string>();
+  /** Members whose disk has been broken since their process started. */
   readonly #failingDisks = new Set<string>();
+  /** The length of each member's log when its process started. */
+  readonly #logOffsets = new Map<string, number>();
+  /** Members that have changed to another release. */
+  readonly #programs = new Map<string, MemberProgram>();
+  /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
+  readonly #turns = new Map<string, Promise<unknown>>();
   readonly #wiped = new Set<string>();
   /** Number of faults so far that used random numbers. */
   #randomFaults = 0;
@@ -84,14 +100,16 @@ export class MemberProcesses {
   readonly #joinedAmong = new Map<string, readonly string[]>();
   /** Disk copies by label. */
   readonly #copies = new Map<string, { readonly owner: string; readonly path: string }>();
-  #copying: Promise<void> | undefined;
+  #isClosed = false;
 
   private constructor(options: OwnClusterOptions, parts: Parts) {
     this.#options = options;
     this.#root = parts.root;
     this.certificates = parts.certificates;
     this.#supervisor = parts.supervisor;
-    this.#disks = parts.disks;
+    this.disks = parts.disks;
+    this.points = parts.points;
+    this.#failpointAddresses = parts.failpointAddresses;
     this.#clocks = parts.clocks;
     this.addresses = parts.addresses;
     this.links = parts.links;
@@ -107,9 +125,12 @@ export class MemberProcesses {
     const supervisor = new Supervisor({ onEnd: options.onEnd });
     const root = supervisor.temporaryDirectory("faultline-drill-");
     const links = linksOf(options, { root, supervisor });
-    const disks = hasSmallDisks(options) ? new SmallDisks(root) : undefined;
+    const points = new FaultPointFiles(root);
+    let disks: Disks | undefined;
     try {
       const names = options.planned.map(({ name }) => name);
+      const isOurs = options.target.kind === "faultline";
+      disks = await openDisks({ names, isOurs, directory: root, points, machine: options.machine });
       const endpoints = await links.open(names);
       const hosts = endpoints.flatMap(({ client, peerListen }) => [client, peerListen].map(hostOf));
       const { users = [] } = options;
@@ -121,15 +142,30 @@ export class MemberProcesses {
         const name = names[position] ?? "";
         addresses.push({
           name,
-          dataDir: disks === undefined ? join(root, name) : await disks.mount(name),
+          dataDir: await disks.create(name),
           clientUrl: `${scheme}://${client}`,
           peerListenUrl: `${scheme}://${peerListen}`,
           peerUrl: `${scheme}://${peer}`,
         });
       }
       const clocks = new WallClocks(root);
-      if (movesClocks(options)) for (const { name, clockOffsetMs } of options.planned) clocks.jump(name, clockOffsetMs);
-      return new MemberProcesses(options, { root, addresses, links, disks, clocks, supervisor, certificates });
+      if (uses(options, "clockJump"))
+        for (const { name, clockOffsetMs } of options.planned) clocks.jump(name, clockOffsetMs);
+      const ports = await freePorts(uses(options, "failpoints") ? names.length : 0);
+      const failpointAddresses = new Map(
+        ports.map((port, position) => [names[position] ?? "", `${hostOf(endpoints[position]?.client ?? "")}:${port}`]),
+      );
+      return new MemberProcesses(options, {
+        root,
+        addresses,
+        links,
+        disks,
+        points,
+        failpointAddresses,
+        clocks,
+        supervisor,
+        certificates,
+      });
     } catch (error) {
       await links.close();
       await disks?.close();
@@ -167,7 +203,7 @@ export class MemberProcesses {
 
   /** The address at which other members reach this one: the proxy in front of it. */
   peerUrlOf(name: string): string {
-    return this.#addressOf(name).peerUrl;
+    return this.addressOf(name).peerUrl;
   }
 
   /**
@@ -201,59 +237,119 @@ export class MemberProcesses {
     this.#supervisor.expectEnd(name);
   }
 
-  /** Whether the member ended because the drill made its disk fail. A member must stop in that case. */
-  isCausedByDisk({ name, how }: ProcessEnd): boolean {
-    return this.#failingDisks.has(name) && how === `exit code ${diskExitCode}`;
+  /** Whether the member ended because the drill made its disk fail, or set a failpoint. A member must stop then. */
+  isCausedByFault({ name, exitCode }: ProcessEnd): boolean {
+    if (this.endedAtFailpoint(name)) return true;
+    if (!this.#failingDisks.has(name)) return false;
+    return this.#options.target.kind === "faultline" ? exitCode === diskExitCode : diskErrors.test(this.#lastLog(name));
   }
 
-  async start(name: string): Promise<void> {
-    if (!this.#isFailing(name)) this.#failingDisks.delete(name);
-    const member = this.#addressOf(name);
+  endedAtFailpoint = (name: string): boolean =>
+    this.#failpointAddresses.has(name) && this.#lastLog(name).includes("panic: failpoint panic");
+  mayEndByDisk = (name: string): boolean => this.#failingDisks.has(name) && this.stateOf(name) !== "down";
+
+  /** Call this before the member's disk is made to fail. */
+  expectDiskFailure(name: string): void {
+    this.#brokenDisks.add(name);
+    this.#failingDisks.add(name);
+  }
+
+  /** Repairs the member's disk: it has space, and works at full speed without errors. */
+  repairDisk(name: string): Promise<void> {
+    this.#brokenDisks.delete(name);
+    return this.disks.repair(name);
+  }
+
+  /** For faults that need the ability `fileCalls`. */
+  get servedDisks(): ServedDisks {
+    if (this.disks instanceof ServedDisks) return this.disks;
+    throw new Error("a fault needs the ability fileCalls, which the plan did not announce");
+  }
+
+  logFileOf = (name: string): string => this.#options.logFileOf(name);
+  failpointUrlOf = (name: string): string => `http://${this.#failpointAddresses.get(name)}/`;
+  programOf = (name: string): MemberProgram => this.#programs.get(name) ?? this.#options.target;
+
+  /** The binaries that members can change to. */
+  async releases(): Promise<readonly Release[]> {
+    const { target } = this.#options;
+    return target.kind === "etcd" ? releasesOf(target) : [];
+  }
+
+  /** Does nothing if the member runs. @param program from now on; default: the one that it ran last */
+  start(name: string, program = this.programOf(name)): Promise<void> {
+    this.#programs.set(name, program);
+    return this.#inTurn([name], async () => {
+      if (this.stateOf(name) === "down" && !this.#isClosed) await this.#start(name, program);
+    });
+  }
+
+  async #start(name: string, program: MemberProgram): Promise<void> {
+    if (!this.#brokenDisks.has(name)) this.#failingDisks.delete(name);
+    const member = this.addressOf(name);
     const planned = this.#options.planned.find((candidate) => candidate.name === name);
     if (planned === undefined) throw new Error(`no planned member ${name}`);
-    mkdirSync(member.dataDir, { recursive: true, mode: 0o700 });
+    if (!existsSync(member.dataDir)) {
+      await this.disks.access(name, async () => mkdirSync(member.dataDir, { recursive: true, mode: 0o700 }));
+    }
     const among = this.#joinedAmong.get(name);
-    const command = commandOf(this.#options.target, member, {
-      members: (among ?? this.initialMembers).map((other) => this.#addressOf(other)),
+    const command = commandOf(program, member, {
+      members: (among ?? this.initialMembers).map((other) => this.addressOf(other)),
       state: among === undefined ? "new" : "existing",
       token: `drill-${this.#root.split("-").at(-1) ?? ""}`,
-      settings: (await settingsOf(this.#options.target, planned)).flags,
+      settings: (await settingsOf(program, planned)).flags,
       certificates: this.certificates,
     });
+    const logFile = this.logFileOf(name);
+    this.#logOffsets.set(name, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
+    await this.disks.beforeStart(name);
     await this.#supervisor.start({
       name,
       ...this.links.commandAt(name, command),
       env: {
         ...memberEnvironment(),
-        [faultPointsVariable]: this.#pointsFileOf(name),
+        ...this.points.environmentOf(name),
         ...this.#clocks.environmentOf(name),
+        [failpointVariable]: this.#failpointAddresses.get(name),
       },
-      logFile: this.#options.logFileOf(name),
+      logFile,
       onGone: (pid) => this.#clocks.forget(pid),
     });
   }
 
-  kill = (name: string): Promise<void> => this.#supervisor.kill(name);
+  kill = (name: string): Promise<void> => this.#inTurn([name], () => this.#kill(name));
   pause = (name: string): boolean => this.#supervisor.pause(name);
   resume = (name: string): boolean => this.#supervisor.resume(name);
+  /** Waits for the end of the member's current process. */
+  ended = (name: string): Promise<ProcessEnd> => this.#supervisor.ended(name);
+
+  async #kill(name: string): Promise<void> {
+    await Promise.all([this.#supervisor.kill(name), this.disks.afterKill(name)]);
+  }
+
+  /** Asks the member to shut down, and kills it if that takes too long. Returns how it ended, as a phrase. */
+  async terminate(name: string): Promise<string> {
+    this.expectEnd(name, true);
+    this.resume(name);
+    this.#supervisor.signal(name, "SIGTERM");
+    const end = await Promise.race([this.ended(name), pause(shutdownMsMax, undefined, { ref: false })]);
+    if (end !== undefined) return `it ended (${end.how})`;
+    await this.kill(name);
+    return `it was killed after ${shutdownMsMax} ms`;
+  }
 
   /**
-   * Simulates a power loss: kills the members at the same moment, while syncs are in progress, and removes what no sync
-   * had covered. Only for Faultline's own members.
+   * Kills the members at the same moment, while syncs are in progress, and removes what no sync had covered.
    *
    * @returns the loss of each member, as a phrase
    */
-  async losePower(names: readonly string[]): Promise<readonly string[]> {
-    const running = names.filter((name) => this.stateOf(name) === "running");
-    for (const name of running) this.setFaultPoint(name, "hold-sync");
-    const random = this.#nextRandom();
-    if (running.length > 0) await pause(random.below(lastSyncMsMax + 1));
-    await Promise.all(names.map((name) => this.#supervisor.kill(name)));
-    for (const name of running) this.clearFaultPoints(name, ["hold-sync"]);
-    return names.map((name) => {
-      const durable = readDurableRecord(durableRecordOf(this.#pointsFileOf(name)));
-      if (durable === undefined) return `${name}: it had not yet opened its log`;
-      return `${name}: ${losePower(this.#addressOf(name).dataDir, durable, random.fork(name))}`;
+  losePower(names: readonly string[]): Promise<readonly string[]> {
+    return this.#inTurn(names, async () => {
+      const random = this.nextRandom();
+      await Promise.all(names.map((name) => this.disks.holdSyncs(name)));
+      await pause(random.below(lastSyncMsMax + 1));
+      await Promise.all(names.map((name) => this.#kill(name)));
+      return Promise.all(names.map(async (name) => `${name}: ${await this.disks.losePower(name, random.fork(name))}`));
     });
   }
 
@@ -262,20 +358,34 @@ export class MemberProcesses {
     this.#clocks.jump(name, byMs);
   }
 
+  /** Lets `change` work on the member's data directory. No process of the member starts meanwhile. */
+  changeFiles<Result>(
+    name: string,
+    { kills }: { readonly kills: boolean },
+    change: (dataDir: string) => Result | Promise<Result>,
+  ): Promise<Result> {
+    return this.#inTurn([name], async () => {
+      if (kills) await this.#kill(name);
+      return this.disks.access(name, async () => change(this.addressOf(name).dataDir));
+    });
+  }
+
   /**
    * Copies the member's disk. A running process is stopped while its files are copied, so that the copy is consistent.
+   * Copies must not block: the proxies run in this thread, so all links would stop.
    */
-  async copyDisk(name: string, label: string): Promise<void> {
-    const { dataDir } = this.#addressOf(name);
-    const copy = join(this.#root, "copies", `${this.#copies.size}`);
-    const paused = this.#supervisor.stateOf(name) === "running" && this.#supervisor.pause(name);
-    try {
-      mkdirSync(copy, { recursive: true });
-      if (existsSync(dataDir)) await this.#copy({ from: dataDir, to: copy });
-    } finally {
-      if (paused) this.#supervisor.resume(name);
-    }
-    this.#copies.set(label, { owner: name, path: copy });
+  copyDisk(name: string, label: string): Promise<void> {
+    return this.changeFiles(name, { kills: false }, async (dataDir) => {
+      const path = join(this.#root, "copies", `${this.#copies.size}`);
+      const paused = this.pause(name);
+      try {
+        mkdirSync(path, { recursive: true });
+        if (existsSync(dataDir)) await cp(dataDir, path, { recursive: true });
+      } finally {
+        if (paused) this.resume(name);
+      }
+      this.#copies.set(label, { owner: name, path });
+    });
   }
 
   /**
@@ -285,27 +395,21 @@ export class MemberProcesses {
   async restoreDisk(label: string): Promise<string | undefined> {
     const copy = this.#copies.get(label);
     if (copy === undefined) return undefined;
-    await this.#supervisor.kill(copy.owner);
-    const { dataDir } = this.#addressOf(copy.owner);
-    rmSync(dataDir, { recursive: true, force: true });
-    await this.#copy({ from: copy.path, to: dataDir });
-    // All bytes of a copy count as synced.
-    rmSync(durableRecordOf(this.#pointsFileOf(copy.owner)), { force: true });
+    await this.changeFiles(copy.owner, { kills: true }, async (dataDir) => {
+      rmSync(dataDir, { recursive: true, force: true });
+      await cp(copy.path, dataDir, { recursive: true });
+      this.disks.replaced(copy.owner);
+    });
     return copy.owner;
   }
 
-  /** Must not block: the proxies run in this thread, so all links would stop and the members would elect a new leader. */
-  #copy({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
-    this.#copying = cp(from, to, { recursive: true });
-    return this.#copying;
-  }
-
   /** Kills the member and deletes its disk. */
-  async wipeDisk(name: string): Promise<void> {
-    await this.#supervisor.kill(name);
-    rmSync(this.#addressOf(name).dataDir, { recursive: true, force: true });
-    rmSync(durableRecordOf(this.#pointsFileOf(name)), { force: true });
-    this.#wiped.add(name);
+  wipeDisk(name: string): Promise<void> {
+    return this.changeFiles(name, { kills: true }, (dataDir) => {
+      rmSync(dataDir, { recursive: true, force: true });
+      this.disks.replaced(name);
+      this.#wiped.add(name);
+    });
   }
 
   /** Whether the member's disk was wiped and the member has not served since. */
@@ -318,7 +422,7 @@ export class MemberProcesses {
    */
   async servesAfterWipe(name: string): Promise<boolean> {
     this.#supervisor.expectEnd(name);
-    const log = join(this.#addressOf(name).dataDir, "member", "wal");
+    const log = join(this.addressOf(name).dataDir, "member", "wal");
     for (const untilMs = performance.now() + logCreatedWithinMs; performance.now() < untilMs; await pause(50)) {
       if (this.stateOf(name) === "down") return false;
       if (existsSync(log) && readdirSync(log).length > 0) break;
@@ -329,98 +433,40 @@ export class MemberProcesses {
     return true;
   }
 
-  /**
-   * Flips a bit of a stored value while the member runs. Returns which one, or undefined if the member stores nothing.
-   */
-  flipValue(name: string): string | undefined {
-    const backend = backendsOf(join(this.#addressOf(name).dataDir, "member", "snap")).at(-1);
-    return backend === undefined ? undefined : flipStoredValue(backend, this.#nextRandom());
-  }
-
-  /** Sets a fault point of the member in addition to the others. Only Faultline's own members read fault points. */
-  setFaultPoint(name: string, point: FaultPoint, value?: number): void {
-    const points = this.#pointsOf(name);
-    points.set(point, value);
-    if (diskFailures.includes(point)) this.#failingDisks.add(name);
-    setFaultPoints(this.#pointsFileOf(name), points);
-    // This one acts once. Without this, the next change of the file would set it again.
-    points.delete("fail-sync-once");
-  }
-
-  clearFaultPoints(name: string, points: readonly FaultPoint[]): void {
-    for (const point of points) this.#pointsOf(name).delete(point);
-    setFaultPoints(this.#pointsFileOf(name), this.#pointsOf(name));
-  }
-
-  /** Fills the member's disk. Returns how, as a phrase. */
-  async fillDisk(name: string): Promise<string> {
-    this.#failingDisks.add(name);
-    if (this.#disks === undefined) {
-      this.setFaultPoint(name, "no-room");
-      return "its disk reports that it is full";
-    }
-    return `its disk is full: the last ${await this.#disks.fill(name)} bytes were written`;
-  }
-
-  freeDiskSpace(name: string): void {
-    this.#disks?.free(name);
-    this.clearFaultPoints(name, ["no-room"]);
-  }
-
-  /** Repairs the member's disk: it has space and syncs normally. */
-  repairDisk(name: string): void {
-    this.freeDiskSpace(name);
-    this.clearFaultPoints(name, ["fail-sync", "slow-sync"]);
-  }
-
-  #isFailing(name: string): boolean {
-    return diskFailures.some((point) => this.#pointsOf(name).has(point)) || this.#disks?.isFull(name) === true;
-  }
-
-  #pointsOf(name: string): Map<FaultPoint, number | undefined> {
-    const points = this.#points.get(name) ?? new Map<FaultPoint, number | undefined>();
-    this.#points.set(name, points);
-    return points;
-  }
-
-  #pointsFileOf(name: string): string {
-    return join(this.#root, `${name}.faults`);
-  }
-
-  /**
-   * Kills the member and flips one bit in the written part of its log. Only for Faultline's own members.
-   *
-   * @returns the position, or undefined if the log is empty
-   */
-  async damageLog(name: string): Promise<string | undefined> {
-    await this.#supervisor.kill(name);
-    return flipBitInLog(this.#addressOf(name).dataDir, this.#nextRandom());
-  }
-
   async close(): Promise<void> {
-    await this.#supervisor.killAll();
+    this.#isClosed = true;
     // A copy in progress would create its directory again. Its fault reports its error.
-    await Promise.allSettled([this.#copying]);
+    await this.#inTurn(this.names, () => Promise.all(this.names.map((name) => this.#kill(name))));
+    await this.#supervisor.killAll();
     await this.links.close();
-    await this.#disks?.close();
+    await this.disks.close();
     await this.#supervisor.close();
   }
 
   /** Returns a separate random stream for each fault, so that one fault does not change the others. */
-  #nextRandom(): Random {
+  nextRandom(): Random {
     this.#randomFaults += 1;
     return this.#options.random.fork(`fault/${this.#randomFaults}`);
   }
 
-  #addressOf(name: string): MemberAddresses {
+  addressOf(name: string): MemberAddresses {
     const member = this.addresses.find((candidate) => candidate.name === name);
     if (member === undefined) throw new Error(`no member ${name}`);
     return member;
   }
-}
 
-/** Fault points at which Faultline's own member must stop. */
-const diskFailures: readonly FaultPoint[] = ["fail-sync", "fail-sync-once", "no-room"];
+  /** Begins the work when all earlier work on these members has ended. */
+  #inTurn<Result>(names: readonly string[], work: () => Promise<Result>): Promise<Result> {
+    const turn = Promise.allSettled(names.map((name) => this.#turns.get(name))).then(work);
+    for (const name of names) this.#turns.set(name, turn);
+    return turn;
+  }
+
+  /** The end of what the member's last process has logged. */
+  #lastLog(name: string): string {
+    return tailOf(this.logFileOf(name), this.#logOffsets.get(name));
+  }
+}
 
 function linksOf(
   { machine, random }: OwnClusterOptions,
@@ -431,11 +477,8 @@ function linksOf(
   return new NamespaceLinks({ directory: join(root, "networks"), capabilities: machine.capabilities, random: own });
 }
 
-/** Only in the drill's own mount namespace, and only if the plan fills a disk. */
-const hasSmallDisks = ({ machine }: OwnClusterOptions): boolean =>
-  machine?.network === "netns" && machine.needs.has("fullDisk") && whyNot(machine.capabilities.fullDisk) === undefined;
-
-const movesClocks = ({ machine }: OwnClusterOptions): boolean =>
-  machine?.needs.has("clockJump") === true && whyNot(machine.capabilities.clockJump) === undefined;
+/** Whether the plan needs the ability and the machine has it. */
+const uses = ({ machine }: OwnClusterOptions, ability: Ability): boolean =>
+  machine?.needs.has(ability) === true && whyNot(machine.capabilities[ability]) === undefined;
 
 const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));

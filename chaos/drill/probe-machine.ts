@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Machine } from "./cluster-options.ts";
+import { probeServedDisks } from "./disk/served-disks.ts";
 import { capabilitiesFrom } from "./machine/abilities.ts";
 import { type NetworkKind, probeCapabilities } from "./machine/capabilities.ts";
 import { capabilitiesOnNodes } from "./nodes/node-plan.ts";
@@ -28,7 +29,10 @@ export async function probeMachine(
   }
   const scratch = mkdtempSync(join(tmpdir(), "faultline-probe-"));
   try {
-    return { network, capabilities: await probeCapabilities({ target, network, scratch }) };
+    return {
+      network,
+      capabilities: await probeCapabilities({ target, network, scratch, servedDisks: await probeServedDisks() }),
+    };
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

@@ -6,7 +6,8 @@ import type { Random } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { abilitiesOf, type Fault } from "../../scenarios/plan/faults.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
+import { allAbilitiesOf } from "../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
@@ -16,7 +17,7 @@ import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { AlarmObserver } from "./alarm-observer.ts";
 import { Cluster } from "./cluster.ts";
-import { makeFault } from "./faults/faults.ts";
+import { Faults } from "./faults/faults.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";
 import { effectChecks } from "./nodes/fault-effect.ts";
@@ -78,6 +79,7 @@ class DrillRun {
   /** Measures from the healing on. The time limits of that phase do not depend on the load before it. */
   #laterStalls: StallMeter | undefined;
   #logs: MemberLogs | undefined;
+  #faults: Faults | undefined;
   #closing = false;
   #cluster: Cluster | undefined;
 
@@ -143,7 +145,11 @@ class DrillRun {
     this.#logs?.endCalm();
     this.#roles?.close();
     this.#alarms?.close();
-    await cluster.close();
+    try {
+      await this.#faults?.close();
+    } finally {
+      await cluster.close();
+    }
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
@@ -170,8 +176,8 @@ class DrillRun {
     const detail = expected ? how : `${how}, by itself`;
     this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "ended", detail });
     this.#roles?.note(name, "down");
-    // A member must stop when the drill makes its disk fail.
-    if (expected || this.#cluster?.processes?.isCausedByDisk(end) === true) return;
+    // A member must stop when the drill makes its disk fail, or at a failpoint.
+    if (expected || this.#cluster?.processes?.isCausedByFault(end) === true) return;
     const words = crashReason(this.#options.logFileOf(name));
     const quoted = words === undefined ? "; its log is empty" : `; last log message: ${words}`;
     this.#unexpectedEnds.push(`${name} ended by itself at ${Math.round(this.#nowMs())} ms (${how})${quoted}`);
@@ -187,6 +193,8 @@ class DrillRun {
       this.#alarms.begin();
     }
     const makeFault = (fault: Fault) => this.#makeFault(fault, cluster);
+    const { capabilities } = this.#options;
+    this.#faults = new Faults({ cluster, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
     const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
     return runPlan({
       plan: rest ?? this.#plan,
@@ -212,12 +220,7 @@ class DrillRun {
     this.#logs?.endCalm();
     if (fault.fault === "healAll" || fault.fault === "healCore") this.#laterStalls ??= new StallMeter();
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
-    await makeFault(fault, {
-      cluster,
-      capabilities: this.#options.capabilities,
-      nowMs: this.#nowMs,
-      record: (event) => this.#recorder.record(event),
-    });
+    await this.#faults?.make(fault);
     for (const name of cluster.names) {
       const state = cluster.stateOf(name);
       if (before.get(name) === "down" && state === "running") {
@@ -285,25 +288,13 @@ class DrillRun {
     }
     const judged = this.#plan.members.length * 2;
     const final = checkOf("final-reads", missing, "every member answered the final reads", judged);
-    return [...results, final, ...this.#faultCheck()];
-  }
-
-  /** A run in which every fault was skipped shows nothing that its scenario is about. The healing at the end is no fault. */
-  #faultCheck(): CheckResult[] {
-    const planned = this.#recorder.history.filter(
-      (event) => event.type === "fault" && !/^(healAll|healCore|setting)$/.test(event.fault),
-    );
-    const [first] = planned;
-    if (first?.type !== "fault" || planned.some((event) => event.type === "fault" && event.result === "done"))
-      return [];
-    const detail = `all ${planned.length} faults of the plan were skipped, the first with this reason: ${first.detail}`;
-    return [{ name: "faults", verdict: "unknown", detail, violations: [], judged: 0 }];
+    return [...results, final, ...(this.#faults?.check() ?? [])];
   }
 }
 
 /** The abilities that the plan needs. */
 function needsOf(plan: Plan): ReadonlySet<Ability> {
-  const needs = new Set(plan.faults.flatMap(({ fault }) => abilitiesOf(fault)));
+  const needs = new Set(plan.faults.flatMap(({ fault }) => allAbilitiesOf(fault)));
   if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
   return needs;
 }

@@ -8,6 +8,7 @@ import {
   type Input,
   type MemberEvent,
   type Output,
+  type PeerMessage,
   type StopCause,
   unreachable,
   type WriteId,
@@ -47,6 +48,7 @@ export interface LoopOptions {
   readonly passwords: Pick<Passwords, "hash" | "check">;
   readonly points?: Pick<FaultPoints, "slowSyncMs">;
   readonly onEvent: (event: MemberEvent) => void;
+  readonly onSent?: (message: PeerMessage) => void;
   /** The member cannot continue. Called at most once; no step follows. */
   readonly onStop: (reason: StopReason) => void;
   /** Other members know a later incarnation of this member. Called at most once; no step follows. */
@@ -175,6 +177,7 @@ export class Loop {
       switch (output.type) {
         case "sendMessage":
           network.send(output.message);
+          this.#options.onSent?.(output.message);
           break;
         case "writeLog":
           disk.write(output.writeId, output.operations, output.sync);

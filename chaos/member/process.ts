@@ -288,6 +288,7 @@ export class MemberProcess {
       passwords: this.#passwords,
       points: directory.points,
       onEvent: (event) => this.#note(event),
+      onSent: (message) => this.#eventLog.sent(message),
       onStop: (reason) => (reason.kind === "removed" ? this.#leave(reason.text) : this.#fail(reason)),
       onLaterIncarnation: (incarnation) => this.#startAgain(incarnation),
       onCommit: (durationMs) => this.#metrics.noteCommit(durationMs),

@@ -4,7 +4,8 @@
  * runs a second, sparser sequence overlaps the first.
  */
 import { defaultMemberConfig, type Random, withFields } from "../../core/index.ts";
-import type { CriticalMoment, PlannedFault } from "../plan/faults.ts";
+import type { PlannedFault } from "../plan/faults.ts";
+import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";

@@ -4,26 +4,23 @@
  */
 
 /**
- * The members on which a drill has an ability. "any": also etcd's. "any in netns": also etcd's, if each member has a
- * network and a disk of its own (`--network netns`). "own": only Faultline's. "none": only the simulator has it.
+ * The members on which a drill has an ability, if its machine allows it. "any": Faultline's and etcd's. "own": only
+ * Faultline's. "etcd": only etcd's. "none": only the simulator has it.
  */
-export const drilledTargets = ["any", "any in netns", "own", "none"] as const;
-export type DrilledTargets = (typeof drilledTargets)[number];
+export type DrilledTargets = "any" | "own" | "etcd" | "none";
 
 type AbilityRow = { readonly title: string } & (
-  | { readonly on: "any" | "any in netns" }
+  | { readonly on: "any" }
   /** `because`: why the other targets lack it. */
-  | { readonly on: "own" | "none"; readonly because: string }
+  | { readonly on: Exclude<DrilledTargets, "any">; readonly because: string }
 );
-
-const noFaultPoints = "only Faultline's own member has fault points in its disk code";
-const onlySimulated = "only the simulator can make this fault";
 
 const rows = {
   processes: { title: "kill, pause", on: "any" },
   cut: { title: "cut links", on: "any" },
   loss: { title: "lose packets", on: "any" },
   delay: { title: "delay", on: "any" },
+  slowLinks: { title: "slow links", on: "any" },
   clog: { title: "clog", on: "any" },
   clockJump: {
     title: "clock jump",
@@ -35,16 +32,12 @@ const rows = {
     on: "own",
     because: "only Faultline's own member has a fault point for its clock",
   },
-  powerLoss: {
-    title: "power loss",
-    on: "own",
-    because:
-      "only Faultline's own member records what it synced; after a kill, the page cache keeps all that others wrote",
-  },
+  powerLoss: { title: "power loss", on: "any" },
   oldDisk: { title: "old disk", on: "any" },
-  fullDisk: { title: "full disk", on: "any in netns" },
-  failingSync: { title: "failing sync", on: "own", because: noFaultPoints },
-  slowSync: { title: "slow sync", on: "own", because: noFaultPoints },
+  fullDisk: { title: "full disk", on: "any" },
+  failingSync: { title: "failing sync", on: "any" },
+  slowSync: { title: "slow sync", on: "any" },
+  fileCalls: { title: "file calls", on: "any" },
   logDamage: {
     title: "log damage",
     on: "own",
@@ -52,10 +45,18 @@ const rows = {
   },
   valueFlip: { title: "value flip", on: "own", because: "etcd locks its backend file while it runs" },
   manyChanges: { title: "joint change", on: "own", because: "etcd changes one member at a time" },
-  events: { title: "interrupt", on: "none", because: onlySimulated },
-  otherRelease: { title: "upgrade", on: "none", because: onlySimulated },
+  otherRelease: { title: "upgrade", on: "etcd", because: "Faultline's own member has no other release to change to" },
+  failpoints: { title: "failpoints", on: "etcd", because: "only etcd can be built with failpoints" },
+  innerMoments: {
+    title: "at a message",
+    on: "none",
+    because: "only the simulator sees single messages; a drill interrupts at moments of the log and the disk",
+  },
 } as const satisfies { readonly [name: string]: AbilityRow };
 
 export type Ability = keyof typeof rows;
 export const abilities: { readonly [Name in Ability]: AbilityRow } = rows;
 export const abilityNames = Object.keys(rows) as readonly Ability[];
+
+/** The abilities that some target has, and that a drill must therefore test on its machine. */
+export type DrilledAbility = { [Name in Ability]: (typeof rows)[Name]["on"] extends "none" ? never : Name }[Ability];

@@ -1,7 +1,7 @@
 /*
  * The shapes of the fields that faults have. The types of faults follow from them.
  */
-import { describeValue, listOf, name, objectOf, type Shape, type ValueOf, wholeNumber } from "../shape.ts";
+import { describeValue, listOf, name, objectOf, oneOfTexts, type Shape, type ValueOf, wholeNumber } from "../shape.ts";
 
 /** At most one day; a longer run is a mistake. */
 export const milliseconds = wholeNumber({ min: 0, max: 86_400_000 });
@@ -45,30 +45,35 @@ export const naming = (accepts: AcceptedNames): FaultField<string> =>
 export const several = <Value>(item: FaultField<Value>): FaultField<readonly Value[]> =>
   Object.assign(listOf(item), item);
 
-/** The outputs of a member at which an `interrupt` can happen. Each text continues "A member …". */
-export const criticalMoments = {
-  recoveryAsked: "asks another member what it may have lost",
-  voteRequested: "requests a vote",
-  voteAnswered: "answers a vote request",
-  leaderElected: "becomes leader",
-  transferStarted: "tells its successor to campaign",
-  appendSent: "sends entries to a follower",
-  appendAccepted: "acknowledges entries",
-  appendRejected: "rejects entries",
-  logWritten: "writes to its log",
-  segmentsChanged: "creates, truncates or removes a log segment",
-  logCompacted: "compacts its log",
-  backendSyncStarted: "starts a sync of its backend",
-  writeForwarded: "forwards a write to the leader",
-  readForwarded: "asks the leader for a read index",
-  renewalForwarded: "forwards a lease renewal to the leader",
-  replySent: "sends a successful reply",
-  snapshotChunkSent: "sends a snapshot chunk",
-  snapshotChunkReceived: "acknowledges a snapshot chunk",
-  snapshotInstalled: "has installed a snapshot",
-  membersChanged: "applies a membership change",
-  alarmsChanged: "applies a change of alarms",
-} as const;
-export type CriticalMoment = keyof typeof criticalMoments;
+export const interruptKinds = [
+  "kill",
+  "powerLoss",
+  "pause",
+  "isolate",
+  "clogLinks",
+  "slowDisk",
+  "powerLossOfAll",
+  "terminate",
+  "stallDisk",
+  "defragment",
+] as const;
 
-export const interruptKinds = ["kill", "powerLoss", "pause", "isolate", "clogLinks", "slowDisk"] as const;
+/** A member's write-ahead log, its database, and the snapshots and copies of that database. */
+const fileKinds = ["log", "backend", "snapshot"] as const;
+export type FileKind = (typeof fileKinds)[number];
+
+/** Selects the calls of a member to its file system. */
+export const fileCalls = {
+  /** "sync" includes the syncs of directories. "any" also creates, resizes and removes files. */
+  call: oneOfTexts(["write", "sync", "rename", "any"]),
+  file: oneOfTexts([...fileKinds, "any"]),
+};
+
+/** 0: unlimited. A lower limit would hold one packet back for longer than a drill waits for progress. */
+export const bytesPerSecond: Shape<number> = (value, place) =>
+  value === 0 ? undefined : wholeNumber({ min: 10_000, max: 10_000_000_000 })(value, place);
+
+export const failpointName: Shape<string> = (value, place) =>
+  typeof value === "string" && /^[\w*]+$/.test(value)
+    ? undefined
+    : { place, problem: `${describeValue(value)} is not a failpoint`, remedy: "write its name; * stands for any text" };

@@ -16,10 +16,11 @@ import {
 } from "../shape.ts";
 import { type Ability, abilities, type DrilledTargets } from "./abilities.ts";
 import {
-  type CriticalMoment,
-  criticalMoments,
+  bytesPerSecond,
   driftPpm,
   type FaultField,
+  failpointName,
+  fileCalls,
   interruptKinds,
   linkParameters,
   milliseconds,
@@ -28,14 +29,9 @@ import {
   signedMs,
   version,
 } from "./fault-fields.ts";
+import { isDiskMoment, isInnerMoment, momentNames } from "./moments.ts";
 
-export {
-  type CriticalMoment,
-  criticalMoments,
-  type FaultTarget,
-  interruptKinds,
-  type LinkParameters,
-} from "./fault-fields.ts";
+export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
 
 type FaultFields = { readonly [field: string]: FaultField };
 
@@ -57,6 +53,8 @@ interface FaultRow<Own extends FaultFields = FaultFields> {
 
 const row = <Own extends FaultFields>(described: FaultRow<Own>): FaultRow<Own> => described;
 
+const moment = oneOfTexts(momentNames);
+const interruptKind = oneOfTexts(interruptKinds);
 const target = naming("target");
 const member = naming("member");
 const joiner = naming("joiner");
@@ -67,6 +65,7 @@ const rows = {
     meaning: "A member's process is killed; with power loss its unsynced data is lost too.",
     fields: { target, powerLoss: trueOrFalse },
     needs: "processes",
+    alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
     mayStop: true,
   }),
@@ -74,6 +73,7 @@ const rows = {
     meaning: "The processes of all members are killed.",
     fields: { powerLoss: trueOrFalse },
     needs: "processes",
+    alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
     mayStop: true,
   }),
@@ -257,28 +257,29 @@ const rows = {
   interrupt: row({
     meaning: "A fault waits for a critical moment, such as a vote, an append or a snapshot.",
     fields: {
-      after: oneOfTexts(Object.keys(criticalMoments) as CriticalMoment[]),
+      after: moment,
       /** 1: the next such moment, 2: the one after it, and so on. */
       count: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }),
-      by: oneOfTexts(interruptKinds),
+      by: interruptKind,
       /** "self" is the member at which the moment occurs. */
       target: naming("target or self"),
       /** Time from the moment to the fault. With 0, a crash of "self" loses the remaining outputs of the same step. */
       delayMs: milliseconds,
       /**
        * Time from the fault to its repair. A repair of links heals all links. `slowDisk` delays each sync by this time,
-       * but at most by 500 ms.
+       * but at most by 500 ms. With `stallDisk`, the disk answers no call until the repair.
        */
       forMs: milliseconds,
     },
-    needs: "events",
+    needs: "processes",
+    alsoNeeds: ({ after }) => (isDiskMoment(after) ? ["fileCalls"] : isInnerMoment(after) ? ["innerMoments"] : []),
   }),
   /**
    * Restarts a running member with another release, such as 3.6.0. A lower release is skipped unless the member's log
-   * is empty, or its backend shows that a downgrade to that release has lowered the cluster version.
+   * is empty, or a downgrade to that release has lowered the cluster version. A drill needs a binary of that release.
    */
   changeRelease: row({
-    meaning: "A member restarts and reports another release, as in an upgrade or a downgrade.",
+    meaning: "A member restarts with another release, as in an upgrade or a downgrade.",
     fields: { target, version },
     needs: "otherRelease",
     mayStop: true,
@@ -288,6 +289,44 @@ const rows = {
     meaning: "An operator enables a downgrade of the cluster version.",
     fields: { version },
     needs: "otherRelease",
+  }),
+  /** A drill kills a member that takes longer than five seconds. The simulator kills it at once. */
+  terminate: row({
+    meaning: "A member is asked to shut down (SIGTERM).",
+    fields: { target },
+    needs: "processes",
+    repair: "restart",
+    mayStop: true,
+  }),
+  /** A delayed call has no effect before its delay ends. The simulator delays syncs instead. */
+  slowFile: row({
+    meaning: "A member's writes, syncs or renames of some files take longer.",
+    fields: { target, ...fileCalls, byMs: milliseconds },
+    needs: "fileCalls",
+    repair: "mendDisk",
+  }),
+  /** The next such call fails, or with persistent each one. The simulator makes a sync fail instead. */
+  failFile: row({
+    meaning: "A member's writes, syncs or renames of some files report an error.",
+    fields: { target, ...fileCalls, error: oneOfTexts(["EIO", "ENOSPC"]), persistent: trueOrFalse },
+    needs: "fileCalls",
+    repair: "mendDisk",
+    mayStop: true,
+  }),
+  /** The delay and the limit apply to each link from and to the member. The simulator skips it. */
+  slowLinks: row({
+    meaning: "The links of a member have a long delay or a limited bandwidth.",
+    fields: { target: naming("target or all"), delayMs: milliseconds, bytesPerSecond },
+    needs: "slowLinks",
+    repair: "healNetwork",
+  }),
+  /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */
+  failpoint: row({
+    meaning: "A member panics or sleeps at a failpoint of etcd.",
+    /** If several failpoints match `point`, the drill picks one at random. */
+    fields: { target, point: failpointName, action: oneOfTexts(["panic", "sleep"]), forMs: milliseconds },
+    needs: "failpoints",
+    mayStop: true,
   }),
   /**
    * The named members run and work again, and so do the links among them. All other members stay down, paused, isolated
@@ -336,7 +375,7 @@ export const faultShape = byTag("fault", faultShapes);
 /** The members on which a drill can make the fault. */
 export const drilledOn = (fault: FaultName): DrilledTargets => abilities[faultTable[fault].needs].on;
 
-/** Everything that a drill must be able to do in order to make the fault. */
+/** What a drill must be able to do in order to make the fault. For an interrupt, see `allAbilitiesOf`. */
 export function abilitiesOf(fault: Fault): readonly Ability[] {
   const described = faultTable[fault.fault];
   return [described.needs, ...(described.alsoNeeds?.(fault) ?? [])];
@@ -357,5 +396,5 @@ export const isRepair = (fault: Fault): boolean =>
 /** Whether the fault may end a process. Faults that make a member lose state do not count. */
 export function mayStopMember(fault: Fault): boolean {
   const made = fault.fault === "interrupt" ? fault.by : fault.fault;
-  return faultTable[made === "powerLoss" ? "kill" : made].mayStop === true;
+  return isFaultName(made) ? faultTable[made].mayStop === true : made.startsWith("powerLoss");
 }

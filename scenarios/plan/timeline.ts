@@ -4,6 +4,9 @@
 import type { FaultName, FaultOf, FaultTarget, Interrupt, LinkParameters, PlannedFault } from "./faults.ts";
 
 type MemberChanges = Omit<FaultOf<"changeMembers">, "fault">;
+/** The fields of a fault apart from its target. All but the needed ones are optional. */
+type Options<Name extends FaultName, Needed extends keyof FaultOf<Name> = never> = Pick<FaultOf<Name>, Needed> &
+  Partial<Omit<FaultOf<Name>, "fault" | "target">>;
 
 function methodsAt(atMs: number) {
   const planned = <Name extends FaultName>(fault: { readonly fault: Name } & NoInfer<FaultOf<Name>>) => ({
@@ -53,6 +56,19 @@ function methodsAt(atMs: number) {
       planned({ fault: "interrupt", after, by, target: "self", count: 1, delayMs: 0, forMs: 1_000, ...rest }),
     changeRelease: (target: FaultTarget, version: string) => planned({ fault: "changeRelease", target, version }),
     enableDowngrade: (version: string) => planned({ fault: "enableDowngrade", version }),
+    terminate: (target: FaultTarget) => planned({ fault: "terminate", target }),
+    /** By default all calls on all files. */
+    slowFile: (target: FaultTarget, how: Options<"slowFile", "byMs">) =>
+      planned({ fault: "slowFile", target, call: "any", file: "any", ...how }),
+    /** By default the next call on any file fails with EIO. */
+    failFile: (target: FaultTarget, how: Options<"failFile"> = {}) =>
+      planned({ fault: "failFile", target, call: "any", file: "any", error: "EIO", persistent: false, ...how }),
+    /** By default without a delay and without a limit. */
+    slowLinks: (target: FaultTarget | "all", how: Options<"slowLinks">) =>
+      planned({ fault: "slowLinks", target, delayMs: 0, bytesPerSecond: 0, ...how }),
+    /** By default the member panics at a random failpoint, and restarts after one second. */
+    failpoint: (target: FaultTarget, how: Options<"failpoint"> = {}) =>
+      planned({ fault: "failpoint", target, point: "*", action: "panic", forMs: 1_000, ...how }),
     healAll: () => planned({ fault: "healAll" }),
   };
 }

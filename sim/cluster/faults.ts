@@ -3,7 +3,8 @@
  * the history: as done, or as skipped with the reason.
  */
 import { unreachable } from "../../core/index.ts";
-import { criticalMoments, type Fault, type FaultName, type FaultTarget } from "../../scenarios/plan/faults.ts";
+import type { Fault, FaultName, FaultTarget } from "../../scenarios/plan/faults.ts";
+import { criticalMoments } from "../../scenarios/plan/moments.ts";
 import {
   isMembershipFault,
   type MembershipFault,
@@ -14,7 +15,7 @@ import {
 import type { Recorder } from "../../scenarios/session/recorder.ts";
 import type { Invariants } from "../invariants.ts";
 import { combine32 } from "../random.ts";
-import { Interrupts, type InterruptWorld } from "./interrupts.ts";
+import { Interrupts, type InterruptWorld, simulatedMoments } from "./interrupts.ts";
 import type { DiskCopy } from "./machine/host-disk.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 import { changeRelease, enableDowngrade } from "./machine/release-changes.ts";
@@ -97,6 +98,11 @@ export class Faults {
           else host.killWithinStep({ afterOutputs: (randomValue >>> 1) % outputsMax, powerLoss: fault.powerLoss });
           return undefined;
         });
+      case "terminate":
+        return this.#make({ fault: "kill", target: fault.target, powerLoss: false });
+      case "slowLinks":
+      case "failpoint":
+        return { hosts: [], skipped: "only a drill can make this fault" };
       case "killAll":
         for (const host of hosts) host.kill(fault, "killed");
         return { hosts };
@@ -172,6 +178,7 @@ export class Faults {
           return undefined;
         });
       case "slowDisk":
+      case "slowFile":
         return this.#each(fault.target, (host) => {
           host.disk.slow(fault.byMs);
           return undefined;
@@ -190,6 +197,7 @@ export class Faults {
         this.#world.operator.disarm();
         return { hosts, detail: "asked for" };
       case "failSync":
+      case "failFile":
         return this.#each(fault.target, (host) => {
           host.disk.failSyncs(fault);
           return undefined;
@@ -222,6 +230,7 @@ export class Faults {
           return undefined;
         });
       case "interrupt":
+        if (!simulatedMoments.has(fault.after)) return { hosts: [], skipped: `only a drill sees ${fault.after}` };
         this.interrupts.arm(fault);
         return { hosts: [], detail: `waits until a member ${criticalMoments[fault.after]}` };
       case "changeRelease":

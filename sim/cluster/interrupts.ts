@@ -2,8 +2,10 @@
  * Carries out `interrupt` faults: it watches the outputs of members for a critical moment, makes the fault then, and
  * repairs it later. Such a moment lasts less than a millisecond, so a fault at a random time rarely meets it.
  */
-import { type MemberEvent, type Output, type PeerMessage, unreachable } from "../../core/index.ts";
-import { type CriticalMoment, criticalMoments, type Fault, type Interrupt } from "../../scenarios/plan/faults.ts";
+import type { MemberEvent, Output, PeerMessage } from "../../core/index.ts";
+import type { Fault, Interrupt } from "../../scenarios/plan/faults.ts";
+import { faultsOfInterrupt } from "../../scenarios/plan/interrupt-faults.ts";
+import { type CriticalMoment, criticalMoments } from "../../scenarios/plan/moments.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 
 export interface InterruptWorld {
@@ -14,9 +16,6 @@ export interface InterruptWorld {
   nameOf(target: string): string | undefined;
   record(fault: Fault["fault"], host: MemberHost, detail: string): void;
 }
-
-/** Healing does not shorten a sync that has begun, so a longer one would use up the time for catching up. */
-const syncDelayMsMax = 500;
 
 export class Interrupts {
   readonly #world: InterruptWorld;
@@ -63,13 +62,14 @@ export class Interrupts {
     const objection = name === undefined ? `, but there is no ${target}` : "";
     world.record("interrupt", host, `it ${criticalMoments[after]}${objection}`);
     if (name === undefined) return;
-    const { fault, repair } = faultsOf(by, name, forMs);
+    const { fault, repair } = faultsOfInterrupt({ by, forMs }, name);
     if (fault.fault === "kill" && name === host.name && delayMs === 0) {
       host.killWithinStep({ afterOutputs, powerLoss: fault.powerLoss });
       world.record("kill", host, "");
     } else this.#makeLater(delayMs, fault);
+    if (repair === undefined) return;
     // A slow leader outside of a healed quorum would stay in office and delay every write.
-    if (by === "slowDisk") world.later(delayMs + forMs, () => world.makeFault(repair));
+    if (by === "slowDisk" || by === "stallDisk") world.later(delayMs + forMs, () => world.makeFault(repair));
     else this.#makeLater(delayMs + forMs, repair);
   }
 
@@ -78,30 +78,6 @@ export class Interrupts {
     this.#world.later(afterMs, () => {
       if (cancellations === this.#cancellations) this.#world.makeFault(fault);
     });
-  }
-}
-
-function faultsOf(
-  by: Interrupt["by"],
-  target: string,
-  forMs: number,
-): { readonly fault: Fault; readonly repair: Fault } {
-  switch (by) {
-    case "kill":
-    case "powerLoss":
-      return { fault: { fault: "kill", target, powerLoss: by === "powerLoss" }, repair: { fault: "restart", target } };
-    case "pause":
-      return { fault: { fault: by, target }, repair: { fault: "resume", target } };
-    case "isolate":
-    case "clogLinks":
-      return { fault: { fault: by, target }, repair: { fault: "healNetwork" } };
-    case "slowDisk":
-      return {
-        fault: { fault: by, target, byMs: Math.min(forMs, syncDelayMsMax) },
-        repair: { fault: by, target, byMs: 0 },
-      };
-    default:
-      return unreachable(by);
   }
 }
 
@@ -126,6 +102,13 @@ const momentsOfEvents: { readonly [Type in MemberEvent["type"]]?: CriticalMoment
   logCompacted: "logCompacted",
   alarmsChanged: "alarmsChanged",
 };
+
+/** The moments that `momentOf` returns. */
+export const simulatedMoments: ReadonlySet<CriticalMoment> = new Set([
+  ...Object.values(momentsOfMessages),
+  ...Object.values(momentsOfEvents),
+  ...(["appendSent", "logWritten", "segmentsChanged", "leaderElected", "backendSyncStarted", "replySent"] as const),
+]);
 
 function momentOf(output: Output): CriticalMoment | undefined {
   if (output.type === "sendMessage") {

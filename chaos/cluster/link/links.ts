@@ -28,6 +28,13 @@ export interface Command {
   readonly args: readonly string[];
 }
 
+/** What slows down each link from and to one member. */
+export interface Slowness {
+  readonly delayMs: number;
+  /** 0: unlimited. */
+  readonly bytesPerSecond: number;
+}
+
 export interface Links {
   /** Creates the addresses of the members, in the order of their names. Called once, before all other methods. */
   open(names: readonly string[]): Promise<readonly MemberEndpoints[]>;
@@ -37,6 +44,8 @@ export interface Links {
   cut(links: readonly Link[]): Promise<void>;
   /** Clogs the links from and to that member: they hold data back, up to a limit. */
   clog(name: string): Promise<void>;
+  /** Delays and limits the links from and to these members. */
+  slow(names: readonly string[], slowness: Slowness): Promise<void>;
   /** Sets delay and loss of all links. Returns the part that this implementation supports, as a phrase. */
   setParameters(parameters: LinkParameters): Promise<string>;
   /** Repairs all links. */

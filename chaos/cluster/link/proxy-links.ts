@@ -7,7 +7,7 @@ import type { Random } from "../../../core/index.ts";
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { connectionOwner, hasSocketTable } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
-import { type Command, type Link, type Links, type MemberEndpoints, unsupportedParts } from "./links.ts";
+import { type Command, type Link, type Links, type MemberEndpoints, type Slowness, unsupportedParts } from "./links.ts";
 import { LinkProxy } from "./proxy.ts";
 
 export class ProxyLinks implements Links {
@@ -62,6 +62,10 @@ export class ProxyLinks implements Links {
 
   async clog(name: string): Promise<void> {
     this.#proxy.clog(name);
+  }
+
+  async slow(names: readonly string[], slowness: Slowness): Promise<void> {
+    for (const name of names) this.#proxy.slow(name, slowness);
   }
 
   async setParameters(parameters: LinkParameters): Promise<string> {

@@ -9,7 +9,8 @@
 import { type AddressInfo, createServer, connect as dial, type Server, type Socket } from "node:net";
 import type { Random } from "../../../core/index.ts";
 import type { DialledConnection } from "./connection-owner.ts";
-import { type Link, linksBetween } from "./links.ts";
+import { DelayLine } from "./delay-line.ts";
+import { type Link, linksBetween, type Slowness } from "./links.ts";
 
 /** `cut` loses bytes, `held` holds them back, and `closed` closes each connection that the link's source opens. */
 export type LinkState = "up" | "cut" | "held" | "closed";
@@ -41,6 +42,9 @@ export class LinkProxy {
   readonly #states = new Map<string, LinkState>();
   /** Members whose links hold all data back. */
   readonly #clogged = new Set<string>();
+  readonly #slow = new Map<string, Slowness>();
+  /** By `linkName`: when the link will have sent all bytes that it has taken. */
+  readonly #busyUntilMs = new Map<string, number>();
   #parameters = defaultParameters;
   #unknownSenders = 0;
 
@@ -96,17 +100,27 @@ export class LinkProxy {
     this.#clogged.add(name);
   }
 
+  /** Slows down all links from and to that member. Connections on one link share its bandwidth. */
+  slow(name: string, slowness: Slowness): void {
+    this.#slow.set(name, slowness);
+  }
+
   /** Repairs all links and resets connections that lost bytes. */
   heal(): void {
     this.#states.clear();
     this.#parameters = defaultParameters;
     this.#clogged.clear();
+    this.#slow.clear();
+    this.#busyUntilMs.clear();
     for (const connection of [...this.#connections]) connection.followLinks();
   }
 
   /** Repairs the links between these members and leaves the others as they are. */
   healAmong(members: readonly string[]): void {
-    for (const name of members) this.#clogged.delete(name);
+    for (const name of members) {
+      this.#clogged.delete(name);
+      this.#slow.delete(name);
+    }
     this.setLinks(linksBetween(members), "up");
   }
 
@@ -144,11 +158,24 @@ export class LinkProxy {
       to,
       parametersOf: () => this.#parameters,
       stateOf: (source, sink) => this.#stateOf(source, sink),
+      send: (source, sink, bytes) => this.#send(source, sink, bytes),
       random: this.#random,
       closed: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);
     connection.followLinks();
+  }
+
+  #send(from: string | undefined, to: string | undefined, bytes: number): Sending {
+    if (this.#slow.size === 0 || from === undefined || to === undefined) return atOnce;
+    const ends = [from, to].flatMap((name) => this.#slow.get(name) ?? []);
+    const delayMs = Math.max(0, ...ends.map((end) => end.delayMs));
+    const ownMs = Math.max(0, ...ends.map(({ bytesPerSecond }) => bytesPerSecond && (1_000 * bytes) / bytesPerSecond));
+    if (ownMs === 0) return { delayMs, sendMs: 0 };
+    const nowMs = performance.now();
+    const untilMs = Math.max(nowMs, this.#busyUntilMs.get(linkName(from, to)) ?? 0) + ownMs;
+    this.#busyUntilMs.set(linkName(from, to), untilMs);
+    return { delayMs, sendMs: untilMs - nowMs };
   }
 
   #stateOf(from: string | undefined, to: string | undefined): LinkState {
@@ -167,6 +194,13 @@ const clientEndOf = (near: Socket): DialledConnection => ({
   remotePort: near.localPort ?? 0,
 });
 
+/** The time until a slow link has sent a chunk, and the further time until it arrives. */
+interface Sending {
+  readonly sendMs: number;
+  readonly delayMs: number;
+}
+const atOnce: Sending = { sendMs: 0, delayMs: 0 };
+
 interface ConnectionOptions {
   /** The socket of the member that connected, and the socket to the other member. */
   readonly near: Socket;
@@ -175,6 +209,7 @@ interface ConnectionOptions {
   readonly to: string;
   readonly parametersOf: () => ProxyParameters;
   readonly stateOf: (from: string | undefined, to: string | undefined) => LinkState;
+  readonly send: (from: string | undefined, to: string | undefined, bytes: number) => Sending;
   readonly random: Pick<Random, "below">;
   readonly closed: () => void;
 }
@@ -190,12 +225,9 @@ class Connection {
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
-    const { from, to, stateOf } = options;
+    const { from, to } = options;
     this.from = from;
-    this.#lines = [
-      this.#carry(options.near, options.far, () => stateOf(from, to)),
-      this.#carry(options.far, options.near, () => stateOf(to, from)),
-    ];
+    this.#lines = [this.#carry(options.near, options.far, from, to), this.#carry(options.far, options.near, to, from)];
     for (const socket of [options.near, options.far]) {
       socket.on("error", () => this.destroy());
       socket.on("close", () => this.destroy());
@@ -222,11 +254,17 @@ class Connection {
   /**
    * Forwards bytes in one direction, each chunk after the current delay. The end of the stream follows the last byte.
    */
-  #carry(source: Socket, sink: Socket, state: () => LinkState): DelayLine {
-    const { parametersOf: lawOf, random } = this.#options;
+  #carry(source: Socket, sink: Socket, from: string | undefined, to: string | undefined): DelayLine {
+    const { parametersOf: lawOf, stateOf, send, random } = this.#options;
+    const state = (): LinkState => stateOf(from, to);
     const isCut = (): boolean => state() === "cut";
     const line = new DelayLine(() => state() === "held");
     let heldBytes = 0;
+    /** While a link with a limited bandwidth sends a chunk, further bytes wait in the sender's own buffers. */
+    let isSending = false;
+    const resume = (): void => {
+      if (!isSending && heldBytes <= heldBytesMax && !sink.writableNeedDrain) source.resume();
+    };
     const delayMs = () => {
       const { minDelayMs, maxDelayMs } = lawOf();
       return maxDelayMs === 0 ? 0 : minDelayMs + random.below(maxDelayMs - minDelayMs + 1);
@@ -242,62 +280,28 @@ class Connection {
         return;
       }
       heldBytes += bytes.length;
-      if (heldBytes > heldBytesMax) source.pause();
-      line.after(delayMs(), () => {
+      const slow = send(from, to, bytes.length);
+      if (slow.sendMs >= 1) {
+        isSending = true;
+        setTimeout(() => {
+          isSending = false;
+          resume();
+        }, slow.sendMs).unref();
+      }
+      if (isSending || heldBytes > heldBytesMax) source.pause();
+      line.after(delayMs() + slow.sendMs + slow.delayMs, () => {
         heldBytes -= bytes.length;
         // A cut that began during the delay also loses these bytes.
         if (isCut()) this.#lossy.add(state);
         else if (!sink.write(bytes)) source.pause();
-        if (heldBytes <= heldBytesMax && !sink.writableNeedDrain) source.resume();
+        resume();
       });
     });
-    sink.on("drain", () => source.resume());
+    sink.on("drain", resume);
     source.on("end", () => {
       if (isCut()) this.#lossy.add(state);
       else line.after(delayMs(), () => sink.end());
     });
     return line;
-  }
-}
-
-/** Runs tasks after a delay each, in the order in which they were added. While the link is clogged it runs none. */
-class DelayLine {
-  readonly #isClogged: () => boolean;
-  readonly #waiting: { readonly dueMs: number; readonly work: () => void }[] = [];
-  #timer: NodeJS.Timeout | undefined;
-
-  constructor(isClogged: () => boolean) {
-    this.#isClogged = isClogged;
-  }
-
-  after(delayMs: number, work: () => void): void {
-    if (delayMs === 0 && this.#waiting.length === 0 && !this.#isClogged()) {
-      work();
-      return;
-    }
-    const dueMs = Math.max(performance.now() + delayMs, this.#waiting.at(-1)?.dueMs ?? 0);
-    this.#waiting.push({ dueMs, work });
-    this.#timer ??= setTimeout(() => this.#run(), delayMs);
-  }
-
-  release(): void {
-    if (this.#waiting.length > 0) this.#timer ??= setTimeout(() => this.#run(), 0);
-  }
-
-  close(): void {
-    clearTimeout(this.#timer);
-    this.#waiting.length = 0;
-  }
-
-  #run(): void {
-    this.#timer = undefined;
-    if (this.#isClogged()) return;
-    const nowMs = performance.now();
-    for (let next = this.#waiting[0]; next !== undefined && next.dueMs <= nowMs; next = this.#waiting[0]) {
-      this.#waiting.shift();
-      next.work();
-    }
-    const next = this.#waiting[0];
-    if (next !== undefined) this.#timer = setTimeout(() => this.#run(), Math.max(1, next.dueMs - nowMs));
   }
 }

@@ -15,7 +15,6 @@ const smallestChunkBytes = 4096;
 export class SmallDisks {
   readonly #directory: string;
   readonly #mounted: string[] = [];
-  readonly #full = new Set<string>();
 
   /** @param directory parent directory of the disks */
   constructor(directory: string) {
@@ -33,7 +32,6 @@ export class SmallDisks {
 
   /** Fills the disk completely. Returns the number of bytes that were free. */
   async fill(name: string): Promise<number> {
-    this.#full.add(name);
     const filler = await open(this.#fillerOf(name), "a");
     let filledBytes = 0;
     try {
@@ -55,12 +53,7 @@ export class SmallDisks {
   }
 
   free(name: string): void {
-    this.#full.delete(name);
     rmSync(this.#fillerOf(name), { force: true });
-  }
-
-  isFull(name: string): boolean {
-    return this.#full.has(name);
   }
 
   async close(): Promise<void> {

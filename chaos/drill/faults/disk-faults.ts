@@ -1,25 +1,26 @@
 /*
- * Disk faults: old copies, damage, full disks, slow and failing syncs. A fault point makes a running member fail by
- * itself; the other faults change its files, mostly while it is down.
+ * Disk faults: old copies, damage, full disks, slow and failing calls.
  */
+import { join } from "node:path";
 import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
+import type { FaultOf } from "../../../scenarios/plan/faults.ts";
+import { backendsOf, flipStoredValue } from "../disk/backend-file.ts";
+import type { CallPattern } from "../disk/fuse/call-faults.ts";
+import { flipBitInLog } from "../disk/log-damage.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
-export type DiskFault = Extract<
-  Fault,
-  {
-    fault:
-      | "copyDisk"
-      | "restoreDisk"
-      | "wipeDisk"
-      | "slowDisk"
-      | "fillDisk"
-      | "failSync"
-      | "flipValue"
-      | "damageLog"
-      | "mendDisk";
-  }
+type DiskFault = FaultOf<
+  | "copyDisk"
+  | "restoreDisk"
+  | "wipeDisk"
+  | "slowDisk"
+  | "slowFile"
+  | "fillDisk"
+  | "failSync"
+  | "failFile"
+  | "flipValue"
+  | "damageLog"
+  | "mendDisk"
 >;
 
 export async function makeDiskFault(fault: DiskFault, { cluster, processes }: FaultContext): Promise<FaultResult> {
@@ -42,41 +43,74 @@ export async function makeDiskFault(fault: DiskFault, { cluster, processes }: Fa
       });
     case "slowDisk":
       return withMember(fault.target, cluster, async (name) => {
-        if (fault.byMs === 0) processes.clearFaultPoints(name, ["slow-sync"]);
-        else processes.setFaultPoint(name, "slow-sync", fault.byMs);
+        await processes.disks.slowSyncs(name, fault.byMs);
         return { members: [name], detail: `each sync takes ${fault.byMs} ms longer${roleNote(fault.target)}` };
       });
     case "fillDisk":
-      return withMember(fault.target, cluster, async (name) => ({
-        members: [name],
-        detail: `${await processes.fillDisk(name)}${roleNote(fault.target)}`,
-      }));
+      return withMember(fault.target, cluster, async (name) => {
+        processes.expectDiskFailure(name);
+        return { members: [name], detail: `${await processes.disks.fill(name)}${roleNote(fault.target)}` };
+      });
     case "failSync":
       return withMember(fault.target, cluster, async (name) => {
-        processes.setFaultPoint(name, fault.persistent ? "fail-sync" : "fail-sync-once");
-        const detail = fault.persistent ? "every sync of its log fails" : "the next sync of its log fails";
+        processes.expectDiskFailure(name);
+        await processes.disks.failSyncs(name, fault);
+        const detail = fault.persistent ? "every sync fails" : "the next sync fails";
+        return { members: [name], detail: `${detail}${roleNote(fault.target)}` };
+      });
+    case "slowFile":
+      return withMember(fault.target, cluster, async (name) => {
+        await processes.servedDisks.addRule(name, { ...patternOf(fault), delayMs: fault.byMs });
+        return {
+          members: [name],
+          detail: `each ${callText(fault)} takes ${fault.byMs} ms longer${roleNote(fault.target)}`,
+        };
+      });
+    case "failFile":
+      return withMember(fault.target, cluster, async (name) => {
+        processes.expectDiskFailure(name);
+        await processes.servedDisks.addRule(name, { ...patternOf(fault), error: fault.error, once: !fault.persistent });
+        const detail = `${fault.persistent ? "each" : "the next"} ${callText(fault)} fails with ${fault.error}`;
         return { members: [name], detail: `${detail}${roleNote(fault.target)}` };
       });
     case "flipValue":
       return withMember(fault.target, cluster, async (name) => {
-        const place = processes.flipValue(name);
+        const place = await processes.changeFiles(name, { kills: false }, (dataDir) => {
+          const backend = backendsOf(join(dataDir, "member", "snap")).at(-1);
+          return backend === undefined ? undefined : flipStoredValue(backend, processes.nextRandom());
+        });
         return place === undefined
           ? skipped("it stores nothing yet", [name])
           : { members: [name], detail: `a bit of ${place} flipped${roleNote(fault.target)}` };
       });
     case "damageLog":
       return withMember(fault.target, cluster, async (name) => {
-        const place = await processes.damageLog(name);
+        const place = await processes.changeFiles(name, { kills: true }, (dataDir) =>
+          flipBitInLog(dataDir, processes.nextRandom()),
+        );
         return place === undefined
           ? skipped("its log is empty", [name])
           : { members: [name], detail: `killed, a bit of ${place} flipped${roleNote(fault.target)}` };
       });
     case "mendDisk":
       return withMember(fault.target, cluster, async (name) => {
-        processes.repairDisk(name);
+        await processes.repairDisk(name);
         return { members: [name], detail: "its disk works again" };
       });
     default:
       return unreachable(fault);
   }
 }
+
+type Selection = Pick<FaultOf<"slowFile">, "call" | "file">;
+
+const callsOf: { readonly [Call in Selection["call"]]: CallPattern["calls"] } = {
+  write: ["write"],
+  sync: ["sync", "directorySync"],
+  rename: ["rename"],
+  any: ["write", "resize", "sync", "directorySync", "create", "rename", "remove"],
+};
+
+const patternOf = ({ call, file }: Selection): CallPattern => ({ calls: callsOf[call], file });
+const callText = ({ call, file }: Selection): string =>
+  `${call === "any" ? "change" : call} of its ${file === "any" ? "files" : file}`;

@@ -10,6 +10,8 @@ export interface FaultResult {
   readonly members: readonly string[];
   readonly detail: string;
   readonly skipped?: boolean;
+  /** The fault was tried, and the member went on as before. */
+  readonly wasIgnored?: boolean;
 }
 
 /** What a fault acts on. */
@@ -32,15 +34,22 @@ export const roleNote = (target: FaultTarget): string => (isRole(target) ? ` to 
 /** The members that a fault names, for a fault that was not made. */
 export const namesIn = (target: FaultTarget): string[] => (isRole(target) ? [] : [target]);
 
+/** The member that has the role or the name now. */
+export async function nameOf(target: FaultTarget, cluster: Cluster): Promise<string | undefined> {
+  if (!isRole(target)) return cluster.names.includes(target) ? target : undefined;
+  const leader = await cluster.leader();
+  if (target === "leader") return leader;
+  return cluster.names.find((name) => name !== leader && cluster.stateOf(name) === "running");
+}
+
 /** Calls `make` with the member that has the role now, or with the named member. */
 export async function withMember(
   target: FaultTarget,
   cluster: Cluster,
   make: (name: string) => Promise<FaultResult>,
 ): Promise<FaultResult> {
-  if (!isRole(target)) return cluster.names.includes(target) ? make(target) : skipped(`no member is called ${target}`);
-  const leader = await cluster.leader();
-  if (target === "leader") return leader === undefined ? skipped("no member knows a leader now") : make(leader);
-  const follower = cluster.names.find((name) => name !== leader && cluster.stateOf(name) === "running");
-  return follower === undefined ? skipped("no follower is running now") : make(follower);
+  const name = await nameOf(target, cluster);
+  if (name !== undefined) return make(name);
+  if (target === "leader") return skipped("no member knows a leader now");
+  return skipped(target === "follower" ? "no follower is running now" : `no member is called ${target}`);
 }

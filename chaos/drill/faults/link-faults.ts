@@ -2,18 +2,17 @@
  * Link faults: which members cannot reach each other, and how links delay and lose data.
  */
 import { unreachable } from "../../../core/index.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
+import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { type Links, linksBetween } from "../../cluster/link/links.ts";
 import type { Cluster } from "../cluster.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
-export type LinkFault = Extract<
-  Fault,
-  { fault: "isolate" | "cutOneWay" | "partition" | "healNetwork" | "linkLaw" | "clogLinks" }
->;
+type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;
+type LinkFault = Cut | FaultOf<"healNetwork" | "linkLaw" | "clogLinks" | "slowLinks">;
 
 export async function makeLinkFault(fault: LinkFault, { cluster, processes }: FaultContext): Promise<FaultResult> {
   const { links } = processes;
+  if (fault.fault !== "healNetwork" && processes.names.length === 1) return skipped("a sole member has no links");
   switch (fault.fault) {
     case "isolate":
     case "cutOneWay":
@@ -24,6 +23,15 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
       return { members: [], detail: "every link works" };
     case "linkLaw":
       return { members: [], detail: await links.setParameters(fault.law) };
+    case "slowLinks": {
+      const { target, delayMs, bytesPerSecond } = fault;
+      const slow = async (members: readonly string[]): Promise<FaultResult> => {
+        await links.slow(members, { delayMs, bytesPerSecond });
+        const limit = bytesPerSecond === 0 ? "" : ` and carry ${bytesPerSecond} bytes a second`;
+        return { members, detail: `links from and to it have a delay of ${delayMs} ms${limit}${roleNote(target)}` };
+      };
+      return target === "all" ? slow(processes.names) : withMember(target, cluster, (name) => slow([name]));
+    }
     case "clogLinks":
       return withMember(fault.target, cluster, async (name) => {
         await links.clog(name);
@@ -34,11 +42,7 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
   }
 }
 
-export async function makeCut(
-  fault: Extract<Fault, { fault: "isolate" | "cutOneWay" | "partition" }>,
-  cluster: Cluster,
-  links: Pick<Links, "cut">,
-): Promise<FaultResult> {
+export async function makeCut(fault: Cut, cluster: Cluster, links: Pick<Links, "cut">): Promise<FaultResult> {
   const { names } = cluster;
   switch (fault.fault) {
     case "isolate":
@@ -58,7 +62,9 @@ export async function makeCut(
       // A member that is in no group is cut off from all others.
       const areTogether = (a: string, b: string): boolean =>
         fault.groups.some((group) => group.includes(a) && group.includes(b));
-      await links.cut(linksBetween(names, (from, to) => !areTogether(from, to)));
+      const between = linksBetween(names, (from, to) => !areTogether(from, to));
+      if (between.length === 0) return skipped("all members are in one group", names);
+      await links.cut(between);
       const groups = fault.groups.map((group) => `{${group.join(", ")}}`).join(" | ");
       return { members: fault.groups.flat(), detail: groups };
     }

@@ -13,6 +13,7 @@ import {
   type Link,
   type Links,
   type MemberEndpoints,
+  type Slowness,
   unsupportedParts,
 } from "../../cluster/link/links.ts";
 import { LinkProxy } from "../../cluster/link/proxy.ts";
@@ -41,6 +42,7 @@ export class NamespaceLinks implements Links {
   readonly #withBucket = new Set<string>();
   #lossPpm = 0;
   #isDelayed = false;
+  #isSlow = false;
 
   /** @param options.directory directory for the namespace files; created if missing */
   constructor(options: {
@@ -90,6 +92,12 @@ export class NamespaceLinks implements Links {
     await this.#applyBuckets();
   }
 
+  async slow(names: readonly string[], slowness: Slowness): Promise<void> {
+    for (const name of names) this.#proxy.slow(name, slowness);
+    this.#isSlow = true;
+    await this.#applyRules();
+  }
+
   async setParameters(parameters: LinkParameters): Promise<string> {
     const { minDelayMs, maxDelayMs, lossPpm } = parameters;
     this.#lossPpm = this.#can("loss") ? lossPpm : 0;
@@ -105,6 +113,7 @@ export class NamespaceLinks implements Links {
     this.#clogged.clear();
     this.#lossPpm = 0;
     this.#isDelayed = false;
+    this.#isSlow = false;
     this.#proxy.heal();
     await this.#applyRules();
     await this.#applyBuckets();
@@ -146,7 +155,9 @@ export class NamespaceLinks implements Links {
       dropDataFrom: addressesOf(cut.filter((namespace) => !isMutual(namespace))),
       lossPpm: this.#lossPpm,
       redirects: new Map(
-        this.#isDelayed ? others.map((namespace) => [namespace.peerAddress, redirectTo(namespace)]) : [],
+        this.#isDelayed || this.#isSlow
+          ? others.map((namespace) => [namespace.peerAddress, redirectTo(namespace)])
+          : [],
       ),
     };
   }

@@ -5,11 +5,13 @@
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { abilities, abilityNames } from "../../../scenarios/plan/abilities.ts";
-import { abilitiesOf, type Fault } from "../../../scenarios/plan/faults.ts";
+import { type Ability, abilities, abilityNames, type DrilledAbility } from "../../../scenarios/plan/abilities.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import { whySendersAreUnknown } from "../../cluster/link/connection-owner.ts";
 import type { MemberProgram } from "../../cluster/programs.ts";
-import { type Answer, type Capabilities, capabilitiesFrom } from "./abilities.ts";
+import { hasFailpoints, releasesOf } from "../../cluster/releases.ts";
+import type { Answer, Capabilities } from "./abilities.ts";
 import { problemOf, runTool } from "./tools.ts";
 import { probeWallClock } from "./wall-clock.ts";
 
@@ -24,37 +26,58 @@ export async function probeCapabilities(options: {
   readonly target: MemberProgram;
   readonly network: NetworkKind;
   readonly scratch: string;
+  /** Whether the drill can serve the members' disks. */
+  readonly servedDisks: Answer;
 }): Promise<Capabilities> {
-  const { target, network, scratch } = options;
+  const { target, network, scratch, servedDisks } = options;
   const isOurs = target.kind === "faultline";
   const faultPoint = { how: "a fault point of the member" };
-  const found: Partial<Capabilities> = {
-    processes: { how: "signals" },
-    ...(network === "netns" ? await probeNamespaces() : proxyAnswers(isOurs)),
-    ...(isOurs ? { clockJump: await probeWallClock(target, scratch) } : {}),
-    clockDrift: faultPoint,
-    powerLoss: { how: "the member records what it synced; the rest is deleted after the kill" },
-    oldDisk: { how: "the data directory is replaced while the member is down" },
-    fullDisk: network === "netns" ? await probeSmallDisk(scratch) : fullWithoutMounts(isOurs),
-    failingSync: faultPoint,
-    slowSync: faultPoint,
-    logDamage: { how: "a bit of its log file is flipped while the member is down" },
-    valueFlip: { how: "the drill writes to the member's backend" },
-    manyChanges: { how: "an API call that only Faultline has" },
+  const lacksFuse = whyNot(servedDisks);
+  const trusting = { how: `only by the member's own record of its syncs, and without renames; the rest ${lacksFuse}` };
+  const links = network === "netns" ? await probeNamespaces() : proxyAnswers(isOurs);
+  const tests: { readonly [Name in DrilledAbility]: () => Answer | Promise<Answer> } = {
+    processes: () => ({ how: "signals" }),
+    cut: () => links.cut,
+    loss: () => links.loss,
+    delay: () => links.delay,
+    clog: () => links.clog,
+    slowLinks: () => (network === "proxy" && whyNot(links.clog) !== undefined ? links.clog : links.delay),
+    clockJump: () => probeWallClock(target, scratch),
+    clockDrift: () => faultPoint,
+    powerLoss: () => (isOurs && lacksFuse !== undefined ? trusting : servedDisks),
+    oldDisk: () => ({ how: "the data directory is replaced while the member is down" }),
+    fullDisk: () => {
+      if (!isOurs && lacksFuse === undefined) return servedDisks;
+      return network === "netns" ? probeSmallDisk(scratch) : isOurs ? faultPoint : servedDisks;
+    },
+    failingSync: () => (isOurs ? faultPoint : servedDisks),
+    slowSync: () => (isOurs ? faultPoint : servedDisks),
+    fileCalls: () => servedDisks,
+    logDamage: () => ({ how: "a bit of its log file is flipped while the member is down" }),
+    valueFlip: () => ({ how: "the drill writes to the member's backend" }),
+    manyChanges: () => ({ how: "an API call that only Faultline has" }),
+    otherRelease: () => probeReleases(target),
+    failpoints: async () =>
+      target.kind === "etcd" && (await hasFailpoints(target))
+        ? { how: "gofail's HTTP interface" }
+        : { whyNot: "this binary was not built with gofail (make gofail-enable build)" },
   };
-  return capabilitiesFrom((ability) => {
+  const answers = new Map<Ability, Answer>();
+  const anyTests: { readonly [Name in Ability]?: () => Answer | Promise<Answer> } = tests;
+  for (const ability of abilityNames) {
     const row = abilities[ability];
-    if (row.on === "none" || (row.on === "own" && !isOurs)) return { whyNot: row.because };
-    return found[ability] ?? { whyNot: "the drill has no test for it" };
-  });
+    const isExcluded = row.on !== "any" && row.on !== (isOurs ? "own" : "etcd");
+    const answer = isExcluded ? { whyNot: row.because } : await anyTests[ability]?.();
+    if (answer !== undefined) answers.set(ability, answer);
+  }
+  return Object.fromEntries(answers) as Capabilities;
 }
 
-const fullWithoutMounts = (isOurs: boolean): Answer =>
-  isOurs
-    ? { how: "a fault point of the member" }
-    : {
-        whyNot: "needs --network netns, where each member has a small disk of its own",
-      };
+async function probeReleases(target: MemberProgram): Promise<Answer> {
+  if (target.kind !== "etcd" || (target.releases ?? []).length === 0)
+    return { whyNot: "needs a second binary; add one with --release BINARY" };
+  return { how: `members restart with ${(await releasesOf(target)).map(({ version }) => version).join(" or ")}` };
+}
 
 function proxyAnswers(isOurs: boolean): { readonly [Name in "cut" | "loss" | "delay" | "clog"]: Answer } {
   const unknown = whySendersAreUnknown(isOurs);
@@ -115,7 +138,7 @@ export const whyNot = (answer: Answer): string | undefined => ("whyNot" in answe
 
 /** The reason why a drill would skip the fault; undefined if it can make it. */
 export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string | undefined =>
-  abilitiesOf(fault)
+  allAbilitiesOf(fault)
     .map((ability) => whyNot(capabilities[ability]))
     .find((reason) => reason !== undefined);
 

@@ -9,6 +9,7 @@ import {
   type MemberEvent,
   type MemberId,
   type MemberRecord,
+  type PeerMessage,
   unreachable,
 } from "../../../core/index.ts";
 import type { Log } from "./log.ts";
@@ -16,7 +17,10 @@ import type { Log } from "./log.ts";
 export interface EventLogOptions {
   readonly log: Log;
   readonly clusterId: ClusterId;
-  readonly member: Pick<Member, "raft" | "members" | "clusterVersion" | "compactedPhysically" | "readCounts"> & {
+  readonly member: Pick<
+    Member,
+    "raft" | "members" | "clusterVersion" | "compactRevision" | "compactedPhysically" | "readCounts"
+  > & {
     readonly counts: Pick<Member["counts"], "compactedEntries">;
   };
   readonly tickMs: number;
@@ -51,6 +55,7 @@ export class EventLog {
   #clusterVersion: string | undefined;
   #compactedEntries = 0;
   #compacted: number;
+  #compacting: number;
   #reads = { slow: 0, failed: 0 };
   #tickedMs: number | undefined;
   /** When to warn next that this incarnation has not been published to the cluster; undefined: it has. */
@@ -66,6 +71,7 @@ export class EventLog {
     this.#term = raft.term;
     this.#members = byId(members);
     this.#compacted = compactedPhysically;
+    this.#compacting = compactedPhysically;
     this.#clusterVersion = clusterVersion;
   }
 
@@ -119,6 +125,16 @@ export class EventLog {
     }
   }
 
+  /** Logs the start of a snapshot transfer, at both ends. */
+  sent(message: PeerMessage): void {
+    if (message.type === "snapshotChunk" && message.chunk === 0) {
+      const fields = { "snapshot-index": message.snapshotIndex, "remote-peer-id": hexOf(message.to) };
+      this.#log.info("sending database snapshot", fields);
+    } else if (message.type === "snapshotChunkReply" && message.nextChunk === 1) {
+      this.#log.info("receiving database snapshot", { "remote-snapshot-sender-id": hexOf(message.to) });
+    }
+  }
+
   /**
    * Call after each tick.
    *
@@ -129,6 +145,10 @@ export class EventLog {
     if (this.#tickedMs !== undefined) this.#logLateness(nowMs - this.#tickedMs - 2 * tickMs);
     this.#tickedMs = nowMs;
     if (member.clusterVersion !== this.#clusterVersion) this.#logVersion(member.clusterVersion);
+    if (member.compactRevision > this.#compacting) {
+      this.#compacting = member.compactRevision;
+      this.#log.info("starting scheduled compaction", { "compact-revision": this.#compacting });
+    }
     if (member.compactedPhysically !== this.#compacted) {
       this.#compacted = member.compactedPhysically;
       const removed = member.counts.compactedEntries - this.#compactedEntries;

@@ -1,0 +1,72 @@
+/*
+ * Finds out which release a binary of etcd is, what it offers, and which versions a running member reports.
+ */
+import { execFile } from "node:child_process";
+import { readFile } from "node:fs/promises";
+import { get as getPlain } from "node:http";
+import { get as getSecure } from "node:https";
+import { json } from "node:stream/consumers";
+import { isRecord } from "../../scenarios/shape.ts";
+import type { Certificates } from "./certificates.ts";
+import { ClusterError } from "./cluster-error.ts";
+import { memberEnvironment, type StockEtcd } from "./programs.ts";
+
+export interface Release {
+  readonly program: StockEtcd;
+  /** For example 3.5.17. */
+  readonly version: string;
+}
+
+/** The release of the program itself, and then its other releases. @throws ClusterError if one is no etcd */
+export const releasesOf = (program: StockEtcd): Promise<readonly Release[]> =>
+  Promise.all([program, ...(program.releases ?? [])].map(releaseOf));
+
+function releaseOf(program: StockEtcd): Promise<Release> {
+  const options = { env: memberEnvironment(), timeout: 10_000, killSignal: "SIGKILL" } as const;
+  return new Promise((resolve, reject) => {
+    execFile(program.binary, ["--version"], options, (_error, output) => {
+      const version = /^etcd Version: (\d+\.\d+\.\d+)/m.exec(output)?.[1];
+      if (version !== undefined) resolve({ program, version });
+      else reject(new ClusterError(`${program.binary} --version prints no version of etcd; give the path of an etcd`));
+    });
+  });
+}
+
+/** The variable that makes a binary with failpoints serve them at an address. */
+export const failpointVariable = "GOFAIL_HTTP";
+
+/** Whether the binary was built with gofail, whose code contains the name of its variable. */
+export const hasFailpoints = async ({ binary }: StockEtcd): Promise<boolean> =>
+  (await readFile(binary)).includes(failpointVariable);
+
+export interface Versions {
+  readonly cluster: string;
+  /** The format of the member's files. Absent before etcd 3.6. */
+  readonly storage?: string | undefined;
+}
+
+/** Returns undefined if the member does not answer within a second, or knows no cluster version yet. */
+export async function versionsAt(
+  clientUrl: string,
+  certificates: Certificates | undefined,
+): Promise<Versions | undefined> {
+  const options = { signal: AbortSignal.timeout(1_000), ...(certificates && (await tlsOptionsOf(certificates))) };
+  const get = certificates === undefined ? getPlain : getSecure;
+  const answer = await new Promise<unknown>((resolve) => {
+    const withoutAnswer = (): void => resolve(undefined);
+    get(`${clientUrl}/version`, options, (response) => json(response).then(resolve, withoutAnswer)).on(
+      "error",
+      withoutAnswer,
+    );
+  });
+  const versionIn = (field: string): string | undefined =>
+    /^\d+\.\d+.*/.exec(isRecord(answer) ? String(answer[field]) : "")?.[0];
+  const cluster = versionIn("etcdcluster");
+  return cluster === undefined ? undefined : { cluster, storage: versionIn("storage") };
+}
+
+const tlsOptionsOf = async ({ caFile, certFile, keyFile }: Certificates) => ({
+  ca: await readFile(caFile),
+  cert: await readFile(certFile),
+  key: await readFile(keyFile),
+});

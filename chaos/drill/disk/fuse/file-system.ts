@@ -1,0 +1,227 @@
+/*
+ * Answers the kernel's requests from the file trees. The root of the mount has one directory for each member. Writes,
+ * syncs and changes of names pass through `CallFaults`, which may delay them or make them fail.
+ */
+import { constants } from "node:os";
+import { type CallFaults, type FileCall, fileKindOf } from "./call-faults.ts";
+import {
+  type DirectoryNode,
+  type FileNode,
+  type FileSystemKind,
+  FileTree,
+  type Place,
+  pathOf,
+  type TreeNode,
+} from "./file-tree.ts";
+import * as protocol from "./protocol.ts";
+
+type ErrorCode = keyof typeof constants.errno;
+
+/** A file or directory that the kernel knows by an id. */
+interface Known {
+  readonly member: string;
+  readonly tree: FileTree;
+  readonly node: TreeNode;
+  /** The kernel counts the replies that named the id, and forgets it with that count. */
+  lookups: number;
+}
+
+/** Ends a request with an errno. */
+class Refusal extends Error {
+  readonly code: ErrorCode;
+
+  constructor(code: ErrorCode) {
+    super(code);
+    this.code = code;
+  }
+}
+
+function refuse(code: ErrorCode): never {
+  throw new Refusal(code);
+}
+
+const nothing = Buffer.alloc(0);
+const totalBytes = 64 * 2 ** 30;
+const permissionBits = 0o7777;
+
+export class FileSystem {
+  readonly #trees: ReadonlyMap<string, FileTree>;
+  readonly #faults: CallFaults;
+  readonly #known = new Map<number, Known>();
+  readonly #ids = new Map<TreeNode, number>();
+  /** The entries of each open directory as they were when it was opened, so that removals do not shift them. */
+  readonly #listings = new Map<number, readonly (readonly [string, TreeNode])[]>();
+  #lastNumber = protocol.rootId;
+
+  constructor(members: readonly string[], kind: FileSystemKind, faults: CallFaults) {
+    this.#faults = faults;
+    const newTree = (): FileTree => new FileTree(kind, () => ++this.#lastNumber);
+    this.#trees = new Map(members.map((member) => [member, newTree()]));
+    const tree = newTree();
+    for (const [member, { root }] of this.#trees) tree.root.entries.set(member, root);
+    this.#known.set(protocol.rootId, { member: "", tree, node: tree.root, lookups: Number.POSITIVE_INFINITY });
+  }
+
+  treeOf(member: string): FileTree {
+    return this.#trees.get(member) ?? refuse("ENOENT");
+  }
+
+  /** Makes the kernel drop its cached names and pages of the member's disk: all its files get new ids. */
+  dropCaches(member: string): void {
+    for (const [id, known] of this.#known) if (known.member === member) this.#drop(id, known);
+  }
+
+  /** Returns the parts of the reply; none if the request needs no reply. */
+  async answer({ unique, id, operation }: protocol.Request): Promise<readonly Buffer[]> {
+    if (operation?.type === "forget") {
+      for (const each of operation.counts) this.#forget(each);
+      return [];
+    }
+    try {
+      const body = await this.#carryOut(operation ?? refuse("ENOSYS"), id);
+      return [protocol.encodeHeader(unique, 0, body.length), body];
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      return [protocol.encodeHeader(unique, constants.errno[error.code], 0)];
+    }
+  }
+
+  async #carryOut(operation: Exclude<protocol.Operation, { type: "forget" }>, id: number): Promise<Buffer> {
+    if (operation.type === "init") return protocol.encodeInit();
+    const known = this.#knownAs(id);
+    const { tree, node } = known;
+    switch (operation.type) {
+      case "lookup": {
+        const child = directoryOf(node).entries.get(operation.name) ?? refuse("ENOENT");
+        if (id !== protocol.rootId) return protocol.encodeEntry(this.#idOf(child, known), child);
+        const disk = { member: operation.name, tree: this.treeOf(operation.name) };
+        return protocol.encodeEntry(this.#idOf(child, disk), child, false);
+      }
+      case "getAttributes":
+        return protocol.encodeAttributes(node);
+      case "getBirth":
+        return protocol.encodeBirth(node);
+      case "setAttributes":
+        if (operation.size !== undefined) await this.#resize(known, operation.size);
+        if (operation.mode !== undefined) node.mode = operation.mode;
+        return protocol.encodeAttributes(node);
+      case "allocate":
+        if (operation.flags !== 0) refuse("EOPNOTSUPP");
+        if (operation.end > fileOf(node).content.size) await this.#resize(known, operation.end);
+        return nothing;
+      case "statistics":
+        return protocol.encodeStatistics({ totalBytes, freeBytes: Math.min(totalBytes, tree.freeBytes) });
+      case "open":
+        if (node.type === "file") return protocol.encodeOpened(0);
+        this.#listings.set(++this.#lastNumber, [...node.entries]);
+        return protocol.encodeOpened(this.#lastNumber);
+      case "list":
+        return protocol.encodeListing(this.#listings.get(operation.handle) ?? [], operation);
+      case "release":
+        this.#listings.delete(operation.handle);
+        return nothing;
+      case "read":
+        return fileOf(node).content.read(operation.offset, operation.length);
+      case "write":
+        await this.#write(known, operation);
+        return protocol.encodeWritten(operation.bytes.length);
+      case "sync":
+        await this.#call(known, node.type === "file" ? "sync" : "directorySync", node, tree.beginSync(node));
+        return nothing;
+      case "makeDirectory":
+        return this.#add(known, operation.name, tree.newDirectory(operation.mode & permissionBits));
+      case "create": {
+        const entry = await this.#add(known, operation.name, tree.newFile(operation.mode & permissionBits));
+        return Buffer.concat([entry, protocol.encodeOpened(0)]);
+      }
+      case "link":
+        return this.#add(known, operation.name, this.#onSameDisk(known, operation.fileId));
+      case "remove": {
+        const place = removable({ directory: directoryOf(node), name: operation.name });
+        await this.#call(known, "remove", { place }, () => tree.changeNames([place]));
+        return nothing;
+      }
+      case "rename": {
+        const from = { directory: directoryOf(node), name: operation.name };
+        const to = removable({
+          directory: directoryOf(this.#onSameDisk(known, operation.toId)),
+          name: operation.toName,
+        });
+        const moved = from.directory.entries.get(from.name) ?? refuse("ENOENT");
+        await this.#call(known, "rename", { place: from }, () => tree.changeNames([from, { ...to, node: moved }]));
+        return nothing;
+      }
+      default:
+        return operation satisfies never;
+    }
+  }
+
+  async #add(known: Known, name: string, node: TreeNode): Promise<Buffer> {
+    const place = { directory: directoryOf(known.node), name };
+    if (place.directory.entries.has(name)) refuse("EEXIST");
+    await this.#call(known, "create", { place }, () => known.tree.changeNames([{ ...place, node }]));
+    return protocol.encodeEntry(this.#idOf(node, known), node);
+  }
+
+  #write(known: Known, { offset, bytes }: { readonly offset: number; readonly bytes: Buffer }): Promise<void> {
+    const file = fileOf(known.node);
+    return this.#call(known, "write", file, () => {
+      if (!known.tree.allocate(file, Math.max(file.content.size, offset + bytes.length))) refuse("ENOSPC");
+      file.content.write(offset, bytes);
+      file.modifiedMs = Date.now();
+    });
+  }
+
+  #resize(known: Known, size: number): Promise<void> {
+    const file = fileOf(known.node);
+    return this.#call(known, "resize", file, () => {
+      if (!known.tree.allocate(file, size)) refuse("ENOSPC");
+      file.content.resize(size);
+      file.modifiedMs = Date.now();
+    });
+  }
+
+  /** Makes a change, unless a fault makes the call fail. */
+  async #call({ member }: Known, call: FileCall["call"], at: { place?: Place }, change: () => void): Promise<void> {
+    const error = await this.#faults.pass({ member, call, file: fileKindOf(pathOf(at)) }, change);
+    if (error !== undefined) refuse(error);
+  }
+
+  #knownAs(id: number): Known {
+    return this.#known.get(id) ?? refuse("ESTALE");
+  }
+
+  #onSameDisk({ tree }: Known, id: number): TreeNode {
+    const other = this.#knownAs(id);
+    return other.tree === tree ? other.node : refuse("EXDEV");
+  }
+
+  /** Counts one more reply that names the node. */
+  #idOf(node: TreeNode, { member, tree }: Pick<Known, "member" | "tree">): number {
+    const id = this.#ids.get(node) ?? ++this.#lastNumber;
+    this.#ids.set(node, id);
+    this.#known.set(id, { member, tree, node, lookups: (this.#known.get(id)?.lookups ?? 0) + 1 });
+    return id;
+  }
+
+  #forget({ id, count }: { readonly id: number; readonly count: number }): void {
+    const known = this.#known.get(id);
+    if (known === undefined) return;
+    known.lookups -= count;
+    if (known.lookups <= 0) this.#drop(id, known);
+  }
+
+  #drop(id: number, { node }: Known): void {
+    this.#known.delete(id);
+    this.#ids.delete(node);
+  }
+}
+
+const fileOf = (node: TreeNode): FileNode => (node.type === "file" ? node : refuse("EISDIR"));
+const directoryOf = (node: TreeNode): DirectoryNode => (node.type === "directory" ? node : refuse("ENOTDIR"));
+
+/** Refuses the name of a directory that has entries. */
+function removable(place: Place): Place {
+  const node = place.directory.entries.get(place.name);
+  return node?.type === "directory" && node.entries.size > 0 ? refuse("ENOTEMPTY") : place;
+}

@@ -1,0 +1,36 @@
+/*
+ * Chooses the disks of a drill. The drill serves them itself only if the plan needs that, because each call then takes
+ * longer and all files are in memory.
+ */
+import type { Ability, Capabilities } from "../machine/abilities.ts";
+import { type NetworkKind, whyNot } from "../machine/capabilities.ts";
+import type { Disks } from "./disks.ts";
+import type { FaultPointFiles } from "./fault-point-files.ts";
+import { PlainDisks } from "./plain-disks.ts";
+import { ServedDisks } from "./served-disks.ts";
+
+export interface DiskOptions {
+  readonly names: readonly string[];
+  /** Whether the members are Faultline's own. */
+  readonly isOurs: boolean;
+  readonly directory: string;
+  readonly points: FaultPointFiles;
+  /** Absent: nothing was probed. */
+  readonly machine:
+    | { readonly network: NetworkKind; readonly capabilities: Capabilities; readonly needs: ReadonlySet<Ability> }
+    | undefined;
+}
+
+/** @throws ToolError when this machine does not allow them */
+export async function openDisks({ names, isOurs, directory, points, machine }: DiskOptions): Promise<Disks> {
+  if (machine === undefined) return new PlainDisks({ directory, points, areSmall: false });
+  const { network, capabilities, needs } = machine;
+  const hasSmallDisks = network === "netns" && whyNot(capabilities.fullDisk) === undefined;
+  const withoutPoints: readonly Ability[] = ["slowSync", "failingSync", "fullDisk"];
+  const served: readonly Ability[] = ["fileCalls", "powerLoss", ...(isOurs ? [] : withoutPoints)];
+  if (whyNot(capabilities.fileCalls) === undefined && served.some((ability) => needs.has(ability))) {
+    // etcd does not sync the directory after it renames a snapshot or its backend, and so relies on a journal.
+    return ServedDisks.open(names, isOurs ? "posix" : "ext4");
+  }
+  return new PlainDisks({ directory, points, areSmall: hasSmallDisks && needs.has("fullDisk") });
+}

@@ -1,0 +1,152 @@
+/*
+ * Disks in a FUSE file system that a process of the drill serves from memory (fuse/). It sees every write, sync and
+ * rename of an unmodified program. So it can delay or fail each of them, stop the member at one, and lose in a power
+ * loss exactly what was not synced.
+ */
+import { type ChildProcess, spawn } from "node:child_process";
+import { closeSync } from "node:fs";
+import { join } from "node:path";
+import { compiledFile } from "../../cluster/programs.ts";
+import type { Answer } from "../machine/abilities.ts";
+import { problemOf, ToolError } from "../machine/tools.ts";
+import type { Disks } from "./disks.ts";
+import type { CallPattern, CallRule, Trap } from "./fuse/call-faults.ts";
+import type { FileSystemKind, PowerLoss } from "./fuse/file-tree.ts";
+import { type Mount, mountFuse } from "./fuse/mount.ts";
+import type { DiskCommand, DiskMessage } from "./fuse/server.ts";
+
+const allSyncs: CallPattern = { calls: ["sync", "directorySync"], file: "any" };
+
+/** Mounts a file system once, to see whether this machine allows it. */
+export async function probeServedDisks(): Promise<Answer> {
+  const problem = await problemOf(async () => {
+    const mount = await mountFuse();
+    closeSync(mount.device);
+    await mount.unmount();
+  });
+  return problem === undefined ? { how: "a FUSE file system of the drill" } : { whyNot: `needs FUSE: ${problem}` };
+}
+
+export class ServedDisks implements Disks {
+  readonly #mount: Mount;
+  readonly #server: ChildProcess;
+  /** Resolves with the way in which the server ended. */
+  readonly #ended: Promise<string>;
+  /** One function for each command without an answer, oldest first. */
+  readonly #waiting: ((loss: PowerLoss | undefined) => void)[] = [];
+  readonly #traps = new Map<number, (member: string) => void>();
+  #lastTrapId = 0;
+  readonly #attached = new Set<string>();
+
+  /** @throws ToolError when this machine does not allow it */
+  static async open(names: readonly string[], kind: FileSystemKind): Promise<ServedDisks> {
+    const program = compiledFile("chaos/drill/disk/fuse/server.js");
+    return new ServedDisks(await mountFuse(), [program, kind, ...names]);
+  }
+
+  private constructor(mount: Mount, args: readonly string[]) {
+    this.#mount = mount;
+    // In a process group of its own, so that it still serves the members while Ctrl-C ends the drill in order.
+    const server = spawn(process.execPath, args, {
+      stdio: ["ignore", "ignore", "inherit", mount.device, "ipc"],
+      env: {},
+      detached: true,
+    });
+    closeSync(mount.device);
+    this.#server = server;
+    this.#ended = new Promise((resolve) => {
+      server.on("error", ({ message }) => resolve(message));
+      server.once("exit", (exitCode, signal) => resolve(signal ?? `exit code ${exitCode}`));
+    });
+    server.on("message", (message: DiskMessage) => {
+      if (message.type === "done") this.#waiting.shift()?.(message.loss);
+      else this.#traps.get(message.id)?.(message.member);
+    });
+  }
+
+  async create(member: string): Promise<string> {
+    await this.repair(member);
+    return join(this.#mount.directory, member, "data");
+  }
+
+  beforeStart(member: string): Promise<void> {
+    this.#attached.add(member);
+    return this.#tell({ type: "attach", member });
+  }
+
+  /** Never fails: if the server has ended, no call waits. */
+  async afterKill(member: string): Promise<void> {
+    this.#attached.delete(member);
+    await this.#send({ type: "detach", member, wasKilled: true });
+  }
+
+  slowSyncs = (member: string, delayMs: number): Promise<void> => this.addRule(member, { ...allSyncs, delayMs });
+  failSyncs = (member: string, { persistent }: { readonly persistent: boolean }): Promise<void> =>
+    this.addRule(member, { ...allSyncs, error: "EIO", once: !persistent });
+  addRule = (member: string, rule: CallRule): Promise<void> => this.#tell({ type: "addRule", member, rule });
+  holdSyncs = (member: string): Promise<void> => this.#tell({ type: "holdSyncs", member });
+  free = (member: string): Promise<void> => this.#tell({ type: "free", member });
+
+  async fill(member: string): Promise<string> {
+    await this.#tell({ type: "fill", member });
+    return "its disk is full: files grow only into space that the member frees";
+  }
+
+  async repair(member: string): Promise<void> {
+    await Promise.all([this.free(member), this.#tell({ type: "repair", member })]);
+  }
+
+  async losePower(member: string): Promise<string> {
+    const { lostBytes = 0, lostNames = 0 } = (await this.#ask({ type: "losePower", member })) ?? {};
+    return `${lostBytes} unsynced bytes and ${lostNames} unsynced changes of names are lost`;
+  }
+
+  /** Afterwards all files count as synced. */
+  async access<Result>(member: string, work: () => Promise<Result>): Promise<Result> {
+    await this.#tell({ type: "detach", member, wasKilled: false });
+    const result = await work();
+    await this.#tell({ type: "syncAll", member });
+    if (this.#attached.has(member)) await this.beforeStart(member);
+    return result;
+  }
+
+  /** `access` has synced the files already. */
+  replaced = (): void => undefined;
+
+  /**
+   * Holds a member at a call, and then calls `onCall`.
+   *
+   * @returns a function that removes the trap and lets the call go on
+   */
+  async setTrap(trap: Omit<Trap, "id">, onCall: (member: string) => void): Promise<() => Promise<void>> {
+    const id = ++this.#lastTrapId;
+    this.#traps.set(id, onCall);
+    await this.#tell({ type: "addTrap", trap: { ...trap, id } });
+    return async () => {
+      if (this.#traps.delete(id)) await this.#tell({ type: "removeTrap", id });
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#server.kill("SIGKILL");
+    await this.#ended;
+    await this.#mount.unmount();
+  }
+
+  async #tell(command: DiskCommand): Promise<void> {
+    await this.#ask(command);
+  }
+
+  /** @throws ToolError when the server has ended */
+  async #ask(command: DiskCommand): Promise<PowerLoss | undefined> {
+    const answer = await this.#send(command);
+    if (typeof answer === "string") throw new ToolError(`the process that serves the members' disks ended: ${answer}`);
+    return answer;
+  }
+
+  #send(command: DiskCommand): Promise<PowerLoss | undefined | string> {
+    const answered = new Promise<PowerLoss | undefined>((resolve) => this.#waiting.push(resolve));
+    this.#server.send(command);
+    return Promise.race([answered, this.#ended]);
+  }
+}

@@ -1,0 +1,118 @@
+/*
+ * Faults of whole processes: kills, power losses, shutdowns, pauses, and their repairs. A kill or a pause counts only if
+ * the member stops answering. A program that starts its server elsewhere, for example in a container, ignores both.
+ */
+import { unreachable } from "../../../core/index.ts";
+import type { FaultOf } from "../../../scenarios/plan/faults.ts";
+import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
+import { hasMajority, replaceMember } from "./operator.ts";
+
+export async function makeProcessFault(
+  fault: FaultOf<"kill" | "killAll" | "terminate" | "restart" | "pause" | "resume">,
+  context: FaultContext,
+): Promise<FaultResult> {
+  const { cluster, processes } = context;
+  switch (fault.fault) {
+    case "kill":
+      return withMember(fault.target, cluster, (name) => kill([name], context, fault, roleNote(fault.target)));
+    case "killAll":
+      return kill(processes.names, context, fault);
+    case "terminate":
+      return withMember(fault.target, cluster, async (name) => {
+        if (processes.stateOf(name) === "down") return skipped("it is down already", [name]);
+        const detail = `SIGTERM${roleNote(fault.target)}; ${await processes.terminate(name)}`;
+        return ifSilent({ members: [name], detail }, context);
+      });
+    case "restart":
+      if (fault.target === "all") return startDown(context, processes.names, { waitsForMajority: false });
+      return withMember(fault.target, cluster, (name) => startDown(context, [name], { waitsForMajority: false }));
+    case "pause":
+      return withMember(fault.target, cluster, async (name) =>
+        processes.pause(name)
+          ? ifSilent({ members: [name], detail: `SIGSTOP${roleNote(fault.target)}` }, context)
+          : skipped("it is down or paused already", [name]),
+      );
+    case "resume":
+      if (fault.target === "all") return resumePaused(context, processes.names);
+      return withMember(fault.target, cluster, async (name) => resumePaused(context, [name]));
+    default:
+      return unreachable(fault);
+  }
+}
+
+async function kill(
+  names: readonly string[],
+  context: FaultContext,
+  { powerLoss }: { readonly powerLoss: boolean },
+  note = "",
+): Promise<FaultResult> {
+  const { processes } = context;
+  const members = names.filter((name) => processes.stateOf(name) !== "down");
+  if (members.length === 0) return skipped(names.length === 1 ? "it is down already" : "all are down already", names);
+  if (powerLoss) {
+    const losses = await processes.losePower(members);
+    return ifSilent({ members, detail: `power lost${note}: ${losses.join("; ")}` }, context);
+  }
+  await Promise.all(members.map((name) => processes.kill(name)));
+  return ifSilent({ members, detail: `SIGKILL${names.length === 1 ? note : " to all"}` }, context);
+}
+
+/** A running member answers within a few milliseconds. A paused one delays the next fault by this time. */
+const silentForMs = 100;
+/** A signal takes a moment to reach all threads, so one answer proves nothing. */
+const answersMax = 20;
+
+/** Returns the result if its members no longer answer, and marks it as ignored otherwise. */
+async function ifSilent(result: FaultResult, { cluster }: FaultContext): Promise<FaultResult> {
+  const keepsAnswering = async (name: string): Promise<boolean> => {
+    for (let answers = 0; answers < answersMax; answers++) {
+      const status = await cluster.status(cluster.names.indexOf(name), silentForMs);
+      // An interrupt may have repaired it meanwhile.
+      if (status === undefined || cluster.stateOf(name) === "running") return false;
+    }
+    return true;
+  };
+  const answering = await Promise.all(result.members.map(keepsAnswering));
+  const members = result.members.filter((_, position) => answering[position]);
+  if (members.length === 0) return result;
+  const detail = `it still answers after ${result.detail}; the program must run its server in its own process group`;
+  return { members, detail, skipped: true, wasIgnored: true };
+}
+
+/**
+ * Starts those of the members that are down.
+ *
+ * @param waitsForMajority wait for a majority if a member must be replaced. Otherwise the next fault of the plan would
+ * be late.
+ */
+export async function startDown(
+  context: FaultContext,
+  names: readonly string[],
+  { waitsForMajority }: { readonly waitsForMajority: boolean },
+): Promise<FaultResult> {
+  const { processes } = context;
+  const down = names.filter((name) => processes.stateOf(name) === "down" && processes.membershipOf(name) === "now");
+  await Promise.all(down.map((name) => processes.start(name)));
+  const refused: string[] = [];
+  for (const name of down.filter((each) => processes.isWiped(each))) {
+    if (await processes.servesAfterWipe(name)) continue;
+    if (!waitsForMajority && !(await hasMajority(context))) {
+      refused.push(`${name} refused to start on an empty disk; without a majority it cannot be replaced yet`);
+      continue;
+    }
+    // As the etcd operations guide describes: remove the member and add it again under the same address.
+    const replaced = await replaceMember(name, context);
+    const came = replaced.problem ? `could not be replaced (${replaced.detail})` : "was removed and added again";
+    refused.push(`${name} refused to start on an empty disk and ${came}`);
+  }
+  const started = down.length === 0 ? "no member was down" : `started ${down.join(", ")}`;
+  return { members: down, detail: [started, ...refused].join("; ") };
+}
+
+export function resumePaused({ processes }: FaultContext, names: readonly string[]): FaultResult {
+  const resumed = names.filter((name) => processes.resume(name));
+  return {
+    members: resumed,
+    detail: resumed.length === 0 ? "no member was paused" : `SIGCONT to ${resumed.join(", ")}`,
+  };
+}
