@@ -27,14 +27,14 @@ import {
 } from "./drill-plan-command.ts";
 import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
-import { addingMemberFlags } from "./member-flag-command.ts";
+import { addingMemberFlags, type MemberOptions, withMemberOptions } from "./member-options-command.ts";
 import { planOnNodes } from "./nodes/node-plan.ts";
 import { probeMachine } from "./probe-machine.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "./search/choose-search.ts";
 import { runSearch } from "./search/search-command.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
 
-interface DrillFlags extends SearchFlags {
+interface DrillFlags extends SearchFlags, MemberOptions {
   readonly target: string;
   readonly seed?: number;
   readonly tls?: boolean;
@@ -92,6 +92,12 @@ export function run(argv: readonly string[]): Promise<number> {
         "pass this flag to every member, as --member-flag=--name=value; may be repeated",
         repeated,
       )
+      .option(
+        "--release <binary>",
+        "another etcd, to which members are upgraded or downgraded; may be repeated",
+        repeated,
+      )
+      .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
       .option("--probe", "list the faults this machine supports, then exit")
       .option("--out <dir>", "parent directory of the run directories", "reports/out")
       .option("--json", "print one JSON object per run to standard output")
@@ -121,8 +127,9 @@ type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
 
 async function drill(names: readonly string[], flags: DrillFlags): Promise<number> {
   const parsed = parseTarget(flags.target);
-  const target = flags.tls === true && !("problem" in parsed) ? overTls(parsed) : parsed;
-  if ("problem" in target) throw new UsageError(target.problem);
+  const named = flags.tls === true && !("problem" in parsed) ? overTls(parsed) : parsed;
+  if ("problem" in named) throw new UsageError(named.problem);
+  const target = withMemberOptions(named, flags);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
   const { from = [], network } = flags;
   if (network !== "proxy" && network !== "netns" && network !== "auto") {

@@ -20,6 +20,7 @@ import { ClusterError } from "../cluster/cluster-error.ts";
 import { seededRandom } from "../member/random.ts";
 import type { Machine } from "./cluster-options.ts";
 import { ToolError } from "./machine/tools.ts";
+import { memberOptionsOf } from "./member-options-command.ts";
 import { type Target, targetName } from "./target.ts";
 import { runDrill } from "./world.ts";
 
@@ -221,13 +222,14 @@ async function runOrFail(
 function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">, directory: string): string | undefined {
   const scenario = scenarioNamed(plan.scenario);
   const generated = scenario?.worlds.includes("real") ? serialisePlan(generateDrill(scenario, plan.seed)) : undefined;
-  return generated === serialisePlan(plan) ? undefined : repeatCommandOf(join(directory, "plan.json"), options);
+  const isSame = generated === serialisePlan(plan) && memberOptionsOf(options.target) === "";
+  return isSame ? undefined : repeatCommandOf(join(directory, "plan.json"), options);
 }
 
 /** The command that runs this plan file on the same target and network. */
 export function repeatCommandOf(file: string, { target, machine }: Omit<DrillOptions, "onRun">): string {
   const network = machine.network === "netns" ? " --network netns" : "";
-  return `faultline drill --plan ${shellWord(file)} --target ${shellWord(targetName(target))}${network}`;
+  return `faultline drill --plan ${shellWord(file)} --target ${shellWord(targetName(target))}${network}${memberOptionsOf(target)}`;
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");

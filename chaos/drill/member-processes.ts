@@ -33,7 +33,8 @@ import { commandOf, type Target } from "./target.ts";
 const diskExitCode = 74;
 /** What other programs log when they stop because of their disk. */
 const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
-const shutdownMsMax = 5_000;
+/** etcd waits seven seconds for open watches, which would delay the next faults. */
+const shutdownMsMax = 2_000;
 
 export type OwnClusterOptions = ClusterOptions & { readonly target: Exclude<Target, { kind: "endpoints" }> };
 
@@ -129,8 +130,15 @@ export class MemberProcesses {
     let disks: Disks | undefined;
     try {
       const names = options.planned.map(({ name }) => name);
-      const isOurs = options.target.kind === "faultline";
-      disks = await openDisks({ names, isOurs, directory: root, points, machine: options.machine });
+      const { kind, fileSystem } = options.target;
+      disks = await openDisks({
+        names,
+        isOurs: kind === "faultline",
+        fileSystem,
+        directory: root,
+        points,
+        machine: options.machine,
+      });
       const endpoints = await links.open(names);
       const hosts = endpoints.flatMap(({ client, peerListen }) => [client, peerListen].map(hostOf));
       const { users = [] } = options;

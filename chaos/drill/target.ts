@@ -6,11 +6,11 @@ import { OptionError } from "../cluster/cluster-error.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { type InitialCluster, jsonLogFlags, type MemberAddresses, memberFlags } from "../cluster/member-flags.ts";
 import { etcdCommand, type MemberProgram, stockEtcd } from "../cluster/programs.ts";
+import type { FileSystemKind } from "./disk/fuse/file-tree.ts";
 import { type NodesFile, readNodesFile } from "./nodes/nodes-file.ts";
 
 export type Target =
-  | { readonly kind: "faultline"; readonly tls?: boolean }
-  | { readonly kind: "etcd"; readonly binary: string; readonly tls?: boolean }
+  | (MemberProgram & { readonly tls?: boolean; readonly fileSystem?: FileSystemKind })
   /** `host:port` of each member. */
   | { readonly kind: "endpoints"; readonly endpoints: readonly string[]; readonly nodes?: NodesFile };
 

@@ -53,6 +53,8 @@ export interface DrillOptions {
   readonly capabilities: Capabilities;
   /** Runs first, when the cluster serves. Returns the plan for the rest of the run. */
   readonly prologue?: (stage: DrillStage) => Promise<Plan>;
+  /** The faults that the prologue may make. The disks of the members depend on them. */
+  readonly prologueFaults?: readonly Fault[];
 }
 
 /**
@@ -112,7 +114,7 @@ class DrillRun {
       logFileOf,
       directory: this.#options.directory,
       signal,
-      machine: { network, capabilities, needs: needsOf(this.#plan) },
+      machine: { network, capabilities, needs: needsOf(this.#options) },
       onEnd: (end) => this.#handleEnd(end),
     });
     this.#cluster = cluster;
@@ -293,8 +295,8 @@ class DrillRun {
 }
 
 /** The abilities that the plan needs. */
-function needsOf(plan: Plan): ReadonlySet<Ability> {
-  const needs = new Set(plan.faults.flatMap(({ fault }) => allAbilitiesOf(fault)));
+function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Ability> {
+  const needs = new Set([...plan.faults.map(({ fault }) => fault), ...prologueFaults].flatMap(allAbilitiesOf));
   if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
   return needs;
 }

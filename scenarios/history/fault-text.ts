@@ -47,6 +47,12 @@ const phrases: { readonly [fault: string]: Phrase } = {
   interrupt: (member) => `a timed fault${member === "" ? "" : ` at ${member}`}`,
   changeRelease: (member) => `${member} restarts with another release`,
   enableDowngrade: () => "an operator enables a downgrade",
+  terminate: (member) => `${member} is shut down`,
+  slowFile: (member) => `the disk of ${member} is slow`,
+  failFile: (member) => `the disk of ${member} fails`,
+  slowLinks: (members) => `the links of ${members} are slow`,
+  failpoint: (member) => `a failpoint of ${member}`,
+  setting: () => "a setting of the members",
   healCore: (members) => `the faults of ${members} end`,
   healAll: () => "all faults end",
 };

@@ -290,7 +290,7 @@ const rows = {
     fields: { version },
     needs: "otherRelease",
   }),
-  /** A drill kills a member that takes longer than five seconds. The simulator kills it at once. */
+  /** A drill kills a member that takes longer than two seconds. The simulator kills it at once. */
   terminate: row({
     meaning: "A member is asked to shut down (SIGTERM).",
     fields: { target },

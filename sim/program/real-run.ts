@@ -6,6 +6,8 @@ import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import timersModule from "node:timers";
 import { setImmediate } from "node:timers/promises";
 import { assert } from "../../core/index.ts";
+import { isMemberFault } from "../../scenarios/generate/program-faults.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
@@ -16,7 +18,11 @@ import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
 import { replaceWallClock } from "./sandbox/wall-clock.ts";
 
 /** Starts the processes, calls `body`, heals the cluster, and checks the history. `body` tells whether it passed. */
-export type RealWorld = (plan: Plan, body: (cluster: ProgramCluster) => Promise<boolean>) => Promise<RunResult>;
+export type RealWorld = (
+  plan: Plan,
+  faults: readonly Fault[],
+  body: (cluster: ProgramCluster) => Promise<boolean>,
+) => Promise<RunResult>;
 
 const invariantsEveryMs = 5;
 
@@ -26,7 +32,8 @@ type Scope = AsyncLocalStorage<boolean>;
 export async function runReal<Result>(trial: Trial<Result>, world: RealWorld): Promise<TrialResult<Result>> {
   const scope: Scope = new AsyncLocalStorage();
   let run: ProgramRun<Result> | undefined;
-  const result = await world(trial.plan, (cluster) => {
+  const faults = trial.faults.map(({ fault }) => fault).filter(isMemberFault);
+  const result = await world(trial.plan, faults, (cluster) => {
     run = new ProgramRun(
       trial,
       {

@@ -6,6 +6,7 @@ import type { Ability, Capabilities } from "../machine/abilities.ts";
 import { type NetworkKind, whyNot } from "../machine/capabilities.ts";
 import type { Disks } from "./disks.ts";
 import type { FaultPointFiles } from "./fault-point-files.ts";
+import type { FileSystemKind } from "./fuse/file-tree.ts";
 import { PlainDisks } from "./plain-disks.ts";
 import { ServedDisks } from "./served-disks.ts";
 
@@ -13,6 +14,8 @@ export interface DiskOptions {
   readonly names: readonly string[];
   /** Whether the members are Faultline's own. */
   readonly isOurs: boolean;
+  /** Undefined: the kind that the members are built for. */
+  readonly fileSystem: FileSystemKind | undefined;
   readonly directory: string;
   readonly points: FaultPointFiles;
   /** Absent: nothing was probed. */
@@ -22,7 +25,8 @@ export interface DiskOptions {
 }
 
 /** @throws ToolError when this machine does not allow them */
-export async function openDisks({ names, isOurs, directory, points, machine }: DiskOptions): Promise<Disks> {
+export async function openDisks(options: DiskOptions): Promise<Disks> {
+  const { names, isOurs, fileSystem, directory, points, machine } = options;
   if (machine === undefined) return new PlainDisks({ directory, points, areSmall: false });
   const { network, capabilities, needs } = machine;
   const hasSmallDisks = network === "netns" && whyNot(capabilities.fullDisk) === undefined;
@@ -30,7 +34,7 @@ export async function openDisks({ names, isOurs, directory, points, machine }: D
   const served: readonly Ability[] = ["fileCalls", "powerLoss", ...(isOurs ? [] : withoutPoints)];
   if (whyNot(capabilities.fileCalls) === undefined && served.some((ability) => needs.has(ability))) {
     // etcd does not sync the directory after it renames a snapshot or its backend, and so relies on a journal.
-    return ServedDisks.open(names, isOurs ? "posix" : "ext4");
+    return ServedDisks.open(names, fileSystem ?? (isOurs ? "posix" : "ext4"));
   }
   return new PlainDisks({ directory, points, areSmall: hasSmallDisks && needs.has("fullDisk") });
 }

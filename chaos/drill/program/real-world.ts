@@ -30,12 +30,14 @@ interface RealOptions {
  *
  * @throws Error when the binary of the target is missing
  */
-export async function realWorld(options: RealOptions): Promise<(plan: Plan, body: Body) => Promise<RunResult>> {
+export async function realWorld(
+  options: RealOptions,
+): Promise<(plan: Plan, faults: readonly Fault[], body: Body) => Promise<RunResult>> {
   const target = parseTarget(options.target);
   if ("problem" in target) throw new Error(target.problem.replace(/^--target/, "options.target"));
   const machine = await probeMachine(target, "proxy");
   mkdirSync(options.out, { recursive: true });
-  return async (plan, body) => {
+  return async (plan, prologueFaults, body) => {
     const logs = mkdtempSync(join(options.out, "members-"));
     let hasReturned = false;
     const run = await runDrill({
@@ -46,6 +48,7 @@ export async function realWorld(options: RealOptions): Promise<(plan: Plan, body
       sink: () => {},
       logFileOf: (member) => join(logs, `${member}.log`),
       signal: options.signal ?? new AbortController().signal,
+      prologueFaults,
       prologue: (stage) =>
         runOnStage(stage, plan, async (cluster) => {
           hasReturned = await body(cluster);

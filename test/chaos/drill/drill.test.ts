@@ -139,7 +139,7 @@ function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Targ
   const script = [
     "#!/bin/sh",
     `for arg in "$@"; do case "$arg" in --data-dir=*) data="\${arg#*=}" ;; --name=*) name="\${arg#*=}" ;; esac; done`,
-    `case "$*" in *cluster-state=existing*) exec "${binary}" "$@" ;; esac`,
+    `case "$*" in *cluster-state=existing*|*--version) exec "${binary}" "$@" ;; esac`,
     `if [ -e "${logs}/began-$name" ] && [ ! -e "$data/member" ]; then sleep ${afterSeconds}; exit 1; fi`,
     `touch "${logs}/began-$name"`,
     `exec "${binary}" "$@"`,
@@ -153,7 +153,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
   test("a killed leader is replaced, all checks hold, and nothing is left behind", async () => {
     const plan = drillPlanOf(
       [
-        { atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: true } },
+        { atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } },
         { atMs: 2_000, fault: { fault: "restart", target: "all" } },
       ],
       2_200,
@@ -175,7 +175,6 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
     expect(failedChecks(run)).toEqual([]);
     expect(faultsOf(run)).toEqual([
       { fault: "kill", result: "done" },
-      { fault: "powerLoss", result: "skipped" },
       { fault: "restart", result: "done" },
       { fault: "healAll", result: "done" },
     ]);
