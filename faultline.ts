@@ -65,6 +65,12 @@ const commands: readonly Command[] = [
     run: async (argv) => (await loadBundled("drill", () => import("./chaos/drill/drill-command.ts"))).run(argv),
   },
   {
+    name: "run",
+    group: "Test",
+    purpose: "run your program, in any language, against real members under faults",
+    run: async (argv) => (await import("./run-job.ts")).run(argv),
+  },
+  {
     name: "replay",
     group: "Test",
     purpose: "run the plan of an earlier run again",

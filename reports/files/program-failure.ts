@@ -26,8 +26,8 @@ const written = new Set<string>();
 export function explain(
   failure: ProgramFailure,
   out: string,
+  { name, command } = currentTest(),
 ): { readonly message: string; readonly report: string | undefined } {
-  const { name, command } = currentTest();
   const repeat = `${seedVariable}=${failure.selection} ${command}`;
   const story = storyOf(failure);
   const lines = [failure.text, "", headingOf(failure), ...linesOfSteps(story), "", `repeat  ${repeat}`].join("\n");

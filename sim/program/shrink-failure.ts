@@ -4,6 +4,7 @@
  * The removal of a fault changes the program's later timing and random choices, so a failure can depend on faults that
  * do not explain it. If many faults remain, the search therefore continues with the same failure in later seeds.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { shrinkItems } from "../shrink-items.ts";
 import type { Failure } from "./failure.ts";
@@ -46,7 +47,8 @@ export async function shrinkFailure(
   return best;
 }
 
-async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean): Promise<Shrunk> {
+/** Removes faults of one seed as long as `rerun` returns a failure. */
+export async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean): Promise<Shrunk> {
   let smallest = failure;
   const passed = new Set<string>();
   const fails = async (faults: readonly ProgramFault[]): Promise<boolean> => {
@@ -66,4 +68,13 @@ async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean
     await shrinkItems(smallest.faults, { fails, mayGoOn });
   }
   return { failure: smallest, faultsBefore: failure.faults.length };
+}
+
+/** Returns the position of each fault in the whole plan. Two generated faults can be equal, and each then has a position of its own. */
+export function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] {
+  const positions: number[] = [];
+  for (const fault of some) {
+    positions.push(all.findIndex((other, at) => !positions.includes(at) && isDeepStrictEqual(fault, other)));
+  }
+  return positions.sort((a, b) => a - b);
 }

@@ -1,7 +1,6 @@
 /*
  * Runs a program that uses an etcd client once for each seed, and explains the first failure.
  */
-import { isDeepStrictEqual } from "node:util";
 import { assert, type Request } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
@@ -18,7 +17,7 @@ import { type RealWorld, runReal } from "./real-run.ts";
 import type { Trial } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
 import { seedsMax } from "./seeds.ts";
-import { type Rerun, shrinkFailure } from "./shrink-failure.ts";
+import { positionsOf, type Rerun, shrinkFailure } from "./shrink-failure.ts";
 import { runSimulated } from "./simulated-run.ts";
 import type { Program, Simulation } from "./simulation.ts";
 
@@ -155,13 +154,4 @@ async function errorOf(environment: Environment, settings: Settings, first: Fail
   const failure = { run, text, faults, made, endedMs, faultsBefore, shrinking, selection } as const;
   const { message, report } = await environment.explain(failure, settings.out);
   return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
-}
-
-/** Two generated faults can be equal, and each then has a position of its own. */
-function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] {
-  const positions: number[] = [];
-  for (const fault of some) {
-    positions.push(all.findIndex((other, at) => !positions.includes(at) && isDeepStrictEqual(fault, other)));
-  }
-  return positions.sort((a, b) => a - b);
 }

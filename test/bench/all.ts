@@ -123,6 +123,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "cost of an event": versusGoals("cost/event.ts"),
   "cost of a request": versusGoals("cost/request.ts"),
   drills: versusGoals("drill.ts"),
+  "proxy of faultline run": versusGoals("proxy.ts"),
   "programs in virtual time": programs,
   checking,
 };

@@ -44,16 +44,17 @@ export class ApiServer {
     this.#programs = programs;
   }
 
-  /** Resolves when the server is ready. */
-  async start(storeUrls: readonly string[]): Promise<void> {
+  /** Writes the server's files, and returns the words that start it. */
+  async command(storeUrls: string): Promise<readonly string[]> {
     const [port] = await freePorts(1);
     this.#url = `https://127.0.0.1:${port}`;
     const [keyFile, tokenFile] = [join(this.#directory, "accounts.key"), join(this.#directory, "tokens.csv")];
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     writeFileSync(keyFile, privateKey.export({ type: "sec1", format: "pem" }));
     writeFileSync(tokenFile, `${this.#token},admin,1,system:masters\n`);
-    const args = [
-      `--etcd-servers=${storeUrls.join(",")}`,
+    return [
+      this.#programs.apiServer,
+      `--etcd-servers=${storeUrls}`,
       ...["--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", `--secure-port=${port}`],
       ...[`--cert-dir=${this.#directory}`, `--token-auth-file=${tokenFile}`, "--authorization-mode=RBAC"],
       ...[`--service-account-key-file=${keyFile}`, `--service-account-signing-key-file=${keyFile}`],
@@ -62,7 +63,12 @@ export class ApiServer {
       "--endpoint-reconciler-type=none",
       "--watch-cache-sizes=configmaps#0",
     ];
-    await this.#supervisor.start({ name, command: this.#programs.apiServer, args, env: {}, logFile: this.#logFile });
+  }
+
+  /** Resolves when the server is ready. */
+  async start(storeUrls: readonly string[]): Promise<void> {
+    const [command = "", ...args] = await this.command(storeUrls.join(","));
+    await this.#supervisor.start({ name, command, args, env: {}, logFile: this.#logFile });
     let state = "";
     for (const endMs = performance.now() + limitMs; performance.now() < endMs; await pause(500)) {
       state = await this.#send("GET", "/readyz").then(text, String);
@@ -72,14 +78,15 @@ export class ApiServer {
     throw new Error(`${name} did not become ready: ${state}\n${readFileSync(this.#logFile, "utf8").slice(-3_000)}`);
   }
 
+  kubectlCommand(args: readonly string[]): readonly string[] {
+    const credentials = [`--token=${this.#token}`, `--certificate-authority=${this.#certificate}`];
+    return [this.#programs.kubectl, `--server=${this.#url}`, ...credentials, "--kubeconfig=/dev/null", ...args];
+  }
+
   /** Returns the exit code and everything that kubectl printed. */
   kubectl(args: readonly string[], input = ""): { readonly status: number | null; readonly output: string } {
-    const connection = [
-      `--server=${this.#url}`,
-      `--token=${this.#token}`,
-      `--certificate-authority=${this.#certificate}`,
-    ];
-    const { status, stdout, stderr, error } = spawnSync(this.#programs.kubectl, [...connection, ...args], {
+    const [command = "", ...words] = this.kubectlCommand(args);
+    const { status, stdout, stderr, error } = spawnSync(command, words, {
       env: { HOME: this.#directory },
       input,
       encoding: "utf8",

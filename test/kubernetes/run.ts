@@ -8,6 +8,7 @@ import { ApiServer } from "./api-server.ts";
 import { runFailover } from "./failover.ts";
 import { findPrograms, type Programs } from "./programs.ts";
 import { runSession } from "./session.ts";
+import { runUnderFaults } from "./under-faults.ts";
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -46,6 +47,8 @@ try {
   say(execFileSync(programs.apiServer, ["--version"], { encoding: "utf8" }).trim());
   const expected = await runOn(programs, { target: "etcd", members: 3 });
   for (const members of [1, 3]) await runOn(programs, { target: "faultline", members }, expected);
+  const server = new ApiServer(programs);
+  say(`faultline run: ${await runUnderFaults(server).finally(() => server.close())}`);
   say("passed");
 } catch (error) {
   process.stderr.write(`failed: ${error instanceof Error ? error.message : String(error)}\n`);

@@ -12,9 +12,10 @@ import {
   type Status,
   type Transport,
 } from "../../../scenarios/program/transport.ts";
-import type { CallTarget, LocalService } from "../../member/calls/call-router.ts";
+import type { LocalService } from "../../member/calls/call-router.ts";
 import { electionService } from "../../member/services/election.ts";
 import { lockService } from "../../member/services/lock.ts";
+import { callTargetOf } from "./call-target.ts";
 
 const nothing = (): void => {};
 const goneReason = "the call of the service ended";
@@ -22,7 +23,8 @@ const goneReason = "the call of the service ended";
 export function withServices(transport: Transport): Transport {
   return (head, listener) => {
     if (head.path.startsWith("/etcdserverpb.")) return transport(head, listener);
-    const target = targetOf(transport, head);
+    // Inner calls go to the member of the outer call, with its metadata.
+    const target = callTargetOf(transport, { headOf: () => head, goneReason });
     const service = new Map([...lockService(target), ...electionService(target)]).get(head.path);
     return service === undefined ? transport(head, listener) : serve(service, head, listener);
   };
@@ -45,32 +47,4 @@ function serve(service: LocalService, head: CallHead, listener: CallListener): O
     cancel = service.run(bytes, head, { answer, fail: end });
   };
   return { send, halfClose: nothing, cancel: () => cancel() };
-}
-
-/** Inner calls go to the member of the outer call, with its metadata. */
-function targetOf(transport: Transport, head: CallHead): CallTarget {
-  return {
-    unary(path, bytes, _options, to) {
-      const call = transport(
-        { ...head, path },
-        {
-          message(answer, taken) {
-            taken();
-            to.answer(answer);
-          },
-          end(status) {
-            if (status.code !== okStatus.code) to.fail(status);
-          },
-        },
-      );
-      call.send(bytes);
-      call.halfClose();
-      return () => call.cancel(goneReason);
-    },
-    open(path, _options, to) {
-      const end = (status: Status): void => to.end(status.code === okStatus.code ? undefined : status);
-      const call = transport({ ...head, path }, { message: to.send, end });
-      return { message: call.send, halfClosed: call.halfClose, gone: () => call.cancel(goneReason) };
-    },
-  };
 }

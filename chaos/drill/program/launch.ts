@@ -1,0 +1,51 @@
+/*
+ * Prepares one process of `faultline run`: its proxy, its arguments and its environment.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Transport } from "../../../scenarios/program/transport.ts";
+import { Instance, type InstanceOptions } from "./instance.ts";
+import { openProxy } from "./proxy.ts";
+import { withServices } from "./services.ts";
+
+interface LaunchOptions extends Omit<InstanceOptions, "env" | "outputFile" | "onClose"> {
+  /** Counted from 1; 0 for the command of --then. */
+  readonly instance: number;
+  readonly transport: Transport;
+  readonly members: readonly string[];
+  /** The directory that all processes of one seed share. */
+  readonly directory: string;
+}
+
+/** Returns a process that does not run yet. */
+export async function launch({
+  instance,
+  transport,
+  members,
+  directory,
+  ...options
+}: LaunchOptions): Promise<Instance> {
+  const proxy = await openProxy(withServices(transport), members);
+  // Each instance lists another member first, because many clients use only the first endpoint.
+  const first = Math.max(0, instance - 1) % members.length;
+  const urls = [...proxy.urls.slice(first), ...proxy.urls.slice(0, first)];
+  const [endpoint = ""] = urls;
+  const { hostname: host, port } = new URL(endpoint);
+  const endpoints = urls.join(",");
+  const values = new Map(Object.entries({ endpoints, endpoint, host, port, instance: `${instance}`, dir: directory }));
+  const words = options.words.map((word) =>
+    word.replace(/(?<!\$)\{(\w+)\}/g, (text, name) => values.get(name) ?? text),
+  );
+  const outputFile = join(directory, instance === 0 ? "then.out" : `instance-${instance}.out`);
+  writeFileSync(outputFile, "");
+  const env = {
+    // Python would otherwise keep its output until it ends, and lose it in a kill.
+    PYTHONUNBUFFERED: "1",
+    ...process.env,
+    ETCD_ENDPOINTS: endpoints,
+    ETCDCTL_ENDPOINTS: endpoints,
+    FAULTLINE_INSTANCE: `${instance}`,
+    FAULTLINE_DIR: directory,
+  };
+  return new Instance({ ...options, words, env, outputFile, onClose: proxy.close });
+}

@@ -1,0 +1,245 @@
+/*
+ * One seed of `faultline run`: instances of a command work against real members, each through a recording proxy.
+ *
+ *     first call ─▶ faults ─▶ healing ─▶ the instances end ─▶ the command of --then
+ *
+ * The faults begin with the first call, so that they do not pass while a runtime starts. Instances that run until they
+ * are stopped still run during the command of --then.
+ */
+
+import type { ProgramEvent } from "../../scenarios/history/history.ts";
+import { ClientNetwork, type Later } from "../../scenarios/program/client-network.ts";
+import { FaultDriver, type MadeFault } from "../../scenarios/program/fault-driver.ts";
+import type { TargetProcess } from "../../scenarios/program/fault-targets.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { Moments } from "../../scenarios/program/moments.ts";
+import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
+import { operatorCaller } from "../../scenarios/program/program-failure.ts";
+import { recording } from "../../scenarios/program/recording.ts";
+import type { Transport } from "../../scenarios/program/transport.ts";
+import { SimRandom } from "../random.ts";
+import { MisuseError } from "./errors.ts";
+import { OperatorClient } from "./operator-client.ts";
+import type { TrialResult } from "./run-program.ts";
+
+/** A command behind its proxy. It does not run before the first `restart`. */
+export interface CommandProcess extends TargetProcess {
+  /** Ends the command with this signal, and closes its proxy. */
+  close(signal: "SIGTERM" | "SIGKILL"): Promise<void>;
+}
+
+export interface Launch {
+  readonly name: string;
+  /** Counted from 1; 0 for the command of --then. */
+  readonly instance: number;
+  readonly transport: Transport;
+  readonly members: readonly string[];
+  readonly onEvent: (kind: ProgramEvent["kind"], text: string) => void;
+  /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
+  readonly onExit: (failure: string | undefined) => void;
+  readonly onStartError: (error: Error) => void;
+}
+
+export interface CommandTrial {
+  readonly seed: number;
+  readonly instances: number;
+  readonly hasThen: boolean;
+  readonly faults: readonly ProgramFault[];
+  /** Time from the first call to the healing. */
+  readonly faultsMs: number;
+  /** True: the instances never end by themselves. */
+  readonly areServers: boolean;
+  /** The time for each wait: for the first call, for the end of the instances after healing, and for --then. */
+  readonly waitMs: number;
+  readonly signal: AbortSignal;
+  readonly launch: (launch: Launch) => Promise<CommandProcess>;
+}
+
+/** An instance or the command of --then has failed. Reports name the class as the broken rule. */
+class CommandFailed extends Error {}
+
+const thenName = "then";
+const quotedLinesMax = 8;
+/** A command that prints without end must not fill the memory. Its file still has all of its standard output. */
+const recordedLinesMax = 20_000;
+const lineLengthMax = 2_000;
+
+export class CommandRun {
+  readonly #trial: CommandTrial;
+  readonly #cluster: ProgramCluster;
+  readonly #networks = new Map<string, ClientNetwork>();
+  readonly #processes = new Map<string, CommandProcess>();
+  readonly #lastLines = new Map<string, string[]>();
+  readonly #timers = new Set<NodeJS.Timeout>();
+  readonly #moments: Moments;
+  readonly #operator: OperatorClient;
+  readonly #faults: FaultDriver;
+  #lines = 0;
+  #hasCalled = false;
+  #error: { readonly error: unknown } | undefined;
+  /** Tells `#until` that its condition may have changed. */
+  #wake: () => void = () => {};
+
+  constructor(trial: CommandTrial, cluster: ProgramCluster) {
+    this.#trial = trial;
+    this.#cluster = cluster;
+    this.#moments = new Moments(cluster.nowMs);
+    this.#operator = new OperatorClient(this.#recorded(cluster.connect("operator"), operatorCaller), cluster.members);
+    this.#faults = new FaultDriver({
+      cluster,
+      moments: this.#moments,
+      later: this.#later,
+      networks: this.#networks,
+      spared: new Set(),
+      processes: this.#processes,
+      compact: () => void this.#operator.compact().catch(this.#fail),
+      refuse: (problem) => this.#fail(new MisuseError(problem)),
+    });
+  }
+
+  /** Resolves when no process is left. A wrong command gives an outcome with a `MisuseError`. */
+  async run(): Promise<Omit<TrialResult<undefined>, "run">> {
+    const { signal } = this.#trial;
+    const abort = (): void => this.#fail(signal.reason);
+    signal.addEventListener("abort", abort);
+    await this.#phases().catch(this.#fail);
+    const endedMs = this.#cluster.nowMs();
+    signal.removeEventListener("abort", abort);
+    this.#faults.stop();
+    for (const network of this.#networks.values()) network.heal();
+    const ending = this.#error === undefined ? "SIGTERM" : "SIGKILL";
+    await Promise.all([...this.#processes.values()].map((each) => each.close(ending)));
+    // The cancellations of a paused instance wait in its network.
+    for (const network of this.#networks.values()) network.resume();
+    for (const timer of this.#timers) clearTimeout(timer);
+    const made: readonly MadeFault[] = this.#faults.made;
+    return { outcome: this.#error ?? { result: undefined }, faults: this.#faults.begun, made, endedMs };
+  }
+
+  async #phases(): Promise<void> {
+    const { instances, faultsMs, waitMs, areServers, hasThen, signal } = this.#trial;
+    signal.throwIfAborted();
+    for (let instance = 1; instance <= instances; instance++) await this.#launch(`instance ${instance}`, instance);
+    const all = [...this.#processes];
+    for (const [, instance] of all) instance.restart();
+    const running = (): string[] => all.filter(([, { state }]) => state !== "exited").map(([name]) => name);
+    const within = `within ${waitMs / 1_000} s`;
+
+    await this.#until(() => this.#hasCalled || running().length === 0, waitMs);
+    if (!this.#hasCalled)
+      throw this.#notConnected(running().length === 0 ? "ended without a call" : `made no call ${within}`);
+    await this.#until(() => running().length === 0, faultsMs);
+    this.#faults.heal();
+    if (!areServers && !(await this.#until(() => running().length === 0, waitMs))) {
+      const remedy = "raise --wait-s, or give --server if it runs until it is stopped";
+      throw this.#failureOf(running()[0] ?? "", `did not end ${within} after the last fault; ${remedy}`);
+    }
+    if (!hasThen) return;
+
+    let isServing = false;
+    this.#operator
+      .untilServing((member) => this.#error === undefined && this.#cluster.servesClients(member))
+      .then(() => {
+        isServing = true;
+        this.#wake();
+      }, this.#fail);
+    if (!(await this.#until(() => isServing, waitMs))) throw new Error(`the healed cluster did not serve ${within}`);
+    const then = await this.#launch(thenName, 0);
+    then.restart();
+    if (!(await this.#until(() => then.state === "exited", waitMs))) {
+      throw this.#failureOf(thenName, `did not end ${within}; raise --wait-s`);
+    }
+  }
+
+  async #launch(name: string, instance: number): Promise<CommandProcess> {
+    const network = new ClientNetwork({
+      members: this.#cluster.connect("program"),
+      later: this.#later,
+      observerOf: (path) => this.#moments.observerOf(name, path),
+    });
+    this.#networks.set(name, network);
+    const recorded = this.#recorded(network.open, name);
+    const launched = await this.#trial.launch({
+      name,
+      instance,
+      members: this.#cluster.members,
+      transport: (head, listener) => {
+        if (!this.#hasCalled) this.#beginFaults();
+        return recorded(head, listener);
+      },
+      onEvent: (kind, text) => this.#record(name, kind, text.slice(0, lineLengthMax)),
+      onExit: (failure) => {
+        if (failure === undefined) this.#wake();
+        else if (this.#hasCalled) this.#fail(this.#failureOf(name, `ended with ${failure}`));
+        else this.#fail(this.#notConnected(`ended with ${failure} before its first call`, name));
+      },
+      onStartError: this.#fail,
+    });
+    this.#processes.set(name, launched);
+    return launched;
+  }
+
+  #beginFaults(): void {
+    this.#hasCalled = true;
+    this.#faults.arm(this.#trial.faults);
+    this.#faults.start();
+    this.#wake();
+  }
+
+  #recorded(transport: Transport, caller: string): Transport {
+    const random = new SimRandom(this.#trial.seed).fork(`program/leases/${caller}`);
+    return recording(transport, { cluster: this.#cluster, caller, random });
+  }
+
+  #record(caller: string, kind: ProgramEvent["kind"], text: string): void {
+    if (kind === "output") {
+      this.#lastLines.set(caller, [...(this.#lastLines.get(caller) ?? []), text].slice(-quotedLinesMax));
+      if (++this.#lines > recordedLinesMax) return;
+    }
+    const shown = this.#lines === recordedLinesMax && kind === "output" ? "(further output is not recorded)" : text;
+    this.#cluster.recorder.record({ type: "program", atMs: this.#cluster.nowMs(), caller, kind, text: shown });
+  }
+
+  #failureOf(name: string, what: string): Error {
+    return new CommandFailed(`${name === thenName ? "the command of --then" : name} ${what}${this.#outputOf(name)}`);
+  }
+
+  #notConnected(what: string, name = "instance 1"): Error {
+    const remedy =
+      "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments. If it starts slowly, raise --wait-s";
+    return new MisuseError(`the command ${what}; ${remedy}${this.#outputOf(name)}`);
+  }
+
+  #outputOf(name: string): string {
+    return (this.#lastLines.get(name) ?? []).map((line) => `\n  | ${line.slice(0, 200)}`).join("");
+  }
+
+  /** Resolves to false when the time has passed. @throws the first error of the run */
+  async #until(isDone: () => boolean, timeoutMs: number): Promise<boolean> {
+    let isLate = false;
+    this.#later(timeoutMs, () => {
+      isLate = true;
+      this.#wake();
+    });
+    while (this.#error === undefined && !isDone() && !isLate) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if (this.#error !== undefined) throw this.#error.error;
+    return isDone();
+  }
+
+  readonly #fail = (error: unknown): void => {
+    this.#error ??= { error };
+    this.#wake();
+  };
+
+  readonly #later: Later = (delayMs, work) => {
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      work();
+    }, delayMs);
+    this.#timers.add(timer);
+  };
+}

@@ -1,0 +1,96 @@
+/*
+ * Runs a command once for each seed, until one fails. It then repeats that seed with fewer faults for a limited time.
+ * Timing is real, so a repeat can pass by chance: the result is a plan that failed, and not the shortest one.
+ */
+import { assert } from "../../core/index.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { CommandRun, type CommandTrial } from "./command-run.ts";
+import { MisuseError } from "./errors.ts";
+import { type Failure, failureOf } from "./failure.ts";
+import { faultsOf, planOf, type Settings } from "./options.ts";
+import type { RealWorld } from "./real-run.ts";
+import type { TrialResult } from "./run-program.ts";
+import { positionsOf, shrinkSeed } from "./shrink-failure.ts";
+
+export interface CommandCampaign {
+  readonly settings: Settings;
+  readonly world: RealWorld;
+  /** Returns the parts of a trial that do not depend on its seed. Each call gives a new shared directory. */
+  readonly newTrial: () => Omit<CommandTrial, "seed" | "faults">;
+  /** No further repeat of a failed seed begins after this time. */
+  readonly shrinkMs: number;
+  readonly onPassed: (run: RunResult) => void;
+  readonly onShrinking: (failure: Failure) => void;
+  /** Receives each failed run that no report will show. */
+  readonly discard: (run: RunResult) => void;
+}
+
+/** Returns undefined if all seeds pass. @throws MisuseError for a command that cannot be tested */
+export async function runCommandSeeds(campaign: CommandCampaign): Promise<ProgramFailure | undefined> {
+  const { settings } = campaign;
+  for (const seed of settings.seeds) {
+    const all = faultsOf(settings, seed);
+    const done = await runTrial(
+      campaign,
+      seed,
+      all.filter((_fault, at) => settings.selected?.includes(at) ?? true),
+    );
+    const first = failureOf(done);
+    if (first === undefined) {
+      campaign.onPassed(done.run);
+      continue;
+    }
+    if (first.cause instanceof MisuseError) {
+      campaign.discard(first.run);
+      throw first.cause;
+    }
+    const shrinks = campaign.shrinkMs > 0 && settings.selected === undefined && first.faults.length > 0;
+    const failure = shrinks ? await shrink(campaign, first) : first;
+    const positions = failure === first ? settings.selected : positionsOf(failure.faults, all);
+    return {
+      ...failure,
+      faultsBefore: first.faults.length,
+      shrinking: failure === first ? "off" : "done",
+      selection: positions === undefined ? `${seed}` : `${seed}:${positions.join(",") || "none"}`,
+    };
+  }
+  return undefined;
+}
+
+async function shrink(campaign: CommandCampaign, first: Failure): Promise<Failure> {
+  campaign.onShrinking(first);
+  const endMs = performance.now() + campaign.shrinkMs;
+  const mayGoOn = (): boolean => performance.now() < endMs && campaign.settings.signal?.aborted !== true;
+  const failures = [first];
+  const rerun = async (seed: number, faults: readonly ProgramFault[] = []): Promise<Failure | undefined> => {
+    if (!mayGoOn()) return undefined;
+    // After Ctrl-C, the failure that is known by then still gets its report.
+    const done = await runTrial(campaign, seed, faults).catch((error: unknown) => {
+      if (campaign.settings.signal?.aborted !== true) throw error;
+    });
+    const failure = done && failureOf(done);
+    if (failure !== undefined) failures.push(failure);
+    return failure?.kind === first.kind ? failure : undefined;
+  };
+  const { failure: smallest } = await shrinkSeed(first, rerun, mayGoOn);
+  for (const other of failures) if (other !== smallest) campaign.discard(other.run);
+  return smallest;
+}
+
+async function runTrial(
+  { settings, world, newTrial, discard }: CommandCampaign,
+  seed: number,
+  faults: readonly ProgramFault[],
+): Promise<TrialResult<undefined>> {
+  let done: Omit<TrialResult<undefined>, "run"> | undefined;
+  const run = await world(planOf(settings, seed, faults), async (cluster) => {
+    done = await new CommandRun({ ...newTrial(), seed, faults }, cluster).run();
+    return "result" in done.outcome;
+  });
+  if (settings.signal?.aborted === true) discard(run);
+  settings.signal?.throwIfAborted();
+  assert(done !== undefined, "a world that returns a result has run the command");
+  return { ...done, run: { ...run, plan: planOf(settings, seed, done.faults) } };
+}

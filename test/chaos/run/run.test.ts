@@ -1,0 +1,110 @@
+/*
+ * `faultline run` as a process, with small programs and a stock etcdctl.
+ */
+import { execFile } from "node:child_process";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { builtProgram } from "../../kit/build.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
+import { programs } from "./programs.ts";
+
+const node = process.execPath;
+
+function start(options: readonly string[], command: readonly string[]) {
+  const cwd = temporaryFolder(programs);
+  const args = [builtProgram, "run", "--out", "out", "--wait-s", "200", ...options, "--", ...command];
+  let finish: (ended: { code: unknown; stdout: string; stderr: string }) => void;
+  const ended = new Promise<Parameters<typeof finish>[0]>((resolve) => {
+    finish = resolve;
+  });
+  const child = execFile(node, args, { cwd }, (error, stdout, stderr) =>
+    finish({ code: error?.code ?? 0, stdout, stderr }),
+  );
+  const pids = (): number[] =>
+    existsSync(join(cwd, "pids")) ? readFileSync(join(cwd, "pids"), "utf8").trim().split("\n").map(Number) : [];
+  return { cwd, child, ended, pids };
+}
+
+const oneMember = ["--members", "1", "--faults", "none"];
+const isAlive = (pid: number): boolean =>
+  existsSync(`/proc/${pid}`) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
+
+test("a lost update fails by the command of --then, and the report has the calls and output of both instances", async () => {
+  const options = [...oneMember, "--instances", "2", "--json", "--then", `'${node}' expect-two.mjs`];
+  const { code, stdout, stderr } = await start(options, [node, "lose.mjs", "{dir}", "{instance}"]).ended;
+  expect(stderr).toMatch(/the command of --then ended with exit code 1\n +\| the counter is 1\n/);
+  expect(stderr).toMatch(/repeat +FAULTLINE_SEED=1 faultline run .* -- .*lose\.mjs '\{dir\}'/);
+  expect(code).toBe(1);
+  const { verdict, run } = JSON.parse(stdout);
+  expect(verdict).toBe("violated");
+  const history = readFileSync(join(run, "history.jsonl"), "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  for (const caller of ["instance 1", "instance 2"]) {
+    expect(history).toContainEqual(expect.objectContaining({ caller, kind: "output", text: "added 1 to 0" }));
+    expect(history).toContainEqual(expect.objectContaining({ caller, operation: { op: "put", key: "n", value: "1" } }));
+  }
+});
+
+test("a server behind a shell is killed and started again, its history holds, and no process is left", async () => {
+  const options = [
+    "--seed",
+    "3",
+    "--server",
+    "--faults",
+    "processCrashes,crashes,lostReplies",
+    "--faults-s",
+    "4",
+    "--json",
+  ];
+  const { ended, pids, cwd } = start(options, ["sh", "-c", `'${node}' server.mjs pids; true`]);
+  const { code, stdout, stderr } = await ended;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  const { verdict, faults } = JSON.parse(stdout);
+  expect(verdict).toBe("holds");
+  for (const fault of ["killProcess", "restartProcess"]) {
+    expect(faults).toContainEqual(expect.objectContaining({ fault, result: "done" }));
+  }
+  expect(pids().filter(isAlive)).toEqual([]);
+  expect(readdirSync(join(cwd, "out"))).toEqual([]);
+});
+
+test("gRPC calls pass the proxy, and the member list names the proxy", async () => {
+  const script = `ctl() { '${node}' '${builtProgram}' etcdctl "$@"; }; ctl lock name echo held && ctl member list | grep -F "$ETCD_ENDPOINTS"`;
+  const { code, stdout, stderr } = await start([...oneMember, "--seed", "1"], ["sh", "-c", script]).ended;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect(stdout).toMatch(/^holds .* seed 1 on faultline/);
+});
+
+test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async (signal) => {
+  const { child, ended, pids } = start(
+    [...oneMember, "--server", "--faults-s", "200"],
+    ["sh", "-c", `'${node}' server.mjs pids; true`],
+  );
+  await waitUntil(() => pids().length > 0, "the start of the instance");
+  child.kill(signal);
+  await ended;
+  expect(child.signalCode ?? child.exitCode).toBe(signal === "SIGINT" ? 130 : signal);
+  await waitUntil(() => !pids().some(isAlive), "the end of the instance");
+});
+
+test.each([
+  ["does not exist", [], ["no-such-program"], 2, /no-such-program cannot be run .*give a program in PATH/],
+  [
+    "fails before a call",
+    [],
+    ["sh", "-c", "echo no module; exit 7"],
+    2,
+    /exit code 7 before its first call.*\n +\| no module/,
+  ],
+  ["never connects", ["--wait-s", "1"], ["sleep", "600"], 2, /made no call within 1 s; let it read \$ETCD_ENDPOINTS/],
+  ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is unknown; give all, none, or a list of/],
+])("a command that %s is refused with the remedy", async (_name, options, command, code, text) => {
+  expect(await start([...oneMember, ...options], command).ended).toMatchObject({
+    code,
+    stderr: expect.stringMatching(text),
+  });
+});
