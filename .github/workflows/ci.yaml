@@ -1,0 +1,44 @@
+name: ci
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+
+jobs:
+  debian:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    # Drills create network namespaces, mounts and loop devices.
+    container: { image: "node:20-bookworm", options: --privileged --init }
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$PWD"
+      - run: bash .ci/run
+
+  # The parts that the README expects to work on other systems.
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: macOS, os: macos-latest, members: true }
+          - { name: Windows, os: windows-latest, members: false }
+          - { name: Alpine, os: ubuntu-latest, container: "node:22-alpine", members: true }
+    name: ${{ matrix.name }}
+    runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        if: ${{ !matrix.container }}
+        with: { node-version: 22 }
+      - run: npm ci
+      - run: node dist/faultline.js sim --seeds 100 --verify
+      - run: node dist/faultline.js sim steady --seed 1 --out reports/out
+      - run: node dist/faultline.js check reports/out/steady-1/history.jsonl
+      - run: npx vitest run test/sim/program/same-seed.test.ts test/sim/program/watch.test.ts
+      - run: node dist/faultline.js drill leader-cut-off --seed 1
+        if: ${{ matrix.members }}

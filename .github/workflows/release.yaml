@@ -1,0 +1,27 @@
+# Attaches the packed file to the release of a tag such as v0.2.0. It installs without a build and without scripts.
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: write
+
+jobs:
+  pack:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 22 }
+      - name: The tag names the version of the package
+        run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
+      - run: npm ci
+      - run: npm pack
+      - name: The packed file runs in an empty project
+        run: |
+          cd "$(mktemp -d)" && npm init --yes && npm install --ignore-scripts "$GITHUB_WORKSPACE"/faultline-*.tgz
+          npx --no -- faultline all --seeds 20
+      - run: gh release create "$GITHUB_REF_NAME" faultline-*.tgz --generate-notes
+        env:
+          GH_TOKEN: ${{ github.token }}
