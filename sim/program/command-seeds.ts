@@ -85,10 +85,15 @@ async function runTrial(
   faults: readonly ProgramFault[],
 ): Promise<TrialResult<undefined>> {
   let done: Omit<TrialResult<undefined>, "run"> | undefined;
-  const run = await world(planOf(settings, seed, faults), async (cluster) => {
-    done = await new CommandRun({ ...newTrial(), seed, faults }, cluster).run();
-    return "result" in done.outcome;
-  });
+  const plan = planOf(settings, seed, faults);
+  const run = await world(
+    plan,
+    plan.faults.map(({ fault }) => fault),
+    async (cluster) => {
+      done = await new CommandRun({ ...newTrial(), seed, faults }, cluster).run();
+      return "result" in done.outcome;
+    },
+  );
   if (settings.signal?.aborted === true) discard(run);
   settings.signal?.throwIfAborted();
   assert(done !== undefined, "a world that returns a result has run the command");
