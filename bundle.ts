@@ -3,10 +3,11 @@
  * `reports/cli/bundles.ts` loads these files. The entry points of the library are bundled there too.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { build, type Plugin } from "esbuild";
+import { copyDeclarations } from "./bundle-types.ts";
 import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/cli/bundles.ts";
 import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
 
@@ -17,20 +18,40 @@ const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|p
 /** Optional or rarely used dependencies of the bundled packages. */
 const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
 
-const isOurs = (path: string): boolean => path.startsWith(`${dist}/`);
+/**
+ * Packages that are large when installed, and of which little code runs. A bundle that does not contain one loads it from
+ * a file of its own in `packages`, so none of them is a dependency of the package.
+ */
+const packedPackages = ["@grpc/grpc-js", "commander", "jose", "pino", "prom-client", "selfsigned", "ws"];
+const packedFile = (name: string): string => `./packages/${name.replace(/.*\//, "")}.cjs`;
+
+/** The modules that the library's users import, and those that run as a thread or process of their own. */
+const entryPoints = ["index", "sim", "check"];
+const programs = { "proxy-worker": "chaos/cluster/link/proxy-worker", "disk-server": "chaos/drill/disk/fuse/server" };
+
+const isOurs = (path: string): boolean => path.startsWith(`${dist}${sep}`);
 
 /** @param folder an expression for the folder of the bundle at run time */
 const projectRules = (packages: RegExp, folder: string): Plugin => ({
   name: "project-rules",
   setup({ onLoad, onResolve }) {
-    onResolve({ filter: /^[^./]/ }, ({ path, importer }) =>
-      isOurs(importer) && !packages.test(path) ? { external: true } : undefined,
-    );
+    onResolve({ filter: /^[^./]/ }, ({ path, importer, kind }) => {
+      if (!isOurs(importer) || packages.test(path) || kind === "entry-point") return undefined;
+      return packedPackages.includes(path) ? { path, namespace: "packed" } : { external: true };
+    });
+    // The names are listed, because a dynamic import of CommonJS code would have only a default export.
+    onLoad({ filter: /^/, namespace: "packed" }, async ({ path }) => {
+      const names = Object.keys(await import(path)).filter((name) => /^\w+$/.test(name) && name !== "default");
+      return {
+        contents: `const all = require("${packedFile(path)}"); export default all; export const { ${names} } = all;`,
+      };
+    });
+    onResolve({ filter: /^/, namespace: "packed" }, () => ({ external: true }));
     // In a bundle, `import.meta` still describes the compiled module, so paths relative to it keep their meaning.
-    onLoad({ filter: /\.js$/ }, ({ path }) => {
+    onLoad({ filter: /\.js$/, namespace: "file" }, ({ path }) => {
       if (!isOurs(path)) return undefined;
       const atRunTime = (to: string): string =>
-        `process.getBuiltinModule("node:path").join(${folder}, ${JSON.stringify(relative(bundlesFolder, to))})`;
+        `process.getBuiltinModule("node:path").join(${folder}, ${JSON.stringify(relative(bundlesFolder, to).replaceAll(sep, "/"))})`;
       const contents = readFileSync(path, "utf8")
         .replaceAll("import.meta.dirname", atRunTime(dirname(path)))
         .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`);
@@ -46,10 +67,15 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
  */
 async function writeLibrary(): Promise<readonly string[]> {
   const { metafile } = await build({
-    entryPoints: ["index.js", "sim.js", "check.js"].map((file) => join(dist, file)),
+    entryPoints: [...entryPoints.map((name) => [name, name] as const), ...Object.entries(programs)].map(
+      ([out, module]) => ({ in: join(dist, `${module}.js`), out }),
+    ),
     outdir: bundlesFolder,
     bundle: true,
     splitting: true,
+    minifyWhitespace: true,
+    lineLimit: 120,
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     platform: "node",
     format: "esm",
     target: "node20.19",
@@ -68,8 +94,11 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     platform: "node",
     format: "cjs",
     target: "node20.19",
-    // Shell scripts call etcdctl in loops. The other bundles stay readable, because logs and errors name their lines.
-    ...(name === "etcdctl" ? { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 } : {}),
+    // Names stay, so that the stacks in logs and errors can be read.
+    minifyWhitespace: true,
+    lineLimit: 120,
+    // Shell scripts call etcdctl in loops.
+    minifySyntax: name === "etcdctl",
     // Code that node:vm runs cannot use `import()`.
     supported: { "dynamic-import": false },
     logOverride: { "empty-import-meta": "error" },
@@ -80,6 +109,22 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     metafile: true,
   });
   writeFileSync(bytecodePath(name), bytecodeOf(bundlePath(name)));
+  return Object.keys(metafile.inputs);
+}
+
+/** @returns the files in the bundle */
+async function writePackage(name: string): Promise<readonly string[]> {
+  const { metafile } = await build({
+    stdin: { contents: `module.exports = require(${JSON.stringify(name)});`, resolveDir: dist },
+    outfile: join(bundlesFolder, packedFile(name)),
+    bundle: true,
+    platform: "node",
+    target: "node20.19",
+    minifyWhitespace: true,
+    lineLimit: 200,
+    external,
+    metafile: true,
+  });
   return Object.keys(metafile.inputs);
 }
 
@@ -108,5 +153,7 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   mkdirSync(bundlesFolder);
   const library = await writeLibrary();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
-  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat()]));
+  const packages = await Promise.all(packedPackages.map(writePackage));
+  copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
+  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat(), ...packages.flat()]));
 }

@@ -17,6 +17,7 @@ interface Command {
 }
 
 const simulator = () => loadBundled("sim", () => import("./sim/commands/index.ts"));
+const real = () => loadBundled("real", () => import("./real-commands.ts"));
 const results = () => loadBundled("reports", () => import("./reports/cli/index.ts"));
 
 const commands: readonly Command[] = [
@@ -44,13 +45,13 @@ const commands: readonly Command[] = [
     name: "runbook",
     group: "Run a member",
     purpose: "try an operator's procedure on local members, or print it as a page",
-    run: async (argv) => (await import("./chaos/runbook/runbook-command.ts")).run(argv),
+    run: async (argv) => (await real()).runbook(argv),
   },
   {
     name: "all",
     group: "Test",
     purpose: "simulate every scenario, drill three on real processes, and write one report",
-    run: async (argv) => (await import("./main-job.ts")).run(argv),
+    run: async (argv) => (await real()).all(argv),
   },
   {
     name: "sim",
@@ -62,13 +63,13 @@ const commands: readonly Command[] = [
     name: "drill",
     group: "Test",
     purpose: "run scenarios on real processes, of Faultline or of a stock etcd",
-    run: async (argv) => (await loadBundled("drill", () => import("./chaos/drill/drill-command.ts"))).run(argv),
+    run: async (argv) => (await real()).drill(argv),
   },
   {
     name: "run",
     group: "Test",
     purpose: "run your program, in any language, against real members under faults",
-    run: async (argv) => (await import("./run-job.ts")).run(argv),
+    run: async (argv) => (await real()).run(argv),
   },
   {
     name: "replay",

@@ -5,10 +5,10 @@
 import type { MemberOptions } from "./chaos/cluster/membership/member-options.ts";
 import type { EmbeddedMember, ListedMember } from "./chaos/cluster/membership/start-member.ts";
 
-export type { Credentials } from "./chaos/cluster/admin-client.ts";
 export type { Certificates } from "./chaos/cluster/certificates.ts";
 export type { ClientOptions, Cluster, ClusterLink, ClusterMember } from "./chaos/cluster/cluster.ts";
 export { ClusterError, OptionError } from "./chaos/cluster/cluster-error.ts";
+export type { Credentials } from "./chaos/cluster/credentials.ts";
 export type { ClusterOptions } from "./chaos/cluster/options.ts";
 export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";

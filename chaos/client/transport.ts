@@ -12,17 +12,7 @@ import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import { messageOf } from "../../core/text.ts";
 import { addressOfEndpoint } from "./endpoints.ts";
 import { pemText } from "./text-file.ts";
-
-export interface TransportFlags {
-  /** PEM files. */
-  readonly cacert?: string | undefined;
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
-  /** False: use TLS for endpoints without a scheme, even without files. */
-  readonly insecureTransport: boolean;
-  /** Do not verify the server's certificate. */
-  readonly insecureSkipTlsVerify: boolean;
-}
+import type { TransportFlags } from "./transport-flags.ts";
 
 export interface Reached {
   /** host:port, or unix:path. */

@@ -2,21 +2,13 @@
  * A client for the calls that manage a cluster. It authenticates when a member asks for it, and repeats a call while
  * the cause of its failure can pass, for example during an election.
  */
+
 import { setTimeout as pause } from "node:timers/promises";
 import { type Answer, type Header, type Request, refusals } from "../../core/index.ts";
 import { type CallResult, type ClientOptions, EtcdClient } from "../client/client.ts";
 import { Transport, TransportError } from "../client/transport.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";
-
-/** What a cluster requires of its clients. */
-export interface Credentials {
-  /** PEM files. */
-  readonly caFile?: string | undefined;
-  readonly certFile?: string | undefined;
-  readonly keyFile?: string | undefined;
-  /** A user with the role root, if authentication is enabled. */
-  readonly user?: { readonly name: string; readonly password: string } | undefined;
-}
+import type { Credentials } from "./credentials.ts";
 
 export type Answered<Of extends Request> = Extract<Answer, { type: Of["type"] }> & { readonly header: Header };
 

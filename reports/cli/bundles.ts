@@ -14,7 +14,7 @@ export const bundledModules = {
   etcd: "chaos/etcd.js",
   etcdctl: "chaos/ctl/etcdctl.js",
   etcdutl: "chaos/ctl/etcdutl.js",
-  drill: "chaos/drill/drill-command.js",
+  real: "real-commands.js",
   sim: "sim/commands/index.js",
   simWorker: "sim/campaign/worker.js",
   reports: "reports/cli/index.js",

@@ -7,7 +7,7 @@ import { compiledFile } from "../programs.ts";
 import type { ProxyRequest } from "./proxy-worker.ts";
 
 export class ProxyThread {
-  readonly #worker = new Worker(compiledFile("chaos/cluster/link/proxy-worker.js"), { execArgv: [], env: {} });
+  readonly #worker = new Worker(compiledFile("bundles/proxy-worker.js"), { execArgv: [], env: {} });
   readonly #waiting: { resolve(answer: number | string): void; reject(error: Error): void }[] = [];
   #failure: Error | undefined;
 

@@ -6,8 +6,8 @@ import { configOf, type FileRead, readConfigFile } from "../../member/flags/conf
 import { FlagError } from "../../member/flags/flag-error.ts";
 import { interpretFlags, type MemberFlags } from "../../member/flags/flags.ts";
 import type { Log } from "../../member/log/log.ts";
-import type { Credentials } from "../admin-client.ts";
 import { checkRange, OptionError, refuseUnknownOptions } from "../cluster-error.ts";
+import type { Credentials } from "../credentials.ts";
 
 export interface MemberOptions {
   readonly name?: string;

@@ -40,7 +40,7 @@ export class ServedDisks implements Disks {
 
   /** @throws ToolError when this machine does not allow it */
   static async open(names: readonly string[], kind: FileSystemKind): Promise<ServedDisks> {
-    const program = compiledFile("chaos/drill/disk/fuse/server.js");
+    const program = compiledFile("bundles/disk-server.js");
     return new ServedDisks(await mountFuse(), [program, kind, ...names]);
   }
 

@@ -14,7 +14,8 @@ import {
   type WatchStream,
 } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
-import { type Credentials, needsToken } from "../../cluster/admin-client.ts";
+import { needsToken } from "../../cluster/admin-client.ts";
+import type { Credentials } from "../../cluster/credentials.ts";
 
 const loginMs = 10_000;
 const tokenTest = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true, serializable: true };

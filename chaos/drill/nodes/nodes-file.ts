@@ -13,8 +13,8 @@ import {
   wholeNumber,
 } from "../../../scenarios/shape.ts";
 import { readText } from "../../client/text-file.ts";
-import type { Credentials } from "../../cluster/admin-client.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
+import type { Credentials } from "../../cluster/credentials.ts";
 
 /** Each command that makes a fault, with the command that repairs it. */
 export const repairOf = { cut: "heal", pause: "resume", kill: "start" } as const;

@@ -11,8 +11,8 @@ import type {
   WatchHandlers,
   WatchStream,
 } from "../../client/client.ts";
-import type { Credentials } from "../../cluster/admin-client.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
+import type { Credentials } from "../../cluster/credentials.ts";
 import type { KeyScope } from "./key-scope.ts";
 import { LoggedInClient } from "./logged-in-client.ts";
 

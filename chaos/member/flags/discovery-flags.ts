@@ -2,7 +2,7 @@
  * Reads the flags for discovery: the members of a new cluster are found in DNS or in another etcd instead of
  * --initial-cluster. At most one source is allowed.
  */
-import type { TransportFlags } from "../../client/transport.ts";
+import type { TransportFlags } from "../../client/transport-flags.ts";
 import { durationMs } from "./durations.ts";
 import { refuse } from "./flag-error.ts";
 import { type Given, switchOf } from "./flag-sources.ts";

@@ -8,7 +8,7 @@ import type { Plugin } from "esbuild";
 export const recordingPlugin: Plugin = {
   name: "record-coverage",
   setup: ({ onLoad }) =>
-    onLoad({ filter: /\/core\/coverage\/reached\.[jt]s$/ }, ({ path }) => ({
+    onLoad({ filter: /[\\/]core[\\/]coverage[\\/]reached\.[jt]s$/ }, ({ path }) => ({
       contents: `export { reached } from "../../sim/campaign/search/point-recorder${extname(path)}";`,
     })),
 };

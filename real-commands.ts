@@ -1,0 +1,11 @@
+/*
+ * The commands that start clusters of real processes, which share one bundle. Each is loaded only when it is used. It
+ * takes the arguments after its name, and returns the exit code.
+ */
+
+export const all = async (argv: readonly string[]): Promise<number> => (await import("./main-job.ts")).run(argv);
+export const run = async (argv: readonly string[]): Promise<number> => (await import("./run-job.ts")).run(argv);
+export const drill = async (argv: readonly string[]): Promise<number> =>
+  (await import("./chaos/drill/drill-command.ts")).run(argv);
+export const runbook = async (argv: readonly string[]): Promise<number> =>
+  (await import("./chaos/runbook/runbook-command.ts")).run(argv);
