@@ -21,15 +21,12 @@ export const inSuccession =
     const faults: PlannedFault[] = [];
     for (let fromMs = between(random, times.quietMs); fromMs < context.safetyMs; ) {
       const untilMs = fromMs + between(random, times.lengthMs);
-      faults.push(...oneOf(random, classes).generate({ fromMs, untilMs }, context));
-      fromMs = untilMs + between(random, times.quietMs);
+      const episode = oneOf(random, classes).generate({ fromMs, untilMs }, context);
+      faults.push(...episode);
+      fromMs = Math.max(fromMs, ...episode.map(({ atMs }) => atMs)) + between(random, times.quietMs);
     }
     return faults;
   };
-
-/** A member that is not the leader, unless it is the only one. */
-const anyFollower = (context: GenerationContext): string =>
-  context.members.length === 1 ? anyMember(context) : "follower";
 
 /** Kills a member, and sometimes all of them. */
 export const crashes = ({ powerLoss }: { readonly powerLoss: boolean }): FaultClass => ({
@@ -58,54 +55,70 @@ export const crashesAfterDefragment = ({ powerLoss }: { readonly powerLoss: bool
   },
 });
 
-/** A follower misses entries. Mostly its process and its watches stay alive. */
-export const absences: FaultClass = {
-  name: "absences",
-  generate: ({ fromMs, untilMs }, context) => {
-    const target = anyFollower(context);
-    return withProbability(context.random, 80)
-      ? [at(fromMs).isolate(target), at(untilMs).healNetwork()]
-      : [at(fromMs).kill(target), at(untilMs).restart("all")];
-  },
+/** Faults that meet a member while it catches up, from this time on. */
+export type Disturbance = (target: string, fromMs: number, context: GenerationContext) => readonly PlannedFault[];
+
+export const undisturbed: Disturbance = () => [];
+
+export const crashWhileCatchingUp: Disturbance = (target, fromMs, { random }) => {
+  const crashMs = fromMs + random.below(400);
+  return [at(crashMs).powerLoss(target), at(crashMs).restart("all")];
 };
 
-/** The same class, and shortly after each repair another fault meets the member that catches up. */
-export const disturbed = (faultClass: FaultClass): FaultClass => ({
-  name: faultClass.name,
-  generate: (episode, context) => {
-    const { random } = context;
-    const target = anyFollower(context);
-    const moments = [0, 1, 2].map((turn) => episode.untilMs + 100 * turn + random.below(100));
-    const crashMs = episode.untilMs + random.below(400);
-    const disturbance = withProbability(random, 60)
-      ? moments.map((atMs) => at(atMs).defragment(target))
-      : [at(crashMs).powerLoss(target), at(crashMs).restart("all")];
-    return [...faultClass.generate(episode, context), ...disturbance];
+/** The restart shows which backend is on the disk afterwards. */
+export const defragmentsWhileCatchingUp: Disturbance = (target, fromMs, { random }) => {
+  const count = between(random, { min: 6, max: 14 });
+  const defragments = Array.from({ length: count }, (_none, turn) => at(fromMs + 50 + 5 * turn).defragment(target));
+  return [...defragments, at(fromMs + 180).kill(target), at(fromMs + 180).restart("all")];
+};
+
+/** The member falls behind again while it installs a snapshot. */
+export const slowWhileCatchingUp: Disturbance = (target, fromMs, { random }) => [
+  at(fromMs).slowDisk(target, oneOf(random, [30, 100, 300])),
+  at(fromMs + 600).slowDisk(target, 0),
+];
+
+/** A member misses entries. Mostly its process and its watches stay alive. */
+export const absences = (disturbance: Disturbance): FaultClass => ({
+  name: "absences",
+  generate: ({ fromMs, untilMs }, context) => {
+    const target = anyMember(context);
+    const absence = withProbability(context.random, 85)
+      ? [at(fromMs).isolate(target), at(untilMs).healNetwork()]
+      : [at(fromMs).kill(target), at(untilMs).restart("all")];
+    return [...absence, ...disturbance(target, untilMs, context)];
   },
 });
 
-/** The leader's messages, or the leader itself, are held up. Afterwards old messages meet new requests. */
+/**
+ * The first member leads. Then slow links make the others repeat their requests, and the leader or its messages are held
+ * up until it is deposed. Afterwards old messages meet new requests.
+ */
 export const lateLeaders: FaultClass = {
   name: "lateLeaders",
-  generate: ({ fromMs, untilMs }, { random }) =>
-    withProbability(random, 50)
-      ? [at(fromMs).pause("leader"), at(untilMs).resume("all")]
-      : [at(fromMs).clogLinks("leader"), at(untilMs).healNetwork()],
-};
-
-/** All links become slower in steps, so that requests are repeated and their answers arrive seconds late. */
-export const risingDelays: FaultClass = {
-  name: "risingDelays",
-  generate: ({ fromMs, untilMs }, { random, link }) => {
-    const delayed = (atMs: number, ms: number) => at(atMs).links({ ...link, minDelayMs: ms, maxDelayMs: ms });
-    const firstMs = between(random, { min: 100, max: 400 });
-    const stallMs = between(random, { min: (fromMs + untilMs) >> 1, max: untilMs });
+  generate: ({ fromMs, untilMs }, { random, link, members }) => {
+    const delayMs = between(random, { min: 150, max: 500 });
+    const heldMs = fromMs + Math.floor(0.45 * (untilMs - fromMs));
+    const [hold, release] = withProbability(random, 25)
+      ? [at(heldMs).pause("leader"), at(untilMs).resume("all")]
+      : [at(heldMs).clogLinks("leader"), at(untilMs).healNetwork()];
     return [
-      delayed(fromMs, firstMs),
-      delayed(stallMs, between(random, { min: 1_000, max: 3_000 })),
-      at(Math.min(untilMs, stallMs + firstMs + random.below(200))).links(link),
+      at(fromMs).transferLeader(members[0] ?? "follower"),
+      at(fromMs).links({ ...link, minDelayMs: delayMs, maxDelayMs: delayMs }),
+      hold,
+      at(heldMs).links(link),
+      release,
     ];
   },
+};
+
+/** All links delay by seconds for a moment. Later messages queue behind the delayed ones. */
+export const longDelays: FaultClass = {
+  name: "longDelays",
+  generate: ({ fromMs, untilMs }, { random, link }) => [
+    at(fromMs).links({ ...link, minDelayMs: 500, maxDelayMs: untilMs - fromMs }),
+    at(fromMs + between(random, { min: 50, max: 500 })).links(link),
+  ],
 };
 
 /** All disks are slow for the whole fault phase, which widens the time between an answer and its sync. */

@@ -39,7 +39,8 @@ export class Stream {
   sendWindow = 0;
   /** Bytes that have arrived, and for which the server has no new credit yet. */
   owedBytes = 0;
-  isHeld = false;
+  /** Bytes of complete messages that the client has not read yet. */
+  unreadBytes = 0;
 
   /** @param head the encoded header block */
   constructor(head: Buffer, isUnary: boolean, handlers: StreamHandlers) {
@@ -103,9 +104,9 @@ export class Connection implements FrameTarget {
     this.#transmit(stream);
   }
 
-  /** While a stream is held, the server gets no new credit for it, and must stop sending after 64 KiB. */
-  hold(stream: Stream, isHeld: boolean): void {
-    stream.isHeld = isHeld;
+  /** The server gets no credit for unread messages, so it must stop when they fill the window of 64 KiB. */
+  setUnread(stream: Stream, bytes: number): void {
+    stream.unreadBytes = bytes;
     this.#grantCredit(stream);
   }
 
@@ -215,9 +216,12 @@ export class Connection implements FrameTarget {
   }
 
   #grantCredit(stream: Stream): void {
-    if (stream.isHeld || stream.owedBytes < frameBytesStandard || !this.#streams.has(stream.id)) return;
-    this.#writeFrame(frameTypes.windowUpdate, 0, stream.id, number32(stream.owedBytes));
-    stream.owedBytes = 0;
+    const { owedBytes, unreadBytes, reader } = stream;
+    // The next message may be larger than the window, so its first part counts as read.
+    const credit = unreadBytes === 0 ? owedBytes : owedBytes - unreadBytes - reader.heldBytes;
+    if (credit < frameBytesStandard || !this.#streams.has(stream.id)) return;
+    this.#writeFrame(frameTypes.windowUpdate, 0, stream.id, number32(credit));
+    stream.owedBytes -= credit;
   }
 
   #writeFrame(type: number, flags: number, streamId: number, payload: Buffer): void {

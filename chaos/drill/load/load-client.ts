@@ -71,6 +71,7 @@ export class LoadClient extends EtcdClient {
     const wire = streamCalls.watch;
     const connection = this.#connection();
     const arrived: Uint8Array[] = [];
+    let unreadBytes = 0;
     let isOpen = true;
     let isTaken = true;
     let isDelivering = false;
@@ -81,16 +82,18 @@ export class LoadClient extends EtcdClient {
       while (isOpen && isTaken) {
         const bytes = arrived.shift();
         if (bytes === undefined) break;
+        unreadBytes -= bytes.length;
         const reply = wire.decodeReply(bytes);
         isTaken = reply.type !== "watch";
         if (reply.type === "watch") handlers.reply(reply);
       }
       isDelivering = false;
-      connection.hold(stream, !isTaken);
+      connection.setUnread(stream, unreadBytes);
     };
     const stream = new Stream(this.#headOf(wire.path, settings), false, {
       message: (bytes) => {
         arrived.push(bytes);
+        unreadBytes += bytes.length;
         deliver();
       },
       ended: (failure) => {

@@ -2,7 +2,7 @@
  * Search topics with the traffic of applications, under faults of every common kind.
  */
 import type { Random } from "../../../core/index.ts";
-import { absences, crashes, inSuccession } from "../../generate/load-faults.ts";
+import { absences, crashes, inSuccession, undisturbed } from "../../generate/load-faults.ts";
 import { badLinks, clogs, defragments, isolation, oneWayCuts, pauses, transfers } from "../../generate/swarm.ts";
 import { closeCompactions, pastTxns } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
@@ -53,11 +53,11 @@ export const usersAndSnapshots: SearchTopic = {
       keys: 10,
       groups: [flood],
       beside: {
-        workload: usersAndRights({ operationsPerSecond: 300, changeMs: oneOf(random, [200, 500]) }),
+        workload: usersAndRights({ operationsPerSecond: 300, changeMs: oneOf(random, [300, 800]) }),
         user: "root",
       },
     }),
-    faults: inSuccession([absences], { ...floodTimes, quietMs: { min: 1_000, max: 1_400 } }),
+    faults: inSuccession([absences(undisturbed)], { ...floodTimes, quietMs: { min: 1_000, max: 1_400 } }),
     durationMs: 9_000,
   }),
 };

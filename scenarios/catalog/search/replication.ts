@@ -2,8 +2,17 @@
  * Search topics for the traffic between members: snapshots, reads at a deposed leader, and the largest messages.
  */
 import { defaultMemberConfig } from "../../../core/index.ts";
-import { absences, disturbed, inSuccession, lateLeaders, risingDelays } from "../../generate/load-faults.ts";
-import { isolation, transfers } from "../../generate/swarm.ts";
+import {
+  absences,
+  crashWhileCatchingUp,
+  defragmentsWhileCatchingUp,
+  inSuccession,
+  lateLeaders,
+  longDelays,
+  slowWhileCatchingUp,
+  undisturbed,
+} from "../../generate/load-faults.ts";
+import { transfers } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
 import { type ClientGroup, grouped } from "../../generate/workload/groups.ts";
 import { deletes, gets, puts, serializableGets } from "../../generate/workload/register.ts";
@@ -26,7 +35,7 @@ export const snapshotsUnderFlood: SearchTopic = {
     voters: 3,
     config: { ...smallLog, snapshotEntries: 500 },
     workload: grouped({ keys: 10, groups: [flood], watchers: times(3, () => fromTheFarFuture) }),
-    faults: inSuccession([withProbability(random, 50) ? absences : disturbed(absences)], floodTimes),
+    faults: inSuccession([absences(oneOf(random, [undisturbed, undisturbed, defragmentsWhileCatchingUp]))], floodTimes),
   }),
 };
 
@@ -46,10 +55,19 @@ export const manySnapshots: SearchTopic = {
         ],
         watchers: times(3, () => fromTheFarFuture),
       }),
-      faults: inSuccession([absences, disturbed(absences), disturbed(absences)], {
-        quietMs: { min: 200, max: 700 },
-        lengthMs: { min: 150, max: 500 },
-      }),
+      faults: inSuccession(
+        [
+          absences(undisturbed),
+          absences(crashWhileCatchingUp),
+          absences(defragmentsWhileCatchingUp),
+          absences(defragmentsWhileCatchingUp),
+          absences(slowWhileCatchingUp),
+        ],
+        {
+          quietMs: { min: 100, max: 400 },
+          lengthMs: { min: 150, max: 500 },
+        },
+      ),
     };
   },
 };
@@ -58,21 +76,23 @@ export const lateMessages: SearchTopic = {
   name: "late-messages",
   why: "A deposed leader must not answer a read, whatever old messages reach it.",
   generate: (random) => ({
-    voters: oneOf(random, [3, 3, 3, 5]),
-    config: { tickMs: 50, electionTicks: oneOf(random, [8, 14]) },
-    memberConfig: (own) => (withProbability(own, 25) ? { electionTicks: 60 } : {}),
+    voters: 3,
+    config: { tickMs: 50, electionTicks: oneOf(random, [10, 16]) },
+    // With a longer timeout, a leader without a quorum still leads when the others have elected a new one.
+    memberConfig: (own, _world, name) => (name === "n1" && withProbability(own, 80) ? { electionTicks: 100 } : {}),
     workload: grouped({
       keys: 2,
       groups: [
-        { clients: 3, callsPerSecond: 60, sources: [puts(1)] },
-        { clients: 15, callsPerSecond: oneOf(random, [15, 100, 1_000]), sources: [gets(1)], stays: true },
+        { clients: 6, callsPerSecond: 60, sources: [puts(1)], stays: true },
+        // A member requests one read index at a time, so only rare reads start new requests during a fault.
+        { clients: 6, callsPerSecond: oneOf(random, [2, 2, 3, 200]), sources: [gets(1)], stays: true },
       ],
     }),
-    faults: inSuccession([lateLeaders, lateLeaders, risingDelays, isolation, transfers], {
-      quietMs: { min: 200, max: 600 },
-      lengthMs: { min: 1_000, max: 2_000 },
+    faults: inSuccession([lateLeaders, lateLeaders, lateLeaders, longDelays], {
+      quietMs: { min: 200, max: 400 },
+      lengthMs: { min: 3_000, max: 4_200 },
     }),
-    durationMs: 10_000,
+    durationMs: 12_500,
   }),
 };
 
@@ -101,7 +121,10 @@ export const largestRequests: SearchTopic = {
       // Only a run without faults shows connections that break by themselves.
       faults: withProbability(random, 50)
         ? []
-        : inSuccession([absences, transfers], { quietMs: { min: 400, max: 900 }, lengthMs: { min: 200, max: 900 } }),
+        : inSuccession([absences(undisturbed), transfers], {
+            quietMs: { min: 400, max: 900 },
+            lengthMs: { min: 200, max: 900 },
+          }),
       durationMs: 6_000,
     };
   },
