@@ -1,0 +1,126 @@
+/*
+ * The released bugs in the track record of etcd's robustness tests (tests/robustness/README.md in etcd-io/etcd), and the
+ * cause under which a search reports each. The search itself knows nothing of this list.
+ */
+
+export interface RealBug {
+  /** Number of the issue in etcd-io/etcd. */
+  readonly issue: number;
+  readonly what: string;
+  /** The first release of each series that is repaired. A series without one has the bug, if it is older than the last. */
+  readonly fixedIn: readonly string[];
+  /** The first release that has the bug. Absent: all have it. */
+  readonly since?: string;
+  readonly cause: RegExp;
+}
+
+export const realBugs: readonly RealBug[] = [
+  {
+    issue: 13766,
+    what: "a crash skips an entry",
+    since: "3.5.0",
+    fixedIn: ["3.5.3"],
+    cause: /^store: wrong after a crash of one of several members$/,
+  },
+  {
+    issue: 14370,
+    what: "a sole member loses a write",
+    fixedIn: ["3.5.5"],
+    cause: /^store: wrong after a (?:crash|power loss) of the only member$/,
+  },
+  {
+    issue: 14571,
+    what: "wrong rights after a snapshot",
+    fixedIn: ["3.4.22", "3.5.6"],
+    cause: /^store: wrong with changing rights$|^rights:/,
+  },
+  {
+    issue: 14685,
+    what: "a crash after a defragmentation repeats entries",
+    since: "3.5.0",
+    fixedIn: ["3.5.6"],
+    cause: /^store: wrong after a crash that followed a defragmentation$/,
+  },
+  {
+    issue: 15220,
+    what: "progress overtakes events",
+    fixedIn: ["3.4.25", "3.5.8"],
+    cause: /^watch: progress out of order with events$/,
+  },
+  {
+    issue: 15271,
+    what: "a watch goes back in time",
+    fixedIn: ["3.4.25", "3.5.8"],
+    cause: /^watch: repeated events after a snapshot$/,
+  },
+  {
+    issue: 17529,
+    what: "a starved watch loses events",
+    fixedIn: ["3.5.13"],
+    cause: /^watch: lost events of a slow watcher$/,
+  },
+  {
+    issue: 17780,
+    what: "the revision falls after a crash",
+    fixedIn: ["3.5.14"],
+    cause: /^store: wrong after a crash during a compaction$/,
+  },
+  {
+    issue: 18055,
+    what: "panic after two snapshots",
+    fixedIn: [],
+    cause: /^members-stay-up: .*failed to open snapshot backend/,
+  },
+  {
+    issue: 18089,
+    what: "a delete at the compaction revision is lost",
+    fixedIn: ["3.4.34", "3.5.16"],
+    cause: /^watch: lost delete at the compaction revision$/,
+  },
+  {
+    issue: 18667,
+    what: "a transaction reads a compacted revision",
+    fixedIn: ["3.7.0"],
+    cause: /^store: wrong with writing transactions that read old revisions$/,
+  },
+  {
+    issue: 19179,
+    what: "that delete is lost after a crash",
+    // Earlier releases lose it without a crash too.
+    since: "3.5.16",
+    fixedIn: ["3.5.18"],
+    cause: /^watch: lost delete at the compaction revision after a crash$/,
+  },
+  {
+    issue: 20221,
+    what: "a future watch gets old events",
+    fixedIn: ["3.4.38", "3.5.22", "3.6.2"],
+    cause: /^watch: events before the start revision/,
+  },
+  {
+    issue: 20221,
+    what: "a future watch gets notifications",
+    fixedIn: ["3.4.38", "3.5.22", "3.6.2"],
+    cause: /^watch: progress before the start revision$/,
+  },
+  {
+    issue: 20271,
+    what: "panic after a defragmentation met a snapshot",
+    fixedIn: ["3.5.23", "3.6.5"],
+    cause: /^members-stay-up: .*failed to recover v3 backend from snapshot/,
+  },
+  {
+    issue: 20418,
+    what: "stale read",
+    fixedIn: ["3.4.42", "3.5.28", "3.6.9"],
+    cause: /^store: real-time without a crash$/,
+  },
+];
+
+const compareReleases = (a: string, b: string): number => a.localeCompare(b, "en", { numeric: true });
+const seriesOf = (release: string): string => release.slice(0, release.lastIndexOf("."));
+
+export function hasBug(release: string, { since = "0", fixedIn }: RealBug): boolean {
+  const fix = fixedIn.find((fixed) => seriesOf(fixed) === seriesOf(release)) ?? fixedIn.at(-1);
+  return compareReleases(release, since) >= 0 && (fix === undefined || compareReleases(release, fix) < 0);
+}
