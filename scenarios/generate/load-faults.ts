@@ -3,6 +3,7 @@
  * process needs to restart.
  */
 import type { PlannedFault } from "../plan/faults.ts";
+import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
@@ -41,6 +42,39 @@ export const crashes = ({ powerLoss }: { readonly powerLoss: boolean }): FaultCl
     at(untilMs).restart("all"),
   ],
 });
+
+export const shutdowns: FaultClass = {
+  name: "shutdowns",
+  generate: ({ fromMs, untilMs }, context) => [at(fromMs).terminate(anyMember(context)), at(untilMs).restart("all")],
+};
+
+/** Makes one of these events happen at a member, which fails at a random step of its work on it. */
+export const faultsAtEvents: FaultClass = {
+  name: "faultsAtEvents",
+  generate: ({ fromMs, untilMs }, context) => {
+    const { random } = context;
+    const target = anyMember(context);
+    const midMs = (fromMs + untilMs) >> 1;
+    const replacingFiles = ["renameStarted", "renamed", "directorySyncStarted", "backendSyncStarted"] as const;
+    const { moments, events } = oneOf<{ moments: Moments; events: readonly PlannedFault[] }>(random, [
+      {
+        moments: [...replacingFiles, "snapshotWritten", "snapshotChunkReceived", "snapshotInstalled"],
+        events: [at(fromMs).isolate(target), at(midMs).healNetwork()],
+      },
+      { moments: replacingFiles, events: [at(fromMs + 50).defragment(target)] },
+      { moments: ["voteRequested", "leaderElected"], events: [at(fromMs + 50).transferLeader("follower")] },
+      // The load causes these.
+      { moments: ["logSyncStarted", "backendSynced", "logCompacted", "compactionStarted"], events: [] },
+    ]);
+    const by = oneOf(random, ["kill", "powerLoss", "powerLoss", "powerLossOfAll", "terminate", "defragment"]);
+    return [
+      at(fromMs).interrupt({ after: oneOf(random, moments), by, forMs: 20 }),
+      ...events,
+      at(untilMs).restart("all"),
+    ];
+  },
+};
+type Moments = readonly [CriticalMoment, ...CriticalMoment[]];
 
 /** Kills a member before it has committed anything else to its new backend. */
 export const crashesAfterDefragment = ({ powerLoss }: { readonly powerLoss: boolean }): FaultClass => ({
@@ -121,8 +155,8 @@ export const longDelays: FaultClass = {
   ],
 };
 
-/** All disks are slow for the whole fault phase, which widens the time between an answer and its sync. */
+/** All logs are slow to write and sync, which widens the time in which an early answer can be lost. */
 export const slowDisksThroughout = ({ members, random }: GenerationContext): PlannedFault[] => {
-  const byMs = oneOf(random, [5, 20, 50]);
-  return members.map((member) => at(0).slowDisk(member, byMs));
+  const byMs = oneOf(random, [5, 10, 20]);
+  return members.map((member) => at(0).slowFile(member, { file: "log", byMs }));
 };

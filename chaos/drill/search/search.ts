@@ -95,8 +95,8 @@ export async function search(
   failing.signal.throwIfAborted();
 }
 
-/** Repairs, and the note that the target lacks a setting. */
-const notFaults = /^(?:restart|resume|heal\w+|mendDisk|disarmAlarms|setting)$/;
+/** Repairs, the note that the target lacks a setting, and the event before the fault of an interrupt. */
+const notFaults = /^(?:restart|resume|heal\w+|mendDisk|disarmAlarms|setting|interrupt)$/;
 
 function searchedRunOf(
   run: RunResult,

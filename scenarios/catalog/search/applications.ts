@@ -2,7 +2,7 @@
  * Search topics with the traffic of applications, under faults of every common kind.
  */
 import type { Random } from "../../../core/index.ts";
-import { absences, crashes, inSuccession, undisturbed } from "../../generate/load-faults.ts";
+import { absences, crashes, inSuccession, shutdowns, undisturbed } from "../../generate/load-faults.ts";
 import { badLinks, clogs, defragments, isolation, oneWayCuts, pauses, transfers } from "../../generate/swarm.ts";
 import { closeCompactions, pastTxns } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
@@ -18,7 +18,7 @@ import type { SearchTopic } from "./search-scenario.ts";
 
 /** Crashes, and about half of the other classes. */
 function commonFaults(random: Random) {
-  const others = [isolation, oneWayCuts, badLinks, clogs, pauses, transfers, defragments];
+  const others = [isolation, oneWayCuts, badLinks, clogs, pauses, transfers, defragments, shutdowns];
   return inSuccession([crashes({ powerLoss: withProbability(random, 50) }), ...someOf(random, others, 4)], {
     quietMs: { min: 200, max: 700 },
     lengthMs: { min: 50, max: 1_000 },

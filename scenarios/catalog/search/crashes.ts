@@ -1,7 +1,13 @@
 /*
  * Search topics in which members crash during their work on the log and the backend.
  */
-import { crashes, crashesAfterDefragment, inSuccession, slowDisksThroughout } from "../../generate/load-faults.ts";
+import {
+  crashes,
+  crashesAfterDefragment,
+  faultsAtEvents,
+  inSuccession,
+  slowDisksThroughout,
+} from "../../generate/load-faults.ts";
 import { closeCompactions, slowTxns } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
 import { deletes, gets, oldGets, puts } from "../../generate/workload/register.ts";
@@ -31,6 +37,43 @@ export const crashesInCompaction: SearchTopic = {
       watchers: times(3, () => fromTheCompaction),
     }),
     faults: inSuccession([crashes({ powerLoss: false })], rapid),
+    durationMs: 10_000,
+  }),
+};
+
+export const crashesInLongCompaction: SearchTopic = {
+  name: "crashes-in-long-compaction",
+  why: "A compaction that continues after a crash, while writes go on, must keep what it would have kept without it.",
+  generate: (random) => ({
+    voters: 1,
+    config: { compactionEntriesPerTickMax: oneOf(random, [1, 2]) },
+    workload: grouped({
+      keys: oneOf(random, [10, 30]),
+      groups: [
+        { clients: 3, callsPerSecond: 80, sources: [puts(2), deletes(4), oldGets(1)] },
+        { clients: 1, callsPerSecond: 2, sources: [closeCompactions(1, { backMax: 2 })] },
+      ],
+      watchers: times(4, () => fromTheCompaction),
+    }),
+    faults: inSuccession([crashes({ powerLoss: false })], { ...rapid, quietMs: { min: 300, max: 700 } }),
+    durationMs: 10_000,
+  }),
+};
+
+export const crashesAtEvents: SearchTopic = {
+  name: "crashes-at-events",
+  why: "A member must survive a crash at each step of a snapshot, a defragmentation, a compaction or an election.",
+  generate: (random) => ({
+    voters: 3,
+    config: { snapshotEntries: 20, snapshotCatchUpEntries: 5 },
+    workload: grouped({
+      keys: oneOf(random, [5, 50]),
+      groups: [
+        { clients: 6, callsPerSecond: 300, sources: [puts(6), deletes(1), gets(2)] },
+        { clients: 1, callsPerSecond: 3, sources: [closeCompactions(1, { backMax: 50 })] },
+      ],
+    }),
+    faults: inSuccession([faultsAtEvents], { quietMs: { min: 100, max: 300 }, lengthMs: { min: 500, max: 900 } }),
     durationMs: 10_000,
   }),
 };
@@ -71,9 +114,9 @@ export const crashesInSync: SearchTopic = {
   name: "crashes-in-sync",
   why: "No write may be acknowledged before it is durable, however slow the disks are.",
   generate: (random) => {
-    const kills = inSuccession([crashes({ powerLoss: withProbability(random, 60) })], rapid);
+    const kills = inSuccession([crashes({ powerLoss: withProbability(random, 70) })], rapid);
     return {
-      voters: oneOf(random, [1, 1, 3]),
+      voters: oneOf(random, [1, 1, 1, 3]),
       workload: grouped({ keys: 10, groups: [{ clients: 16, callsPerSecond: 1_500, sources: [puts(8), gets(1)] }] }),
       faults: (context) => [...slowDisksThroughout(context), ...kills(context)],
     };

@@ -3,7 +3,14 @@
  */
 import type { Scenario } from "../../plan/scenario.ts";
 import { everyOperation, kubernetesTraffic, usersAndSnapshots } from "./applications.ts";
-import { crashesInApply, crashesInCompaction, crashesInDefragment, crashesInSync } from "./crashes.ts";
+import {
+  crashesAtEvents,
+  crashesInApply,
+  crashesInCompaction,
+  crashesInDefragment,
+  crashesInLongCompaction,
+  crashesInSync,
+} from "./crashes.ts";
 import { largestRequests, lateMessages, manySnapshots, snapshotsUnderFlood } from "./replication.ts";
 import { type SearchTopic, searchScenario } from "./search-scenario.ts";
 import { slowWatchers, watchEdges } from "./watches.ts";
@@ -18,6 +25,8 @@ export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
   crashesInApply,
   snapshotsUnderFlood,
   crashesInDefragment,
+  crashesInLongCompaction,
+  crashesAtEvents,
   lateMessages,
   kubernetesTraffic,
   largestRequests,
