@@ -76,6 +76,14 @@ export const faultsAtEvents: FaultClass = {
 };
 type Moments = readonly [CriticalMoment, ...CriticalMoment[]];
 
+/** Kills the member at a random time in the first part of its next compaction. */
+export const crashesInCompactions: FaultClass = {
+  name: "crashesInCompactions",
+  generate: ({ fromMs }, { random }) => [
+    at(fromMs).interrupt({ after: "compactionStarted", by: "kill", delayMs: random.below(120), forMs: 10 }),
+  ],
+};
+
 /** Kills a member before it has committed anything else to its new backend. */
 export const crashesAfterDefragment = ({ powerLoss }: { readonly powerLoss: boolean }): FaultClass => ({
   name: "crashesAfterDefragment",

@@ -4,6 +4,7 @@
 import {
   crashes,
   crashesAfterDefragment,
+  crashesInCompactions,
   faultsAtEvents,
   inSuccession,
   slowDisksThroughout,
@@ -46,17 +47,17 @@ export const crashesInLongCompaction: SearchTopic = {
   why: "A compaction that continues after a crash, while writes go on, must keep what it would have kept without it.",
   generate: (random) => ({
     voters: 1,
-    config: { compactionEntriesPerTickMax: oneOf(random, [1, 2]) },
+    config: { compactionEntriesPerTickMax: 1 },
     workload: grouped({
-      keys: oneOf(random, [10, 30]),
+      keys: oneOf(random, [6, 12]),
       groups: [
-        { clients: 3, callsPerSecond: 80, sources: [puts(2), deletes(4), oldGets(1)] },
-        { clients: 1, callsPerSecond: 2, sources: [closeCompactions(1, { backMax: 2 })] },
+        { clients: 3, callsPerSecond: 30, sources: [puts(2), deletes(5), oldGets(1)] },
+        { clients: 1, callsPerSecond: 1.5, sources: [closeCompactions(1, { backMax: 2, physical: true })] },
       ],
       watchers: times(4, () => fromTheCompaction),
     }),
-    faults: inSuccession([crashes({ powerLoss: false })], { ...rapid, quietMs: { min: 300, max: 700 } }),
-    durationMs: 10_000,
+    faults: inSuccession([crashesInCompactions], { ...rapid, quietMs: { min: 700, max: 1_100 } }),
+    durationMs: 12_000,
   }),
 };
 
