@@ -46,7 +46,7 @@ export const manySnapshots: SearchTopic = {
     const bytesMax = world === "sim" ? 4_000 : oneOf(random, [100, 50_000, 500_000]);
     return {
       voters: 3,
-      config: { snapshotEntries: oneOf(random, [5, 20]), snapshotCatchUpEntries: oneOf(random, [1, 5]) },
+      config: { snapshotEntries: oneOf(random, [5, 20, 20]), snapshotCatchUpEntries: oneOf(random, [1, 10, 10]) },
       workload: grouped({
         keys: 20,
         groups: [
