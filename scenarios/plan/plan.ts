@@ -52,6 +52,8 @@ export interface PlannedCompact {
   readonly op: "compact";
   readonly revisionBack: number;
   readonly physical?: true;
+  /** Counts from the newest revision that any client saw. A client that only compacts learns none from a refusal. */
+  readonly ofAnyClient?: true;
 }
 export type PlannedKvOperation = RangeOperation | PlannedPastRange | PutOperation | DeleteRangeOperation | PlannedTxn;
 export type PlannedOperation =

@@ -98,6 +98,9 @@ export class ClientSession {
     const call = this.#calls[this.#next];
     if (call === undefined || this.#stopped || nowMs < Math.max(call.atMs, this.#notBeforeMs)) return;
     this.#next += 1;
+    if (call.operation.op === "compact" && call.operation.ofAnyClient === true) {
+      this.#observed.learnRevision(this.#recorder.revisions.newest);
+    }
     const operation = this.#observed.resolve(call.operation);
     this.#inFlight = { callId: call.id, operation, deadlineMs: nowMs + this.#timeoutMs };
     const member = this.#member;

@@ -104,8 +104,12 @@ export class ObservedState {
 
   /** Records the reply to a successful operation. */
   learn(operation: Operation, answer: OperationAnswer, revision: number): void {
-    if (revision > this.#newestRevision) this.#newestRevision = revision;
+    this.learnRevision(revision);
     this.#learnAnswer(operation, answer, revision);
+  }
+
+  learnRevision(revision: number): void {
+    if (revision > this.#newestRevision) this.#newestRevision = revision;
   }
 
   #learnAnswer(operation: Operation, answer: OperationAnswer, revision: number): void {

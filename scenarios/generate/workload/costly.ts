@@ -67,5 +67,10 @@ export const closeCompactions = (
   weight,
   begin:
     () =>
-    ({ random }) => ({ op: "compact", revisionBack: random.below(backMax + 1), ...(physical ? { physical } : {}) }),
+    ({ random }) => ({
+      op: "compact",
+      revisionBack: random.below(backMax + 1),
+      ofAnyClient: true,
+      ...(physical ? { physical } : {}),
+    }),
 });
