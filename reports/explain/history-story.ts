@@ -59,7 +59,7 @@ function callStep({ call, returned }: OperationPair): TimedStep {
   const tookMs = (returned ?? call).atMs - call.atMs;
   const caller = `call ${call.id}${call.user === undefined ? "" : ` of ${call.user}`}`;
   const place = call.member === "" ? "" : ` at ${call.member}`;
-  const after = tookMs >= slowMs ? ` after ${durationText(tookMs)}` : "";
+  const after = tookMs >= slowMs && returned?.outcome === "ok" ? ` after ${durationText(tookMs)}` : "";
   const text = `${caller}${place}: ${operationText(call.operation)} → ${returnText(returned)}${after}`;
   return { atMs: call.atMs, kind: "call", text, call: call.id };
 }

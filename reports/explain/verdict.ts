@@ -102,10 +102,12 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">): string {
 export function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation | undefined): string[] {
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
+  // A violation leaves other checks without the order of writes that they need.
+  const reasonOf = ({ detail }: CheckResult): string => (explanation === undefined ? detail : "see the report");
   return [
     ...(explanation === undefined ? [] : linesOfExplanation(explanation)),
     ...also.map(({ name, detail }) => `  violated ${name}: ${shortened(detail, 160)}`),
-    ...groupBy(undecided, ({ detail }) => detail).map(
+    ...groupBy(undecided, reasonOf).map(
       ([reason, group]) => `  unknown ${group.map(({ name }) => name).join(", ")}: ${shortened(reason)}`,
     ),
   ];

@@ -3,7 +3,7 @@
  * options of members, and shortens the phases. Each part of a plan can be removed without changing the others.
  */
 
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { Plan, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import type { ShrinkOptions } from "../scope.ts";
 import { shrinkList } from "../shrink-items.ts";
@@ -31,6 +31,7 @@ const passes: readonly Pass[] = [
   (plan, options) => shrinkList(plan, options, plan.clients, (clients) => ({ ...plan, clients })),
   (plan, options) => shrinkList(plan, options, plan.watches, (watches) => ({ ...plan, watches })),
   shrinkCalls,
+  simplifyCalls,
   simplifyLinks,
   resetOptions,
 ];
@@ -50,6 +51,31 @@ async function shrinkCalls(plan: Plan, options: ShrinkOptions<Plan>): Promise<Pl
     const clients = plan.clients.map((client) => ({ ...client, calls: client.calls.filter(({ id }) => ids.has(id)) }));
     return { ...plan, clients };
   });
+}
+
+/** Replaces each transaction by one of its operations, and each read by a plain read of its first key. */
+async function simplifyCalls(plan: Plan, options: ShrinkOptions<Plan>): Promise<Plan> {
+  let smallest = plan;
+  for (const { id, operation } of plan.clients.flatMap(({ calls }) => calls)) {
+    for (const simpler of simplerOperations(operation)) {
+      if (!options.mayGoOn()) return smallest;
+      const clients = smallest.clients.map((client) => ({
+        ...client,
+        calls: client.calls.map((call) => (call.id === id ? { ...call, operation: simpler } : call)),
+      }));
+      if (!(await options.fails({ ...smallest, clients }))) continue;
+      smallest = { ...smallest, clients };
+      break;
+    }
+  }
+  return smallest;
+}
+
+function simplerOperations(operation: PlannedOperation): readonly PlannedOperation[] {
+  if (operation.op === "txn") return [...operation.success, ...operation.failure];
+  if (operation.op !== "range") return [];
+  const plain = { op: "range", key: operation.key } as const;
+  return Object.keys(operation).length > Object.keys(plain).length ? [plain] : [];
 }
 
 /** Halves the fault phase repeatedly, and removes the faults after its end. */

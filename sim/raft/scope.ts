@@ -13,6 +13,7 @@ import { generateSteps } from "./generate/steps.ts";
 import { type RaftSetup, setupShape } from "./plan/setup.ts";
 import { type RaftStep, stepShape } from "./plan/step.ts";
 import { UndetectedLoss } from "./rules/limits.ts";
+import { simplerSetups, standIn } from "./simplify.ts";
 import { finishText, setupText, tell } from "./story.ts";
 import { toCluster } from "./to-cluster.ts";
 import { RaftCluster } from "./world/cluster.ts";
@@ -28,11 +29,8 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
   setupText,
   tell,
   finishText,
-  simplerSetups: (setup) => [
-    ...(setup.learners + setup.spares > 0 ? [{ ...setup, learners: 0, spares: 0 }] : []),
-    ...(setup.voters > 3 && setup.learners + setup.spares === 0 ? [{ ...setup, voters: 3 }] : []),
-    ...(setup.slowDisks ? [{ ...setup, slowDisks: false }] : []),
-  ],
+  simplerSetups,
+  standIn,
   toCluster,
 };
 

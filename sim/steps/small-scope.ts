@@ -22,6 +22,8 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   finishText(setup: Setup): string;
   /** Setups that differ from this one by one setting less, for shrinking. */
   simplerSetups(setup: Setup): readonly Setup[];
+  /** A random step that may have the effect of these steps together, for shrinking. The list may be empty. */
+  standIn?(steps: readonly Step[], setup: Setup, random: Random): Step;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
   toCluster(plan: StepPlan<Setup, Step>, attempt: number): Plan;
 }

@@ -1,13 +1,14 @@
 /*
  * Makes an ordinary scope of a small one. Its results have the same form as those of a cluster.
  */
+
 import { type BrokenRule, type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
 import { listOf } from "../../scenarios/shape.ts";
-import { defaultMode, type RunMode, type Scope, type ShrinkOptions, type Variation } from "../scope.ts";
-import { shrinkList } from "../shrink-items.ts";
+import { defaultMode, type RunMode, type Scope, type Variation } from "../scope.ts";
 import { runSeed, runSteps, type StepRun } from "./run-steps.ts";
+import { shrinkSteps } from "./shrink-steps.ts";
 import type { SmallScope } from "./small-scope.ts";
 
 /** A seed with its variations. The run generates the steps. */
@@ -93,17 +94,6 @@ function differenceOf(small: SmallScope, first: StepRun): BrokenRule | undefined
     ({ events, digest, broken }) => `${events} events, digest ${digest.toString(16)}, ${broken?.rule ?? "holds"}`,
   );
   return one === other ? undefined : { rule: "runs-differ", text: `two runs of the plan differ: ${one}; ${other}` };
-}
-
-/** Removing a step or a setting can make others removable, so it repeats until nothing changes. */
-async function shrinkSteps(small: SmallScope, plan: StepPlan, options: ShrinkOptions<StepPlan>): Promise<StepPlan> {
-  const shorter = await shrinkList(plan, options, plan.steps, (steps) => ({ ...plan, steps }));
-  if (shorter !== plan) return shrinkSteps(small, shorter, options);
-  for (const setup of small.simplerSetups(plan.setup)) {
-    if (options.mayGoOn() && (await options.fails({ ...plan, setup })))
-      return shrinkSteps(small, { ...plan, setup }, options);
-  }
-  return plan;
 }
 
 /** Runs the plan, and tells each step with the beliefs of the members after it. */

@@ -124,6 +124,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "cost of a request": versusGoals("cost/request.ts"),
   drills: versusGoals("drill.ts"),
   "proxy of faultline run": versusGoals("proxy.ts"),
+  shrinking: versusGoals("shrinking.ts"),
   "programs in virtual time": programs,
   checking,
 };

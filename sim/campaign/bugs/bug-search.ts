@@ -54,7 +54,15 @@ export async function searchSeeds(
     throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
   }
   const rule = check.violations[0]?.rule ?? null;
-  return { ...cost, scope, check: check.name, rule, detail: check.detail, planSize: scopes[scope].sizeOf(plan) };
+  return {
+    ...cost,
+    scope,
+    check: check.name,
+    rule,
+    detail: check.detail,
+    planSize: scopes[scope].sizeOf(plan),
+    shrinkCpuMs: status.shrinkCpuMs,
+  };
 }
 
 /** @throws Error when the search crashes */

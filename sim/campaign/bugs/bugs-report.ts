@@ -22,6 +22,8 @@ export interface BugReport {
   readonly detail: string | null;
   /** Steps of the shrunk plan; for a cluster its faults, clients, calls and watches. */
   readonly planSize: number | null;
+  /** Absent when no seed found the bug. */
+  readonly shrinkCpuMs?: number | undefined;
   /** Null when the bug names no small scenario, or no exhaustive search was asked for. */
   readonly exhaustive: ExhaustiveResult | null;
 }

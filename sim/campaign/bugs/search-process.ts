@@ -26,6 +26,8 @@ export interface SearchStatus {
   /** Both since the program was loaded. CPU time includes the threads of V8's compiler and garbage collector. */
   readonly wallMs: number;
   readonly cpuMs: number;
+  /** CPU time of the shrinking. */
+  readonly shrinkCpuMs?: number;
   readonly failure?: Pick<RunResult<AnyPlan>, "plan" | "checks"> & { readonly scope: ScopeName };
 }
 
@@ -50,7 +52,7 @@ export async function run([text = ""]: readonly string[]): Promise<number> {
         { ...result, plan },
         { mode, mayGoOn: () => shrinking().wallMs < order.shrinkMs },
       );
-      status = { ...status, failure: { ...failure, plan: shrunk.plan } };
+      status = { ...status, shrinkCpuMs: shrinking().cpuMs, failure: { ...failure, plan: shrunk.plan } };
       break;
     }
     if (status.wallMs >= order.wallMs || status.cpuMs >= (order.cpuMs ?? Number.POSITIVE_INFINITY)) break;
