@@ -27,3 +27,28 @@ export function tableLines(rows: readonly (readonly string[])[], rightAligned: r
     rightAligned.includes(column) ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0);
   return rows.map((row) => row.map(padded).join("  ").trimEnd());
 }
+
+/** Deepest nesting of brackets that a file may have. Deeper values would overflow the stack of the code that uses them. */
+export const nestingMax = 100;
+
+/** Returns the position of the first bracket of a JSON text that nests deeper than {@link nestingMax}. */
+export function tooDeepAt(json: string): number | undefined {
+  if (json.length <= 2 * nestingMax || countOf("{", json) + countOf("[", json) <= nestingMax) return undefined;
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length; at++) {
+    const character = json[at];
+    if (character === '"') isInString = !isInString;
+    else if (isInString) at += character === "\\" ? 1 : 0;
+    else if (character === "}" || character === "]") depth--;
+    else if ((character === "{" || character === "[") && ++depth > nestingMax) return at;
+  }
+  return undefined;
+}
+
+/** Counts up to one more than {@link nestingMax}. */
+function countOf(character: string, text: string): number {
+  let count = 0;
+  for (let at = text.indexOf(character); at >= 0 && count <= nestingMax; at = text.indexOf(character, at + 1)) count++;
+  return count;
+}

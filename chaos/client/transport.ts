@@ -3,7 +3,6 @@
  * is used if any TLS flag is set.
  */
 
-import { readFileSync } from "node:fs";
 import { request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
 import { isIP } from "node:net";
@@ -11,7 +10,7 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 import { messageOf } from "../../core/text.ts";
 import { addressOfEndpoint } from "./endpoints.ts";
-import { pemText } from "./text-file.ts";
+import { pemText, readCertificateFile } from "./text-file.ts";
 import type { TransportFlags } from "./transport-flags.ts";
 
 export interface Reached {
@@ -148,7 +147,7 @@ function read<Name extends string>(
   if (path === undefined) return {};
   let text: string;
   try {
-    text = pemText(path, readFileSync(path));
+    text = pemText(path, readCertificateFile(path));
   } catch (error) {
     const missing = (error as NodeJS.ErrnoException).code === "ENOENT";
     throw new TransportError(`${flag}: open ${path}: ${missing ? "no such file or directory" : String(error)}`);

@@ -15,25 +15,62 @@ export type DecodedText =
 /** Longest text in bytes. V8's strings cannot be much longer. */
 export const textBytesMax: number = 512 * 1024 * 1024 - 1024;
 
+/** How a program reads files. The core has no access to them itself. */
+export interface FileAccess {
+  /** Reads the next bytes of the file. Returns their number; 0 at its end. */
+  read(into: Uint8Array): number;
+  /** Throws if the data are damaged, and a RangeError if the result is longer than `bytesMax`. */
+  gunzip(bytes: Uint8Array, bytesMax: number): Uint8Array;
+}
+
+/** The error for a file of more than `bytesMax`. */
+export const tooLargeText = (file: string, bytesMax: number): string =>
+  `${file} is too large: the limit for this kind of file is ${Math.round(bytesMax / 2 ** 20)} MiB; check that it is the right file`;
+
+/** Returns undefined as soon as the file has more than `bytesMax`, so that a device or a pipe without an end is no danger. */
+export function readUpTo(read: FileAccess["read"], bytesMax: number): Uint8Array | undefined {
+  let bytes = new Uint8Array(65_536);
+  let length = 0;
+  for (let count = read(bytes); count > 0; count = read(bytes.subarray(length))) {
+    length += count;
+    if (length > bytesMax) return undefined;
+    if (length < bytes.length) continue;
+    const larger = new Uint8Array(Math.min(8 * length, bytesMax + 1));
+    larger.set(bytes);
+    bytes = larger;
+  }
+  return bytes.subarray(0, length);
+}
+
+/** Reads a file of at most `bytesMax`, before and after decompression, and decodes it as {@link decodeText} does. */
+export function readDecoded(file: string, { read, gunzip }: FileAccess, bytesMax: number): DecodedText {
+  const bytes = readUpTo(read, bytesMax);
+  return bytes === undefined
+    ? { ok: false, error: tooLargeText(file, bytesMax) }
+    : decodeText(file, bytes, gunzip, bytesMax);
+}
+
 /**
  * Returns the text with LF line ends and without a byte order mark.
  *
  * @param file its name, for errors
- * @param gunzip decompresses gzip data; it throws if they are damaged or longer than `textBytesMax`
  */
-export function decodeText(file: string, bytes: Uint8Array, gunzip: (bytes: Uint8Array) => Uint8Array): DecodedText {
+export function decodeText(
+  file: string,
+  bytes: Uint8Array,
+  gunzip: FileAccess["gunzip"],
+  bytesMax: number = textBytesMax,
+): DecodedText {
   let plain = bytes;
   if (bytes[0] === 0x1f && bytes[1] === 0x8b) {
     try {
-      plain = gunzip(bytes);
+      plain = gunzip(bytes, bytesMax);
     } catch (error) {
-      const reason = messageOf(error);
-      return { ok: false, error: `${file}: cannot be decompressed: ${reason}; copy the whole file again` };
+      if (error instanceof RangeError) return { ok: false, error: tooLargeText(file, bytesMax) };
+      return { ok: false, error: `${file}: cannot be decompressed: ${messageOf(error)}; copy the whole file again` };
     }
   }
-  if (plain.length > textBytesMax) {
-    return { ok: false, error: `${file}: has ${plain.length} bytes; the maximum is ${textBytesMax}` };
-  }
+  if (plain.length > bytesMax) return { ok: false, error: tooLargeText(file, bytesMax) };
   const order = utf16Order(plain);
   const decoded = order === undefined ? fromUtf8(plain) : fromUtf16(plain, order);
   if (decoded.problem !== undefined) {
@@ -79,7 +116,7 @@ type ByteOrder = "little" | "big";
  * Detects UTF-16 by its byte order mark. Without a mark, a zero byte beside the first character reveals it, because
  * every format that this program reads begins with an ASCII character.
  */
-function utf16Order(bytes: Uint8Array): ByteOrder | undefined {
+export function utf16Order(bytes: Uint8Array): ByteOrder | undefined {
   const [first, second] = bytes;
   if (first === undefined || second === undefined) return undefined;
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "little";

@@ -3,10 +3,11 @@
  */
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
+import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { UsageError } from "../exit-code.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
-import { readHistory, requireFormat } from "../files/history/read-history.ts";
+import { formatOf, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { runVerb, wholeNumber } from "./command.ts";
 
 /**
@@ -28,6 +29,14 @@ Examples:
   ssh control cat history.json.gz | faultline check -
 `;
 
+interface Options {
+  readonly format?: string;
+  readonly workload?: string;
+  readonly initialValue?: string;
+  readonly budgetS?: number;
+  readonly json?: boolean;
+}
+
 /** @param argv after the command @returns the exit code of the process */
 export async function runCheck(argv: readonly string[]): Promise<number> {
   return runVerb("faultline check", argv, (program, setExit) => {
@@ -40,18 +49,26 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
       )
       .option("--format <FORMAT>", `${formatNames.join(", ")} (default: recognized by the beginning of the file)`)
       .option(
+        "--workload <WORKLOAD>",
+        `of a Jepsen history: ${workloadNames.join(", ")} (default: recognized by its values)`,
+      )
+      .option("--initial-value <EDN>", "of every register of a Jepsen history, for example 0 (default: nil)")
+      .option(
         "--budget-s <SECONDS>",
         `stop an undecided check after this much work, ${stepsPerSecond} steps a second (default: ${runBudget.steps / stepsPerSecond}, the budget of every run; ${otherFormatsSteps / stepsPerSecond} for other formats)`,
         wholeNumber({ min: 1, max: 1_000_000 }),
       )
       .option("--json", "print one JSON object")
       .addHelpText("after", examples)
-      .action(async (path: string, options: { format?: string; budgetS?: number; json?: boolean }) => {
+      .action(async (path: string, options: Options) => {
         if (path === "-" && process.stdin.isTTY)
           throw new UsageError("give a history file, or pipe one into this command");
-        const format = options.format === undefined ? undefined : requireFormat(options.format);
+        const history = await readHistory(path, {
+          format: formatOf(options.format),
+          workload: workloadOf(options.workload),
+        });
         const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
-        const verdict = checkHistory(await readHistory(path, { format }), { steps });
+        const verdict = checkHistory(history, { steps, initialValue: options.initialValue });
         process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict));
         setExit(exitCodeOfVerdict(verdict.verdict));
       });
@@ -61,14 +78,14 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
 function textOf(verdict: HistoryVerdict): string {
   const lines = [
     `${verdict.history}: ${verdict.verdict} (${verdict.operations} operations, ${verdict.wallMs} ms)`,
-    `  format   ${verdict.format}`,
+    `  format   ${verdict.format}${verdict.workload === undefined ? "" : `, workload ${verdict.workload}`}`,
+    ...(verdict.otherLines ? [`  skipped  ${verdict.otherLines} lines that are not operations were passed over`] : []),
     ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
   if (verdict.verdict === "unknown") {
-    lines.push(
-      "  unknown is not a pass: the budget was exhausted (--budget-s raises it), or the history lacks data that a check needs",
-    );
+    const isLimited = verdict.checks.some(({ detail }) => /within \d+ steps|reached its limit/.test(detail));
+    lines.push(`  unknown is not a pass${isLimited ? "; --budget-s raises the limit of the search" : ""}`);
   }
   return `${lines.join("\n")}\n`;
 }

@@ -11,7 +11,7 @@ import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
 import type { ExplainedSummary } from "../explain/explanation.ts";
 import type { RunTotals } from "../explain/totals.ts";
 import { runNameOf } from "./run-directory.ts";
-import { readTextFile, replaceTextFile } from "./text-file.ts";
+import { readJsonFile, replaceTextFile } from "./text-file.ts";
 
 export interface ShardBlob {
   readonly format: "faultline-shard";
@@ -49,7 +49,7 @@ export function writeBlob(path: string, blob: ShardBlob): void {
 export function readBlob(path: string): ShardBlob {
   let blob: Partial<ShardBlob> | null;
   try {
-    blob = JSON.parse(readTextFile(path));
+    blob = readJsonFile(path) as Partial<ShardBlob> | null;
   } catch (error) {
     if (error instanceof UsageError) throw error;
     throw new UsageError(`${path}: ${(error as Error).message}; give files that faultline sim --shard wrote`);

@@ -6,8 +6,10 @@
 
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { jsonTextsOf } from "../../scenarios/check/formats/format.ts";
+import { eventOf } from "../../scenarios/check/formats/faultline.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { JsonRecords } from "../../scenarios/history/text/json-records.ts";
+import { FormatError } from "../../scenarios/history/text/records.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -16,7 +18,7 @@ import { UsageError } from "../exit-code.ts";
 import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
-import { readTextFile } from "./text-file.ts";
+import { readJsonFile, readTextFile } from "./text-file.ts";
 
 /** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
 export const toolVersion = "faultline 0.1.0";
@@ -148,31 +150,21 @@ export function readRunDirectory(path: string): RunResult {
 
 /** Ignores an incomplete last line, which a crash can leave. @throws UsageError for any other malformed line */
 function readHistoryFile(path: string): HistoryEvent[] {
-  const values = [...jsonTextsOf(readText(path))];
   const history: HistoryEvent[] = [];
-  for (const [position, { line, text }] of values.entries()) {
-    try {
-      history.push(JSON.parse(text) as HistoryEvent);
-    } catch (error) {
-      if (position === values.length - 1) break;
-      throw new UsageError(`${path}:${line}: not a JSON line (${(error as Error).message})`);
-    }
+  try {
+    new JsonRecords((fields, line) => history.push(eventOf(fields, line))).read(readTextFile(existing(path)), true);
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+    if (!error.isTruncated) throw new UsageError(`${path} is not a valid history: ${error.message}`);
   }
   return history;
 }
 
-export function readJson<Shape>(path: string): Shape {
-  try {
-    return JSON.parse(readText(path)) as Shape;
-  } catch (error) {
-    if (error instanceof UsageError) throw error;
-    throw new UsageError(`${path}: not JSON (${(error as Error).message})`);
-  }
-}
+export const readJson = <Shape>(path: string): Shape => readJsonFile(existing(path)) as Shape;
 
-function readText(path: string): string {
+function existing(path: string): string {
   if (!existsSync(path)) throw new UsageError(`${path} does not exist; give the directory of a run`);
-  return readTextFile(path);
+  return path;
 }
 
 /** The name of a member or run as a file name: characters other than letters, digits, dot and dash become a dash. */

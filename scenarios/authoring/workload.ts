@@ -55,6 +55,9 @@ const optionsShape = objectOf(
   },
 );
 
+/** A plan holds all of its calls, and a run keeps its history: some gigabytes at this size. */
+const callsMax = 2_000_000;
+
 /** Clients and watchers. Without `operations` and `sources`, each seed selects its own mix of the common operations. */
 export function workload(options: WorkloadOptions = {}): Workload {
   requireShape(optionsShape, options, "workload");
@@ -65,5 +68,12 @@ export function workload(options: WorkloadOptions = {}): Workload {
     return own === undefined ? [] : [sourceOf(own)];
   });
   const all = [...named, ...sources];
-  return standardWorkload(all.length === 0 ? sizes : { ...sizes, sources: all, swarm: false });
+  const generate = standardWorkload(all.length === 0 ? sizes : { ...sizes, sources: all, swarm: false });
+  return (context) => {
+    const calls = Math.round(((sizes.operationsPerSecond ?? 0) * context.safetyMs) / 1_000);
+    if (calls <= callsMax) return generate(context);
+    throw new Error(
+      `workload: ${sizes.operationsPerSecond} operations a second for ${context.safetyMs} ms are ${calls} calls, and the limit is ${callsMax}; lower operationsPerSecond or durationMs`,
+    );
+  };
 }

@@ -14,7 +14,7 @@ import { checkReplicas } from "./replicas.ts";
 import { checkRetention } from "./retention.ts";
 import { checkRights } from "./rights.ts";
 import { checkSerializable } from "./serializable.ts";
-import type { Check, CheckBudget, CheckResult } from "./verdict.ts";
+import { type Check, type CheckBudget, type CheckResult, noAnswerText, unknownResult } from "./verdict.ts";
 import { checkWatches } from "./watch.ts";
 
 export type { CheckOptions } from "./context.ts";
@@ -26,6 +26,10 @@ interface CheckDefinition {
 
 function checkLinearizable(context: CheckContext): CheckResult {
   const { verdict, detail, violations, method, judged } = context.decision;
+  const { ops } = context.history;
+  if (verdict === "holds" && !ops.some(({ outcome }) => outcome === "ok")) {
+    return unknownResult("linearizable", 0, noAnswerText(ops.length));
+  }
   return { name: "linearizable", verdict, detail, violations, method, judged };
 }
 

@@ -9,7 +9,7 @@ import type { ClusterEvent, CompactHistory } from "../history/operations.ts";
 import { type Fit, fitOrder } from "./order/fit-order.ts";
 import { type Decision, decideLinearizable } from "./order/linearizable.ts";
 import type { RevisionLog } from "./revision-log.ts";
-import { type CheckBudget, type CheckResult, firstOfEachRule, type Violation } from "./verdict.ts";
+import type { CheckBudget } from "./verdict.ts";
 
 /** Parameters of the checks. The defaults suit members with default settings. */
 export interface CheckOptions {
@@ -118,23 +118,4 @@ export class CheckContext {
   get log(): RevisionLog {
     return this.fit.log;
   }
-}
-
-/** Returns "holds", or "violated" with the first violations of each rule. */
-export function resultOf(
-  name: string,
-  violations: readonly Violation[],
-  judged: number,
-  holdsDetail: string,
-): CheckResult {
-  const first = violations[0];
-  if (first === undefined) return { name, verdict: "holds", detail: holdsDetail, violations: [], judged };
-  const more = violations.length > 1 ? ` (and ${violations.length - 1} more)` : "";
-  return {
-    name,
-    verdict: "violated",
-    detail: first.text + more,
-    violations: firstOfEachRule(violations),
-    judged,
-  };
 }

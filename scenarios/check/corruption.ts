@@ -4,8 +4,8 @@
  */
 import type { AlarmsEvent } from "../history/history.ts";
 import { type ClusterEvent, compareText, mayWrite } from "../history/operations.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import type { CheckContext } from "./context.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 export function checkCorruption(context: CheckContext): CheckResult {
   const { events, history } = context;

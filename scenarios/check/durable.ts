@@ -13,8 +13,8 @@ import {
   type Op,
   type Step,
 } from "../history/operations.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import type { CheckContext } from "./context.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 /**
  * No correct history reaches this revision. The limit prevents a wrong revision from creating an array of that size.

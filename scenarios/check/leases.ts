@@ -7,7 +7,7 @@
 
 import { mayWrite, never, type Op, type Step } from "../history/operations.ts";
 import { type LeaseEvent, leaseWindow } from "../model/lease.ts";
-import { type CheckContext, resultOf } from "./context.ts";
+import type { CheckContext } from "./context.ts";
 import {
   clockFaultOf,
   guaranteesAt,
@@ -21,7 +21,7 @@ import {
   ttlMsOf,
 } from "./lease-operations.ts";
 import { firstIndex } from "./order/binary-search.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 export function checkLeases(context: CheckContext): CheckResult {
   const { history, log } = context;

@@ -8,8 +8,8 @@
 import type { HistoryKeyValue } from "../history/history.ts";
 import { opText } from "../history/operation-text.ts";
 import type { Op, Step } from "../history/operations.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import type { CheckContext } from "./context.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 /** At `revision` a client observed the key with that create revision: as the oldest one, or only that it existed. */
 interface HolderObservation {

@@ -4,8 +4,8 @@
  */
 
 import { compareText } from "../history/operations.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import type { CheckContext } from "./context.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 interface Sample {
   readonly member: string;

@@ -5,8 +5,8 @@
  */
 import type { AutoCompactionEvent } from "../history/history.ts";
 import type { Op } from "../history/operations.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import type { CheckContext } from "./context.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 export function checkRetention(context: CheckContext): CheckResult {
   const violations: Violation[] = [];

@@ -21,8 +21,8 @@ import {
   unanswered,
   type Window,
 } from "../model/rights.ts";
-import { type CheckContext, resultOf } from "./context.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import type { CheckContext } from "./context.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 const deniedText = "etcdserver: permission denied";
 

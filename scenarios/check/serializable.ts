@@ -5,9 +5,9 @@
 import type { HistoryEvent } from "../history/history.ts";
 import { opText } from "../history/operation-text.ts";
 import type { Op } from "../history/operations.ts";
-import { type CheckContext, resultOf } from "./context.ts";
+import type { CheckContext } from "./context.ts";
 import { staleReadsOf } from "./stale-reads.ts";
-import type { CheckResult, Violation } from "./verdict.ts";
+import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 export function checkSerializable(context: CheckContext): CheckResult {
   const { history, log } = context;

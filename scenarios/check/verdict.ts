@@ -19,7 +19,29 @@ export interface Violation extends BrokenRule {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
+  /** For a violation of linearizability that was found by building an order. */
+  readonly order?: LongestOrder;
 }
+
+export interface CallText {
+  /** The id of the call; 0 for the expiry of a lease. */
+  readonly call: number;
+  readonly text: string;
+}
+
+/** The legal order that explains the longest beginning of the history, and why no call can continue it. */
+export interface LongestOrder {
+  /** Number of calls in the order. If keys are checked one by one, it has only the calls of one key. */
+  readonly length: number;
+  /** Its last {@link orderShownMax} calls. */
+  readonly last: readonly CallText[];
+  /** The state after them, as far as the rejected calls concern it. */
+  readonly state: string;
+  /** The answered calls that real time or their revisions allow as the next one. */
+  readonly rejected: readonly (CallText & { readonly reason: string })[];
+}
+
+export const orderShownMax = 8;
 
 export interface CheckResult {
   readonly name: string;
@@ -77,3 +99,30 @@ export function firstOfEachRule(violations: readonly Violation[]): Violation[] {
     return count <= violationsMax;
   });
 }
+
+/** Returns "holds", or "violated" with the first violations of each rule. */
+export function resultOf(
+  name: string,
+  violations: readonly Violation[],
+  judged: number,
+  holdsDetail: string,
+): CheckResult {
+  const first = violations[0];
+  if (first === undefined) return { name, verdict: "holds", detail: holdsDetail, violations: [], judged };
+  const more = violations.length > 1 ? ` (and ${violations.length - 1} more)` : "";
+  return {
+    name,
+    verdict: "violated",
+    detail: first.text + more,
+    violations: firstOfEachRule(violations),
+    judged,
+  };
+}
+
+export function unknownResult(name: string, judged: number, detail: string): CheckResult {
+  return { name, verdict: "unknown", detail, violations: [], judged };
+}
+
+/** The detail of a history in which nothing was tested. */
+export const noAnswerText = (calls: number): string =>
+  calls === 0 ? "the history has no calls" : `no call was answered: all ${calls} failed or have an unknown outcome`;

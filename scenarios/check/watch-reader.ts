@@ -285,6 +285,14 @@ class WatchReader {
       return;
     }
     if (revision > this.#log.exactUpTo) return;
+    if (event.isUpdate === true && change.before === undefined) {
+      const key = JSON.stringify(change.key);
+      this.#wrong(
+        "watch-content",
+        `received an update of ${key} at revision ${revision}, which creates that key`,
+        entry,
+      );
+    }
     if (!this.#request.prevKv) {
       if (event.prevKv !== undefined)
         this.#wrong("watch-previous", "received a previous value that it had not requested", entry);

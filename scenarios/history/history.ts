@@ -179,6 +179,8 @@ export type ReturnEvent = {
 );
 
 export interface HistoryWatchEvent {
+  /** For a format without create revisions: the event says that its key existed before. */
+  readonly isUpdate?: true;
   readonly type: "put" | "delete";
   readonly kv: HistoryKeyValue;
   readonly prevKv?: HistoryKeyValue;

@@ -140,7 +140,9 @@ function valueBeside(value: string, other: string): string {
 }
 
 const listShownMax = 6;
-function listText(texts: readonly string[]): string {
+
+/** Joins the first few texts, and counts the others. */
+export function listText(texts: readonly string[]): string {
   return texts.length <= listShownMax
     ? texts.join(", ")
     : `${texts.slice(0, listShownMax).join(", ")}, … ${texts.length - listShownMax} more`;

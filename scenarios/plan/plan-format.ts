@@ -3,6 +3,7 @@
  * reader reports each mistake with its place and remedy. It corrects nothing: a plan runs as written or not at all.
  */
 
+import { nestingMax, tooDeepAt } from "../../core/text.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./fault-fields.ts";
@@ -35,6 +36,11 @@ export function checkPlan(value: unknown): PlanReading {
 type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly issue: ValidationIssue };
 
 export function parseJson(text: string): Parsed {
+  const tooDeep = tooDeepAt(text);
+  if (tooDeep !== undefined) {
+    const problem = `line ${text.slice(0, tooDeep).split("\n").length} nests deeper than the limit of ${nestingMax} levels`;
+    return { ok: false, issue: { place: "plan", problem, remedy: "use fewer brackets within brackets" } };
+  }
   try {
     return { ok: true, value: JSON.parse(text) };
   } catch (error) {

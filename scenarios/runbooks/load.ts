@@ -2,8 +2,7 @@
  * The load under which a runbook runs, and the check that no request of it failed.
  */
 import type { Random } from "../../core/index.ts";
-import { resultOf } from "../check/context.ts";
-import type { CheckResult } from "../check/verdict.ts";
+import { type CheckResult, resultOf } from "../check/verdict.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
 import { mix } from "../generate/workload/mix.ts";
 import { deletes, gets, puts, serializableGets } from "../generate/workload/register.ts";

@@ -8,7 +8,7 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
-import { readTextFile, replaceTextFile } from "../../reports/files/text-file.ts";
+import { readJsonFile, replaceTextFile } from "../../reports/files/text-file.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 import type { Recipe } from "./search/corpus.ts";
@@ -47,15 +47,18 @@ export function writeCorpus(directory: string, recipes: readonly Recipe[]): void
 
 function readRecipes(path: string): readonly Recipe[] {
   try {
-    const corpus: { readonly recipes: readonly Recipe[] } = JSON.parse(readTextFile(path));
+    const corpus = readJsonFile(path) as { readonly recipes: readonly Recipe[] };
     requireShape(corpusShape, corpus, "corpus");
     return corpus.recipes;
   } catch (cause) {
     // Another shard has just deleted this old file.
     if (!existsSync(path)) return [];
-    throw new UsageError(`${path}: ${messageOf(cause)}; you can delete this file`, {
-      cause,
-    });
+    throw new UsageError(
+      `${cause instanceof UsageError ? "" : `${path}: `}${messageOf(cause)}; you can delete this file`,
+      {
+        cause,
+      },
+    );
   }
 }
 

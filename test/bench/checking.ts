@@ -10,6 +10,7 @@
 import { readFileSync } from "node:fs";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { parseHistory } from "../../scenarios/check/formats/parse.ts";
+import { checkJepsen } from "../../scenarios/check/jepsen/jepsen.ts";
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
 import { checkIndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
 import { compileHistory } from "../../scenarios/history/compile-history.ts";
@@ -113,7 +114,7 @@ for (let round = 0; round < 3; round++) {
   const { ms } = time(() => {
     for (const text of logs) {
       const parsed = parseHistory(text, "jepsen");
-      if (parsed.type === "keys") checkIndependentKeys(parsed.keys, 10_000_000);
+      if (parsed.type === "jepsen") checkJepsen(parsed, undefined, 10_000_000);
     }
   });
   console.log(`51 recorded logs of one register, total: ${ms.toFixed(1)} ms`);

@@ -4,6 +4,7 @@
 
 import type { IndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
 import { anyValue, changed, fits, type KeyValue, noChange } from "../../scenarios/check/order/search/key-operation.ts";
+import { type DescribedOperation, valueText } from "../../scenarios/check/order/search/one-key.ts";
 import type { HistoryEvent, HistoryKeyValue } from "../../scenarios/history/history.ts";
 import { never } from "../../scenarios/history/operations.ts";
 import { HistoryRandom } from "../check/generate.ts";
@@ -158,7 +159,7 @@ interface RunningOperation {
  * Generates operations on independent keys without revisions, as Jepsen records them. Every client always has a call in
  * flight, and each operation takes effect at a random time between its call and its return.
  */
-export function independentKeys(seed: number, load: KeyWorkload): IndependentKeys {
+export function independentKeys(seed: number, load: KeyWorkload): GeneratedKeys {
   const random = new HistoryRandom(seed);
   const initial = load.kind === "text" ? "" : undefined;
   const state = new Map<string, KeyValue>();
@@ -213,10 +214,23 @@ export function independentKeys(seed: number, load: KeyWorkload): IndependentKey
       else values.push(value);
     } else delete operations[current.position]; // a failed cas did not happen
   }
-  return { initial, calls: operations.length, operations: operations.filter((operation) => operation !== undefined) };
+  return keysOf(
+    initial,
+    operations.filter((operation) => operation !== undefined),
+  );
 }
 
-type IndependentOperation = IndependentKeys["operations"][number];
+type IndependentOperation = DescribedOperation & { readonly key: string };
+type GeneratedKeys = IndependentKeys & { readonly operations: readonly IndependentOperation[] };
+
+/** Groups operations by their keys. */
+export function keysOf(initial: KeyValue, operations: readonly IndependentOperation[]): GeneratedKeys {
+  const keys = [...new Set(operations.map(({ key }) => key))].map((name) => {
+    const own = operations.filter(({ key }) => key === name);
+    return { name, size: own.length, operations: () => own };
+  });
+  return { initial, textOf: valueText, keys, operations };
+}
 
 function randomOperation(
   random: HistoryRandom,

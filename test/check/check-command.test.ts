@@ -27,6 +27,8 @@ describe("faultline check", () => {
       "format",
       "missing",
       "checks",
+      "workload",
+      "otherLines",
     ]);
     expect(verdict).toMatchObject({ verdict: "holds", method: "search", operations: 77 });
   });

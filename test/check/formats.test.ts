@@ -3,8 +3,9 @@ import { describe, expect, test } from "vitest";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
-import { FormatError, type FormatName } from "../../scenarios/check/formats/format.ts";
-import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
+import type { FormatName } from "../../scenarios/check/formats/format.ts";
+import { parseHistory } from "../../scenarios/check/formats/parse.ts";
+import { FormatError } from "../../scenarios/history/text/records.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { generate } from "./generate.ts";
 
@@ -13,15 +14,15 @@ const read = (name: string): string => readFileSync(new URL(name, folder), "utf8
 const expected: { readonly [file: string]: string } = JSON.parse(read("expected.json"));
 const steps = 10_000_000;
 const verdictOf = (text: string, format: FormatName): string =>
-  checkHistory(historyOfText("h", text, format), { steps }).verdict;
+  checkHistory(historyOfText("h", text, { format }), { steps }).verdict;
+const formatOf = (text: string): FormatName => historyOfText("h", text).format;
 
 describe("recorded histories", () => {
   test("every recorded history gets its known verdict, and its format is detected", () => {
     const wrong: string[] = [];
     for (const [file, verdict] of Object.entries(expected)) {
       const text = read(file);
-      const format = guessFormat(text);
-      if (format === undefined || verdictOf(text, format) !== verdict) wrong.push(file);
+      if (verdictOf(text, formatOf(text)) !== verdict) wrong.push(file);
     }
     expect(Object.keys(expected).length).toBe(55);
     expect(wrong).toEqual([]);
@@ -46,7 +47,7 @@ describe("kv-jsonl", () => {
       `[\n${objects.map((each) => JSON.stringify(each)).join(",\n")}\n]\n`,
     ];
     for (const text of forms) {
-      expect(guessFormat(text)).toBe("kv-jsonl");
+      expect(formatOf(text)).toBe("kv-jsonl");
       expect(parseHistory(text, "kv-jsonl")).toEqual(expected);
     }
     expect(() => parseHistory(`[\n${header},\n\n{"id":1}\n]`, "kv-jsonl")).toThrow("line 4: expected");
@@ -115,7 +116,7 @@ describe("faultline", () => {
       fault: "none",
     });
     const text = events.map((event) => JSON.stringify(event)).join("\n");
-    expect(guessFormat(text)).toBe("faultline");
+    expect(formatOf(text)).toBe("faultline");
     const parsed = parseHistory(text, "faultline");
     expect(parsed).toEqual({ type: "events", events });
   });
@@ -143,9 +144,8 @@ describe("an error in a damaged file names the line and what was expected", () =
       2,
       '"op" of an operation',
     ],
-    ["faultline", "", 1, "the file is empty"],
     ["jepsen", "1\t:invoke\t:read\tnil\n1\t:ok\t:write\t3", 2, "an open :write of process 1"],
-    ["jepsen", "1\t:invoke\t:cas\t3", 1, '"[from to]"'],
+    ["jepsen", "1\t:invoke\t:cas\t3\n", 1, '"[from to]"'],
     ["jepsen", '{:process 0, :type :ok, :f :get, :key "1", :value "x"}', 1, "an open :get"],
     ["jepsen", "hello", 1, "{:process N"],
     ["kv-jsonl", '{"id":1}', 1, "the header"],
@@ -172,7 +172,7 @@ describe("an error in a damaged file names the line and what was expected", () =
   }
 
   test("no format is detected for a file of an unknown kind", () => {
-    expect(guessFormat("root:x:0:0")).toBeUndefined();
-    expect(guessFormat("")).toBeUndefined();
+    expect(() => formatOf("root:x:0:0")).toThrow("has a format that is not recognized");
+    expect(() => formatOf("")).toThrow("is empty");
   });
 });

@@ -1,15 +1,16 @@
 import { describe, expect, test } from "vitest";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
-import { FormatError } from "../../scenarios/check/formats/format.ts";
-import { guessFormat, parseHistory } from "../../scenarios/check/formats/parse.ts";
+import { parseHistory } from "../../scenarios/check/formats/parse.ts";
+import { FormatError } from "../../scenarios/history/text/records.ts";
 
 const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 
 /** Checks a text whose format must be recognized. */
 function check(text: string) {
-  expect(guessFormat(text)).toBe("jepsen");
-  return checkHistory(historyOfText("h", text), { steps: 100_000 });
+  const verdict = checkHistory(historyOfText("h", text), { steps: 100_000 });
+  expect(verdict.format).toBe("jepsen");
+  return verdict;
 }
 
 describe("one map for each event", () => {
@@ -143,11 +144,11 @@ describe("a damaged file is reported with its line", () => {
   test.each([
     [`${invoke}\n${invoke}`, 2, "a return of process 0 first"],
     [`${invoke}\n{:process 0, :type :done, :f :read, :value 1}`, 2, ":invoke, :ok, :fail or :info, got :done"],
-    [`${invoke}\n{:process 0, :type :ok, :f :read, :value`, 2, '"}", but the file ends'],
+    [`${invoke}\n{:process 0, :type :ok, :f :read, :value`, 2, "a value, but the file ends"],
     [`${invoke}\n{:process 0, :type :ok, :f :read, :value}`, 2, "a value for every key"],
     [`${invoke}\n{:process 0, :type :ok, :f :read, :value "x}`, 2, "the end of the string"],
     [`${invoke}\n7`, 2, "{:process N, :type :invoke"],
-    [`${invoke}\n]`, 2, "a value, got ]"],
+    [`${invoke}\n]`, 2, '"N :invoke :read nil", got ]'],
     [
       `${invoke}\n{:process 1, :type :invoke, :f :get, :value nil}`,
       2,

@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import { ConfigurationSet } from "../../scenarios/check/order/search/configurations.ts";
 import { smallestEvidence } from "../../scenarios/check/order/search/evidence.ts";
 import { searchInTurn } from "../../scenarios/check/order/search/in-turn.ts";
-import { checkIndependentKeys, type IndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
+import { checkIndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
 import { changed, fits, type KeyOperation, type KeyValue } from "../../scenarios/check/order/search/key-operation.ts";
-import { independentKeys, type KeyWorkload } from "../bench/history-load.ts";
+import { independentKeys, type KeyWorkload, keysOf } from "../bench/history-load.ts";
 import { HistoryRandom } from "./generate.ts";
 
 const stepsMax = 1_000_000;
@@ -69,7 +69,7 @@ describe("operations on one key", () => {
         kind: "register",
         wrongReads: 1,
       });
-      if (checkIndependentKeys({ operations, initial }, stepsMax).verdict !== "violated") continue;
+      if (checkIndependentKeys(keysOf(initial, operations), stepsMax).verdict !== "violated") continue;
       violated++;
       const evidence = smallestEvidence(operations, initial);
       const part = evidence.operations.map((position) => operations[position] as KeyOperation);
@@ -116,17 +116,13 @@ test("a verdict describes the contradiction with the lines of its operations", (
     ({ id, key: "the register", text: `${text} (line ${id})`, call: id, ret, ...part }) as const;
   const write = (id: number, value: string) =>
     operation(id, id + 1, `write ${value}`, { before: { type: "any" }, change: { type: "set", value } });
-  const history: IndependentKeys = {
-    initial: undefined,
-    calls: 5,
-    operations: [
-      write(1, "1"),
-      write(3, "2"),
-      write(5, "3"),
-      operation(7, 8, "read → 2", { before: { type: "is", value: "2" }, change: { type: "none" } }),
-      write(9, "4"),
-    ],
-  };
+  const history = keysOf(undefined, [
+    write(1, "1"),
+    write(3, "2"),
+    write(5, "3"),
+    operation(7, 8, "read → 2", { before: { type: "is", value: "2" }, change: { type: "none" } }),
+    write(9, "4"),
+  ]);
   expect(checkIndependentKeys(history, stepsMax)).toMatchObject({
     verdict: "violated",
     detail:

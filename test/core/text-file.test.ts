@@ -6,12 +6,14 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { decodeText } from "../../core/wire/text-file.ts";
 
+const gunzip = (bytes: Uint8Array, maxOutputLength: number) => gunzipSync(bytes, { maxOutputLength });
+
 type Part = string | readonly number[];
 const decode = (...parts: Part[]) =>
   decodeText(
     "f",
     Buffer.concat(parts.map((part) => (typeof part === "string" ? Buffer.from(part) : Uint8Array.from(part)))),
-    gunzipSync,
+    gunzip,
   );
 const utf16 = (text: string, order: "little" | "big"): number[] => {
   const bytes = Buffer.from(text, "utf16le");
@@ -67,7 +69,7 @@ describe("a text file", () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...limits), { maxLength: 8 }), (random) => {
         const bytes = Uint8Array.from([0x41, 0x41, ...random]);
-        const decoded = decodeText("f", bytes, gunzipSync);
+        const decoded = decodeText("f", bytes, gunzip);
         expect(decoded.ok ? decoded.text : undefined).toBe(node(bytes));
       }),
       { numRuns: 2_000 },

@@ -3,10 +3,10 @@
  * is often set for a whole shell.
  */
 
-import { readFileSync } from "node:fs";
 import { type Command, Option } from "commander";
 import { messageOf } from "../../../core/text.ts";
 import { newCommand } from "../../../reports/cli/command.ts";
+import { readCertificateFile } from "../../client/text-file.ts";
 import { listOf } from "../../member/flags/urls.ts";
 import { etcdVersion } from "../../member/version.ts";
 import { runTool } from "../etcdctl/arguments.ts";
@@ -136,7 +136,7 @@ async function clientOf(flags: GlobalFlags): Promise<V2Client> {
 
 function readPem(flag: string, path: string | undefined): Buffer | undefined {
   try {
-    return path === undefined ? undefined : readFileSync(path);
+    return path === undefined ? undefined : readCertificateFile(path);
   } catch (error) {
     throw v2Error(`${flag}: ${messageOf(error)}`, v2Exit.badArguments);
   }

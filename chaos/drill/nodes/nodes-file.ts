@@ -4,6 +4,7 @@
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
+import { messageOf } from "../../../core/text.ts";
 import {
   describeValue,
   listOf,
@@ -13,6 +14,7 @@ import {
   wholeNumber,
 } from "../../../scenarios/shape.ts";
 import { readText } from "../../client/text-file.ts";
+import { nestingProblem } from "../../client/yaml-limits.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
 import type { Credentials } from "../../cluster/credentials.ts";
 
@@ -106,6 +108,8 @@ export function readNodesFile(path: string): NodesFile {
   const yaml: typeof Yaml = createRequire(import.meta.url)("yaml");
   const lineCounter = new yaml.LineCounter();
   const source = textAt(path);
+  const tooDeep = nestingProblem(yaml, { path, text: source });
+  if (tooDeep !== undefined) throw new OptionError(tooDeep);
   const document = yaml.parseDocument(source, { lineCounter, prettyErrors: false, merge: true });
   const errorAt = (offset: number, message: string) =>
     new OptionError(`${path}:${lineCounter.linePos(offset).line}: ${message}`);
@@ -126,7 +130,7 @@ export function readNodesFile(path: string): NodesFile {
       if (alias.resolve(document) === undefined) throw errorAt(alias.range?.[0] ?? 0, `*${alias.source} has no anchor`);
     },
   });
-  const written: Written = document.toJS();
+  const written: Written = valuesOf(document, errorAt);
   refuse(file(written, ""));
   const nodes = nodesOf(written);
   if (nodes.length === 0) refuse({ place: ".nodes", problem: "is empty", remedy: "list each voter of the cluster" });
@@ -148,6 +152,15 @@ export function readNodesFile(path: string): NodesFile {
     commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
     electionTimeoutMs: written["election-timeout"] ?? 1_000,
   };
+}
+
+/** The parser refuses aliases that multiply a value without bound, and a merge of something that is no map. */
+function valuesOf(document: Yaml.Document, errorAt: (offset: number, message: string) => Error): Written {
+  try {
+    return document.toJS();
+  } catch (error) {
+    throw errorAt(0, `its aliases cannot be resolved: ${messageOf(error)}; write the values in their places`);
+  }
 }
 
 function textAt(path: string): string {

@@ -3,8 +3,7 @@
  * it rejected from a peer, and connections that break without a fault. It knows the messages of etcd and of Faultline.
  */
 import { readFileSync, statSync } from "node:fs";
-import { resultOf } from "../../../scenarios/check/context.ts";
-import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;

@@ -5,11 +5,10 @@
  */
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
-import { readFileSync } from "node:fs";
 import type { Credential } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
-import { pemText } from "../../client/text-file.ts";
+import { pemText, readCertificateFile } from "../../client/text-file.ts";
 import type { SignMethod, TokenOptions } from "../flags/token-options.ts";
 import { StartError } from "../start-error.ts";
 import type { CallOptions, OpenStream, StreamAnswers, UnaryAnswer } from "./call-bridge.ts";
@@ -38,7 +37,7 @@ export async function openSignedTokens(options: TokenOptions): Promise<SignedTok
 
 /** @throws an error that names the file */
 function readKey(path: string, parse: (content: Buffer) => KeyObject): KeyObject {
-  const content = readFileSync(path);
+  const content = readCertificateFile(path);
   try {
     return parse(content);
   } catch (error) {

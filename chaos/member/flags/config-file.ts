@@ -8,6 +8,7 @@ import type * as Yaml from "yaml";
 import { unreachable } from "../../../core/index.ts";
 import type { DecodedText } from "../../../core/wire/text-file.ts";
 import { readText } from "../../client/text-file.ts";
+import { nestingProblem } from "../../client/yaml-limits.ts";
 import { durationMs } from "./durations.ts";
 import { refuse } from "./flag-error.ts";
 import { formProblem, type Given, goneWarning } from "./flag-sources.ts";
@@ -40,6 +41,8 @@ export function readConfigFile(path: string): FileRead {
  * @param path for messages
  */
 export function configOf(text: string, path: string): FileRead {
+  const tooDeep = nestingProblem(yaml(), { path, text });
+  if (tooDeep !== undefined) refuse(tooDeep);
   const lines = new (yaml().LineCounter)();
   const document = yaml().parseDocument(text, { lineCounter: lines, prettyErrors: false });
   const [broken] = document.errors;

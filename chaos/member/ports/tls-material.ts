@@ -5,10 +5,10 @@
  */
 
 import { X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { messageOf } from "../../../core/text.ts";
-import { pemText } from "../../client/text-file.ts";
+import { pemText, readCertificateFile } from "../../client/text-file.ts";
 import type { TlsOptions } from "../flags/tls-flags.ts";
 import type { Log } from "../log/log.ts";
 import { StartError } from "../start-error.ts";
@@ -157,7 +157,7 @@ const part = <Name extends string>(name: Name, value: string | undefined): { rea
 
 function readFile(path: string): Buffer {
   try {
-    return readFileSync(path);
+    return readCertificateFile(path);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     const causes: { readonly [code: string]: string } = {

@@ -5,12 +5,14 @@
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
-import { checkIndependentKeys } from "../../../scenarios/check/order/search/independent-keys.ts";
-import { checkSets } from "../../../scenarios/check/order/sets.ts";
+import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
+import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import { type CheckResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
+import { UsageError } from "../../exit-code.ts";
+import { requireHeap } from "./heap.ts";
 import { type History, historyOfText } from "./read-history.ts";
 
 /** Histories of other tools often carry no revisions. Then only a search can decide, which needs more steps. */
@@ -19,6 +21,8 @@ export const otherFormatsSteps = 60_000_000;
 export interface CheckOptions {
   /** Steps that one check may spend before its verdict is "unknown". A million take about a second. */
   readonly steps?: number | undefined;
+  /** The value of every register of a Jepsen history before the first call, as EDN, for example "0". Default: nil. */
+  readonly initialValue?: string | undefined;
 }
 
 /** The result of `checkHistory`, and the object that `faultline check --json` prints. */
@@ -37,6 +41,9 @@ export interface HistoryVerdict {
   /** What the history lacks, each with the consequence for the checks. */
   readonly missing: readonly string[];
   readonly checks: readonly CheckResult[];
+  /** Only for Jepsen's histories: the workload, and the number of lines of a log that are not events. */
+  readonly workload?: Workload;
+  readonly otherLines?: number;
 }
 
 /**
@@ -45,11 +52,14 @@ export interface HistoryVerdict {
  * @param input the result of `readHistory`, or events in the order in which they happened
  * @throws Error for a malformed event; its "line" is the position in the list, from 1
  */
-export function checkHistory(input: History | readonly HistoryEvent[], { steps }: CheckOptions = {}): HistoryVerdict {
+export function checkHistory(input: History | readonly HistoryEvent[], options: CheckOptions = {}): HistoryVerdict {
+  const { steps } = options;
   const startedMs = performance.now();
   if (steps !== undefined) requireShape(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }), steps, "steps");
   const history = historyOfInput(input);
-  const checks = resultsOf(history, steps);
+  const { contents } = history;
+  requireHeap(history.name, heapBytesFor(contents));
+  const checks = resultsOf(history, options);
   const verdict = worstVerdict(checks.map((result) => result.verdict));
   const first = checks.find((result) => result.verdict === verdict);
   const name = first === undefined || first.name === "linearizable" ? "" : `${first.name}: `;
@@ -57,12 +67,13 @@ export function checkHistory(input: History | readonly HistoryEvent[], { steps }
     history: history.name,
     verdict,
     method: checks.find((result) => result.name === "linearizable")?.method ?? "witness",
-    operations: operationsOf(history.contents),
+    operations: operationsOf(contents),
     wallMs: Math.round((performance.now() - startedMs) * 10) / 10,
     detail: `${name}${first?.detail ?? "the plan names no checks"}`,
     format: history.format,
     missing: history.missing,
     checks,
+    ...(contents.type === "jepsen" ? { workload: contents.workload, otherLines: contents.otherLines } : {}),
   };
 }
 
@@ -71,21 +82,42 @@ export const isHistory = (value: unknown): value is History => isRecord(value) &
 function historyOfInput(input: unknown): History {
   if (isHistory(input)) return input;
   if (!Array.isArray(input)) throw new TypeError("checkHistory needs a list of events, or await readHistory(path)");
-  return historyOfText("the list of events", input.map((event) => JSON.stringify(event)).join("\n"), "faultline");
+  return historyOfText("the list of events", input.map((event) => JSON.stringify(event)).join("\n"), {
+    format: "faultline",
+  });
 }
 
-function resultsOf({ contents, format, plan }: History, steps: number | undefined): readonly CheckResult[] {
-  const budget = { steps: steps ?? (format === "faultline" ? runBudget.steps : otherFormatsSteps) };
-  if (contents.type === "keys") return [checkIndependentKeys(contents.keys, budget.steps)];
-  if (contents.type === "sets") return [checkSets(contents.sets)];
+function resultsOf({ name, contents, format, plan }: History, options: CheckOptions): readonly CheckResult[] {
+  const budget = { steps: options.steps ?? (format === "faultline" ? runBudget.steps : otherFormatsSteps) };
+  if (contents.type === "jepsen") return [checkJepsen(contents, initialOf(contents, options), budget.steps)];
+  if (options.initialValue !== undefined) {
+    throw new UsageError(
+      `${name} has the format ${format}, whose store is empty at the start; leave out the initial value`,
+    );
+  }
   if (plan !== undefined) return checkRun(contents.events, plan, budget);
   const names = format === "faultline" ? checkNames : ["linearizable", "watch"];
   return (checksByNames(names) ?? []).map((one) => one.check(contents.events, budget));
 }
 
+function initialOf(history: JepsenHistory, { initialValue }: CheckOptions): number | undefined {
+  const initial = initialValue === undefined ? undefined : initialValueOf(history, String(initialValue));
+  if (typeof initial === "string") throw new UsageError(`the initial value cannot be used: ${initial}`);
+  return initial;
+}
+
 function operationsOf(contents: ParsedHistory): number {
-  if (contents.type === "events") return contents.events.filter((event) => event.type === "call").length;
-  return contents.type === "keys" ? contents.keys.calls : contents.calls;
+  if (contents.type === "jepsen") return contents.calls.length;
+  return contents.events.reduce((count, { type }) => count + (type === "call" ? 1 : 0), 0);
+}
+
+/** An estimate from measurements. The keys of a Jepsen history are checked one by one. */
+function heapBytesFor(contents: ParsedHistory): number {
+  if (contents.type === "events") return 250 * contents.events.length;
+  const { length, byKey } = contents.calls;
+  return (
+    20 * length + 200 * byKey.size + 350 * [...byKey.values()].reduce((most, key) => Math.max(most, key.length), 0)
+  );
 }
 
 /** A check and its violations, as indented lines. */

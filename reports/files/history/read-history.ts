@@ -1,26 +1,28 @@
 /*
- * Reads a history from a file, a directory or a stream, and detects its format.
+ * Reads a history from a file, a directory or a stream, piece by piece, and detects its format.
  */
-import { existsSync, readdirSync, statSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { createReadStream, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
-  FormatError,
   type FormatName,
   formatNamed,
   formatNames,
   type ParsedHistory,
-  UnsupportedHistory,
 } from "../../../scenarios/check/formats/format.ts";
 import { missingIn } from "../../../scenarios/check/formats/missing.ts";
-import { guessFormat, parseHistory } from "../../../scenarios/check/formats/parse.ts";
+import { HistoryParser, type ParseOptions } from "../../../scenarios/check/formats/parse.ts";
 import { RobustnessReport } from "../../../scenarios/check/formats/robustness.ts";
+import { type Workload, workloadNames } from "../../../scenarios/check/jepsen/workload.ts";
+import { JsonRecords } from "../../../scenarios/history/text/json-records.ts";
+import { FormatError, TextFeed, UnreadableHistory } from "../../../scenarios/history/text/records.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan } from "../../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../../exit-code.ts";
 import { readTextFile } from "../text-file.ts";
-import { compressedEndings, textOfHistory } from "./decompress.ts";
+import { compressedEndings, historyBytesMax, pieceBytes, plainBytesOf, tooLarge } from "./byte-stream.ts";
+import { requireHeap } from "./heap.ts";
+import { textOf } from "./text-stream.ts";
 
 export interface History {
   /** Where it was read from. */
@@ -34,10 +36,7 @@ export interface History {
   readonly plan?: Plan | undefined;
 }
 
-export interface ReadOptions {
-  /** Default: detected from the beginning of the file. */
-  readonly format?: FormatName | undefined;
-}
+export type ReadOptions = ParseOptions;
 
 /**
  * Reads a history of Faultline, of Jepsen, or of etcd's robustness tests. Files and streams may be compressed.
@@ -49,50 +48,83 @@ export async function readHistory(
   source: string | URL | AsyncIterable<Uint8Array | string>,
   options: ReadOptions = {},
 ): Promise<History> {
-  const format = options.format === undefined ? undefined : requireFormat(options.format);
-  if (source === "-") return readStream("standard input", process.stdin, format);
-  if (source instanceof URL) return readPath(fileURLToPath(source), format);
-  return typeof source === "string" ? readPath(source, format) : readStream("the stream", source, format);
+  const valid = { format: formatOf(options.format), workload: workloadOf(options.workload) };
+  if (source === "-") return readStream("standard input", process.stdin, valid);
+  if (source instanceof URL) return readPath(fileURLToPath(source), valid);
+  return typeof source === "string" ? readPath(source, valid) : readStream("the stream", source, valid);
 }
 
 /** @throws UsageError when there is no such format */
-export function requireFormat(name: string): FormatName {
-  const format = formatNamed(name);
-  if (format === undefined) throw new UsageError(`format ${name} does not exist; use one of ${formatNames.join(", ")}`);
-  return format;
+export function formatOf(name: string | undefined): FormatName | undefined {
+  const format = name === undefined ? undefined : formatNamed(name);
+  if (name === undefined || format !== undefined) return format;
+  throw new UsageError(`format ${name} does not exist; use one of ${formatNames.join(", ")}`);
+}
+
+/** @throws UsageError when there is no such workload */
+export function workloadOf(name: string | undefined): Workload | undefined {
+  const workload = workloadNames.find((known) => known === name);
+  if (name === undefined || workload !== undefined) return workload;
+  throw new UsageError(`workload ${name} does not exist; use one of ${workloadNames.join(", ")}`);
 }
 
 /** @throws UsageError when the text does not have that format, or no known one */
-export function historyOfText(name: string, text: string, format = guessFormat(text)): History {
-  if (text.trim() === "") throw new UsageError(`${name} is empty; give a history with at least one operation`);
-  if (format === undefined) {
-    throw new UsageError(`the format of ${name} is not recognized; give --format ${formatNames.join("|")}`);
+export function historyOfText(name: string, text: string, options: ReadOptions = {}): History {
+  const reading = new Reading(name, options);
+  reading.push(text);
+  return reading.end();
+}
+
+async function readStream(
+  name: string,
+  bytes: AsyncIterable<Uint8Array | string>,
+  options: ReadOptions,
+): Promise<History> {
+  const reading = new Reading(name, options);
+  for await (const piece of piecesOf(name, bytes)) reading.push(piece);
+  return reading.end();
+}
+
+async function* piecesOf(name: string, bytes: AsyncIterable<Uint8Array | string>): AsyncGenerator<string> {
+  for await (const piece of textOf(name, plainBytesOf(name, bytes))) {
+    requireHeap(name);
+    yield piece;
   }
-  return historyOf(
-    name,
-    format,
-    parsing({ name, text, format }, () => parseHistory(text, format)),
-  );
+}
+
+/** A parser whose errors are usage errors with the name of the file. */
+class Reading {
+  readonly #name: string;
+  readonly #options: ReadOptions;
+  readonly #parser: HistoryParser;
+
+  constructor(name: string, options: ReadOptions) {
+    this.#name = name;
+    this.#options = options;
+    this.#parser = new HistoryParser(options);
+  }
+
+  push(piece: string): void {
+    parsing(this.#name, this.#parser, () => this.#parser.push(piece));
+  }
+
+  end(): History {
+    const [name, parser] = [this.#name, this.#parser];
+    const contents = parsing(name, parser, () => parser.end());
+    const format = parser.format ?? "faultline";
+    if (this.#options.workload === undefined || format === "jepsen") return historyOf(name, format, contents);
+    throw new UsageError(`${name} has the format ${format}, and only Jepsen's histories have a workload; leave it out`);
+  }
 }
 
 function historyOf(name: string, format: FormatName, contents: ParsedHistory): History {
   return { name, format, missing: missingIn(contents, format), contents };
 }
 
-async function readStream(
-  name: string,
-  stream: AsyncIterable<Uint8Array | string>,
-  format?: FormatName,
-): Promise<History> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of stream) chunks.push(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
-  return historyOfText(name, textOfHistory(name, Buffer.concat(chunks)), format);
-}
-
-const historyNames = ["history.jsonl", "history.edn", "history.json", "history.txt"];
+const historyNames = ["history.jsonl", "history.edn", "history.json", "history.txt", "jepsen.log"];
 const isClient = (name: string): boolean => /^client-\d+$/.test(name);
 
-async function readPath(path: string, format?: FormatName): Promise<History> {
+async function readPath(path: string, options: ReadOptions): Promise<History> {
   const isDirectory = existsSync(path) && statSync(path).isDirectory();
   const directory = isDirectory ? path : dirname(path);
   if (isClient(basename(resolve(directory))) && reportFilesIn(directory).length > 0) {
@@ -100,8 +132,8 @@ async function readPath(path: string, format?: FormatName): Promise<History> {
     throw new UsageError(`${path} covers only one client; give the whole report, ${join(directory, "..")}`);
   }
   const file = isDirectory ? filesIn(path, historyNames)[0] : path;
-  if (file === undefined) return readReport(path, format);
-  const history = historyOfText(file, await readText(file), format);
+  if (file === undefined) return readReport(path, options.format);
+  const history = await readStream(file, bytesOf(file), options);
   return { ...history, name: path, plan: history.format === "faultline" ? planBeside(file) : undefined };
 }
 
@@ -115,8 +147,17 @@ async function readReport(path: string, format: FormatName = "etcd-robustness"):
   if (format !== "etcd-robustness") throw new UsageError(`${path} has the format etcd-robustness; leave out ${format}`);
   const report = new RobustnessReport();
   for (const name of files) {
-    const text = await readText(name);
-    parsing({ name, text, format }, () => report.add(text, relative(path, name)));
+    const add = report.recordsOf(relative(path, name));
+    let records = 0;
+    const feed = new TextFeed(
+      new JsonRecords((fields, line, text) => {
+        records++;
+        add(fields, line, text);
+      }),
+    );
+    for await (const piece of piecesOf(name, bytesOf(name))) parsing(name, { format }, () => feed.push(piece));
+    parsing(name, { format }, () => feed.end());
+    if (records === 0) throw new UsageError(`${name} is empty; copy the whole report again`);
   }
   return historyOf(path, format, { type: "events", events: report.events() });
 }
@@ -130,30 +171,33 @@ function filesIn(directory: string, names: readonly string[]): string[] {
   );
 }
 
-async function readText(file: string): Promise<string> {
-  const bytes = await readFile(file).catch((cause: NodeJS.ErrnoException) => {
+async function* bytesOf(file: string): AsyncGenerator<Uint8Array> {
+  try {
+    if (statSync(file).size > historyBytesMax) throw tooLarge(file);
+    yield* createReadStream(file, { highWaterMark: pieceBytes });
+  } catch (cause) {
+    if (!(cause instanceof Error && "code" in cause)) throw cause;
     throw new UsageError(`cannot read ${file} (${cause.code}); give a history file or the directory of a run`, {
       cause,
     });
-  });
-  return textOfHistory(file, bytes);
+  }
 }
 
+/** @param known what the parser knows when it fails */
 function parsing<Result>(
-  { name, text, format }: { readonly name: string; readonly text: string; readonly format: FormatName },
+  name: string,
+  known: { readonly format: FormatName | undefined },
   parse: () => Result,
 ): Result {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof UnsupportedHistory) throw new UsageError(`${name} ${error.message}`);
+    if (error instanceof UnreadableHistory) throw new UsageError(`${name} ${error.message}`);
     if (!(error instanceof FormatError)) throw error;
-    // An incomplete record in the middle of a file is damage of another kind.
-    if (error.incompleteUntil !== undefined && error.incompleteUntil >= text.trimEnd().split("\n").length) {
-      const remedy = "copy the whole file again, or remove the incomplete record to check those before it";
-      throw new UsageError(`${name} is truncated: ${error.message}; ${remedy}`);
-    }
-    throw new UsageError(`${name} is not a valid ${format} history: ${error.message}`);
+    const kind = known.format === undefined ? "history" : `${known.format} history`;
+    if (!error.isTruncated) throw new UsageError(`${name} is not a valid ${kind}: ${error.message}`);
+    const remedy = "copy the whole file again, or remove the incomplete record to check those before it";
+    throw new UsageError(`${name} is truncated: ${error.message}; ${remedy}`);
   }
 }
 

@@ -2,49 +2,54 @@
  * Reads Faultline's own histories: one HistoryEvent a line (scenarios/history/history.ts). Validates all fields that the checks
  * use, so that a damaged file is reported with its line number instead of being checked.
  */
+import { unreachable } from "../../../core/index.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../history/history.ts";
-import { type Fields, FormatError, isFields, jsonTextsOf, parseObject } from "./format.ts";
+import type { Fields } from "../../history/text/json-records.ts";
+import { FormatError } from "../../history/text/records.ts";
+import { describeValue, isRecord } from "../../shape.ts";
 
-type Kind = "number" | "string" | "boolean" | "array" | "object";
+type Kind = "number" | "whole number" | "string" | "decimal string" | "boolean" | "array" | "object";
+/** The name of an optional field ends with "?". */
 type Shape = { readonly [field: string]: Kind };
 
 const at: Shape = { atMs: "number" };
+const keys: Shape = { key: "string", "rangeEnd?": "string" };
 const eventShapes: { readonly [Type in HistoryEvent["type"]]: Shape } = {
-  meta: { format: "number", startRevision: "number" },
+  meta: { format: "number", startRevision: "whole number" },
   call: { ...at, id: "number", client: "number", member: "string", operation: "object" },
   return: { ...at, id: "number", client: "number", outcome: "string" },
-  watchOpen: { ...at, watch: "number", member: "string", key: "string" },
-  watchReply: { ...at, watch: "number", revision: "number", events: "array" },
+  watchOpen: { ...at, watch: "number", ...keys, member: "string", "startRevision?": "whole number" },
+  watchReply: { ...at, watch: "number", revision: "whole number", events: "array" },
   watchAsk: { ...at, watch: "number" },
   watchEnd: { ...at, watch: "number" },
-  fault: { ...at, fault: "string", result: "string" },
+  fault: { ...at, fault: "string", result: "string", "members?": "array" },
   program: { ...at, caller: "string", kind: "string", text: "string" },
   role: { ...at, member: "string", role: "string" },
   life: { ...at, member: "string", event: "string" },
   phase: { ...at, phase: "string" },
   alarms: { ...at, member: "string", alarms: "array" },
-  autoCompaction: { ...at, member: "string", revision: "number", retention: "object" },
-  replica: { ...at, member: "string", revision: "number", compactRevision: "number", hash: "number" },
+  autoCompaction: { ...at, member: "string", revision: "whole number", retention: "object" },
+  replica: { ...at, member: "string", revision: "whole number", compactRevision: "number", hash: "number" },
 };
 const kv: Shape = {
   key: "string",
   value: "string",
-  createRevision: "number",
-  modRevision: "number",
-  version: "number",
-  lease: "string",
+  createRevision: "whole number",
+  modRevision: "whole number",
+  version: "whole number",
+  lease: "decimal string",
 };
 const operationShapes: { readonly [Op in Operation["op"]]: Shape } = {
-  range: { key: "string" },
-  put: { key: "string", value: "string" },
-  deleteRange: { key: "string" },
+  range: { ...keys, "revision?": "whole number", "limit?": "number" },
+  put: { key: "string", value: "string", "lease?": "decimal string" },
+  deleteRange: keys,
   txn: { compares: "array", success: "array", failure: "array" },
-  compact: { revision: "number" },
-  leaseGrant: { lease: "string", ttlSeconds: "number" },
-  leaseRevoke: { lease: "string" },
-  leaseKeepAlive: { lease: "string" },
-  leaseTimeToLive: { lease: "string" },
-  hashKv: { revision: "number" },
+  compact: { revision: "whole number" },
+  leaseGrant: { lease: "decimal string", ttlSeconds: "number" },
+  leaseRevoke: { lease: "decimal string" },
+  leaseKeepAlive: { lease: "decimal string" },
+  leaseTimeToLive: { lease: "decimal string" },
+  hashKv: { revision: "whole number" },
   look: { at: "string" },
   auth: { change: "string" },
   login: { user: "string" },
@@ -55,7 +60,7 @@ const answerShapes: { readonly [Op in OperationAnswer["op"]]: Shape } = {
   deleteRange: { deleted: "number" },
   txn: { succeeded: "boolean", responses: "array" },
   compact: {},
-  leaseGrant: { lease: "string", ttlSeconds: "number" },
+  leaseGrant: { lease: "decimal string", ttlSeconds: "number" },
   leaseRevoke: {},
   leaseKeepAlive: { ttlSeconds: "number" },
   leaseTimeToLive: { ttlSeconds: "number" },
@@ -65,28 +70,70 @@ const answerShapes: { readonly [Op in OperationAnswer["op"]]: Shape } = {
   login: { token: "string" },
 };
 
-/** @throws FormatError */
-export function parseFaultline(text: string): HistoryEvent[] {
-  const events: HistoryEvent[] = [];
-  for (const { line, text: content } of jsonTextsOf(text)) {
-    const fields = parseObject(content, line);
-    const type = fields["type"];
-    if (typeof type !== "string" || !Object.hasOwn(eventShapes, type)) {
-      throw new FormatError(
-        line,
-        `"type" to be one of ${Object.keys(eventShapes).join(", ")}, got ${JSON.stringify(type)}`,
-      );
-    }
-    const check: ShapeCheck = new ShapeCheck(line);
-    check.has(fields, eventShapes[type as HistoryEvent["type"]], `a ${type} event`);
-    if (type === "meta" && fields["format"] !== 1) throw new FormatError(line, `"format" to be 1`);
-    if (type === "call") check.operation(fields["operation"]);
-    if (type === "return") check.outcome(fields);
-    if (type === "watchReply") check.watchEvents(fields["events"]);
-    events.push(fields as unknown as HistoryEvent);
-  }
-  if (events.length === 0) throw new FormatError(1, "at least one event, but the file is empty");
-  return events;
+interface Field {
+  readonly name: string;
+  readonly kind: Kind;
+}
+/** A shape in the form that is fastest to test. `what` names the value in errors. */
+interface Form {
+  readonly what: string;
+  readonly needed: readonly Field[];
+  readonly optional: readonly Field[];
+}
+/** The forms of a value by the text in its field `tag`. */
+interface Tagged {
+  readonly tag: string;
+  readonly what: string;
+  readonly forms: ReadonlyMap<unknown, Form>;
+}
+
+function formOf(what: string, shape: Shape): Form {
+  const fieldsOf = (isOptional: boolean): Field[] =>
+    Object.entries(shape).flatMap(([name, kind]) =>
+      name.endsWith("?") === isOptional ? { name: name.replace("?", ""), kind } : [],
+    );
+  return { what, needed: fieldsOf(false), optional: fieldsOf(true) };
+}
+
+function taggedOf(tag: string, what: string, shapes: { readonly [text: string]: Shape }): Tagged {
+  const nameOf = (text: string): string => (what === "an event" ? `a ${text} event` : `${what} ${text}`);
+  return {
+    tag,
+    what,
+    forms: new Map(Object.entries(shapes).map(([text, shape]) => [text, formOf(nameOf(text), shape)])),
+  };
+}
+
+const events = taggedOf("type", "an event", eventShapes);
+const operations = taggedOf("op", "an operation", operationShapes);
+const answers = taggedOf("op", "an answer", answerShapes);
+const watchEvents = taggedOf("type", "a watch event", { put: {}, delete: {} });
+const compareResults = taggedOf("result", "a compare", { equal: {}, greater: {}, less: {}, notEqual: {} });
+const compares = taggedOf("target", "a compare", {
+  version: keys,
+  create: keys,
+  mod: keys,
+  value: { ...keys, operand: "string" },
+  lease: { ...keys, operand: "decimal string" },
+});
+const forms = {
+  answered: formOf("an answered return", { revision: "whole number", answer: "object" }),
+  kv: formOf("a key-value", kv),
+  previous: formOf("a previous key-value", kv),
+  alarm: formOf("an alarm", { member: "string", alarm: "string" }),
+};
+
+/** Returns the object of one line as an event. @throws FormatError */
+export function eventOf(fields: Fields, line: number): HistoryEvent {
+  const check: ShapeCheck = new ShapeCheck(line);
+  check.tagged(fields, events);
+  const type = fields["type"];
+  if (type === "meta" && fields["format"] !== 1) throw new FormatError(line, `"format" to be 1`);
+  if (type === "call") check.operation(fields["operation"]);
+  if (type === "return") check.outcome(fields);
+  if (type === "watchReply") check.watchEvents(fields["events"]);
+  if (type === "alarms") for (const alarm of list(fields["alarms"])) check.has(alarm, forms.alarm);
+  return fields as unknown as HistoryEvent;
 }
 
 class ShapeCheck {
@@ -96,20 +143,30 @@ class ShapeCheck {
     this.#line = line;
   }
 
-  has(value: unknown, shape: Shape, what: string): asserts value is Fields {
-    if (!isFields(value)) throw new FormatError(this.#line, `${what} to be an object`);
-    for (const [field, kind] of Object.entries(shape)) {
-      const actual = Array.isArray(value[field]) ? "array" : value[field] === null ? "null" : typeof value[field];
-      if (actual !== kind) throw new FormatError(this.#line, `"${field}" of ${what} to be a ${kind}, got ${actual}`);
+  has(value: unknown, { what, needed, optional }: Form): asserts value is Fields {
+    if (!isRecord(value)) throw new FormatError(this.#line, `${what} to be an object`);
+    for (const field of needed) this.#field(value[field.name], field, what);
+    for (const field of optional) if (value[field.name] !== undefined) this.#field(value[field.name], field, what);
+  }
+
+  tagged(value: unknown, { tag, what, forms }: Tagged): asserts value is Fields {
+    if (!isRecord(value)) throw new FormatError(this.#line, `${what} to be an object`);
+    const form = forms.get(value[tag]);
+    if (form !== undefined) this.has(value, form);
+    else {
+      const [field, known] = [tag === "type" ? `"${tag}"` : `"${tag}" of ${what}`, [...forms.keys()].join(", ")];
+      throw new FormatError(this.#line, `${field} to be one of ${known}, got ${describeValue(value[tag])}`);
     }
   }
 
   operation(value: unknown): void {
-    this.#tagged(value, operationShapes, "an operation");
+    this.tagged(value, operations);
     if (value["op"] !== "txn") return;
-    for (const branch of [value["success"], value["failure"]]) for (const inner of list(branch)) this.operation(inner);
+    for (const inner of list(value["success"])) this.operation(inner);
+    for (const inner of list(value["failure"])) this.operation(inner);
     for (const compare of list(value["compares"])) {
-      this.has(compare, { key: "string", target: "string", result: "string" }, "a compare");
+      this.tagged(compare, compares);
+      this.tagged(compare, compareResults);
     }
   }
 
@@ -117,35 +174,52 @@ class ShapeCheck {
     const outcome = fields["outcome"];
     if (outcome === "failed" || outcome === "unknown") return;
     if (outcome !== "ok") throw new FormatError(this.#line, `"outcome" to be ok, failed or unknown`);
-    this.has(fields, { revision: "number", answer: "object" }, "an answered return");
+    this.has(fields, forms.answered);
     this.#answer(fields["answer"]);
   }
 
   watchEvents(value: unknown): void {
     for (const event of list(value)) {
-      this.has(event, { type: "string", kv: "object" }, "a watch event");
-      this.has(event["kv"], kv, "a key-value");
-      if (event["prevKv"] !== undefined) this.has(event["prevKv"], kv, "a previous key-value");
+      this.tagged(event, watchEvents);
+      this.has(event["kv"], forms.kv);
+      if (event["prevKv"] !== undefined) this.has(event["prevKv"], forms.previous);
     }
   }
 
   #answer(value: unknown): void {
-    this.#tagged(value, answerShapes, "an answer");
-    for (const row of list(value["kvs"])) this.has(row, kv, "a key-value");
-    for (const row of list(value["prevKvs"])) this.has(row, kv, "a previous key-value");
-    if (value["prevKv"] !== undefined) this.has(value["prevKv"], kv, "a previous key-value");
+    this.tagged(value, answers);
+    for (const row of list(value["kvs"])) this.has(row, forms.kv);
+    for (const row of list(value["prevKvs"])) this.has(row, forms.previous);
+    if (value["prevKv"] !== undefined) this.has(value["prevKv"], forms.previous);
     for (const response of list(value["responses"])) this.#answer(response);
   }
 
-  #tagged(value: unknown, shapes: { readonly [op: string]: Shape }, what: string): asserts value is Fields {
-    this.has(value, { op: "string" }, what);
-    const op = String(value["op"]);
-    const shape = Object.hasOwn(shapes, op) ? shapes[op] : undefined;
-    if (shape === undefined) {
-      throw new FormatError(this.#line, `"op" of ${what} to be one of ${Object.keys(shapes).join(", ")}, got ${op}`);
-    }
-    this.has(value, shape, `${what} ${op}`);
+  #field(value: unknown, { name, kind }: Field, what: string): void {
+    if (isOfKind(value, kind)) return;
+    throw new FormatError(this.#line, `"${name}" of ${what} to be a ${kind}, got ${describeValue(value)}`);
   }
 }
 
-const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+function isOfKind(value: unknown, kind: Kind): boolean {
+  switch (kind) {
+    case "number":
+      return typeof value === "number";
+    case "whole number":
+      return Number.isSafeInteger(value);
+    case "string":
+      return typeof value === "string";
+    case "decimal string":
+      return value === "0" || (typeof value === "string" && /^(?:-?\d{1,20})?$/.test(value));
+    case "boolean":
+      return typeof value === "boolean";
+    case "array":
+      return Array.isArray(value);
+    case "object":
+      return isRecord(value);
+    default:
+      return unreachable(kind);
+  }
+}
+
+const noItems: readonly unknown[] = [];
+const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : noItems);

@@ -3,12 +3,9 @@
  * `omitempty` leaves such values out.
  */
 import { textOfBytes, utf8Encode } from "../../../core/index.ts";
-import { type Fields, FormatError, isFields, jsonTextsOf, parseExactObject, shorten } from "./format.ts";
-
-/** @throws FormatError */
-export function* goStructsOf(file: string): Generator<GoStruct> {
-  for (const { line, text } of jsonTextsOf(file)) yield new GoStruct(parseExactObject(text, line), line);
-}
+import type { Fields } from "../../history/text/json-records.ts";
+import { FormatError, shorten } from "../../history/text/records.ts";
+import { isRecord } from "../../shape.ts";
 
 /** Each method throws a FormatError if the field has another type. */
 export class GoStruct {
@@ -55,12 +52,12 @@ export class GoStruct {
 
   struct(name: string): GoStruct {
     const value = this.#fields[name] ?? {};
-    return isFields(value) ? new GoStruct(value, this.line) : this.refuse(name, "an object");
+    return isRecord(value) ? new GoStruct(value, this.line) : this.refuse(name, "an object");
   }
 
   list(name: string): GoStruct[] {
     const value = this.#fields[name] ?? [];
-    if (!Array.isArray(value) || !value.every(isFields)) return this.refuse(name, "a list of objects");
+    if (!Array.isArray(value) || !value.every(isRecord)) return this.refuse(name, "a list of objects");
     return value.map((item) => new GoStruct(item, this.line));
   }
 

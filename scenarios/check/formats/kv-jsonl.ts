@@ -5,6 +5,9 @@
  */
 import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
+import type { Fields } from "../../history/text/json-records.ts";
+import { FormatError } from "../../history/text/records.ts";
+import { describeValue } from "../../shape.ts";
 import {
   compareAndSet,
   compareAndSetAnswer,
@@ -14,64 +17,62 @@ import {
   foreignMeta,
   foundAnswer,
 } from "./foreign.ts";
-import { type Fields, FormatError, jsonTextsOf, parseObject } from "./format.ts";
 
-export const looksLikeKvJsonl = (line: string): boolean => /"type"\s*:\s*"meta"/.test(line) && !/"scenario"/.test(line);
+export class KvJsonl {
+  #startRevision: number | undefined;
+  #isRevisioned = false;
+  readonly #events: HistoryEvent[] = [];
+  /** For each event, its time. */
+  readonly #times: number[] = [];
+  readonly #log: HistoryEvent[] = [];
 
-interface Timed {
-  readonly at: number;
-  /** Calls come before returns of the same time, so that they are concurrent. */
-  readonly order: 0 | 1;
-  readonly event: HistoryEvent;
-}
-
-/** @throws FormatError */
-export function parseKvJsonl(text: string): HistoryEvent[] {
-  let startRevision = 1;
-  let revisioned = false;
-  let sawHeader = false;
-  const timed: Timed[] = [];
-  const log: HistoryEvent[] = [];
-  for (const { line, text: content } of jsonTextsOf(text)) {
-    const read = new LineReader(parseObject(content, line), line);
-    const type = read.fields["type"];
+  /** @throws FormatError */
+  add(fields: Fields, line: number): void {
+    const read = new LineReader(fields, line);
+    const type = fields["type"];
     if (type === "meta") {
       if (read.number("format") !== 1) throw new FormatError(line, `"format" to be 1`);
-      if (read.fields["startRevision"] !== undefined) startRevision = read.number("startRevision");
-      sawHeader = true;
-    } else if (!sawHeader) throw new FormatError(line, `the header ("type": "meta") first`);
-    else if (type === "event") log.push(logEvent(read, log.length + 1));
-    else if (type !== undefined) throw new FormatError(line, `an operation or "type": "event", got ${String(type)}`);
-    else {
-      revisioned ||= typeof read.fields["rev"] === "number";
-      readOperation(read, timed);
-    }
+      this.#startRevision = fields["startRevision"] === undefined ? 1 : read.number("startRevision");
+    } else if (this.#startRevision === undefined) throw new FormatError(line, `the header ("type": "meta") first`);
+    else if (type === "event") this.#log.push(logEvent(read, this.#log.length + 1));
+    else if (type === undefined) this.#addOperation(read);
+    else throw new FormatError(line, `an operation or "type": "event", got ${describeValue(type)}`);
   }
-  if (!sawHeader) throw new FormatError(1, "a header, but the file is empty");
-  timed.sort((a, b) => a.at - b.at || a.order - b.order);
-  const events = [foreignMeta("kv-jsonl", startRevision), ...timed.map((item) => item.event)];
-  // Without revisions in the answers, the revisions of the log have nothing to be compared with.
-  return revisioned && log.length > 0 ? [...events, logOpen, ...log] : events;
-}
 
-function readOperation(read: LineReader, into: Timed[]): void {
-  const id = read.number("id");
-  const client = read.number("client");
-  const call = read.number("call");
-  const key = read.text("key");
-  into.push({ at: call, order: 0, event: foreignCall(id, client, operationOf(read, key)) });
-  const status = read.text("status");
-  if (status === "unknown") return;
-  if (status === "fail") {
-    // The format records no time for a failure. The earliest one is safe, because a failed operation has no effect.
-    into.push({ at: call, order: 1, event: foreignFailure(id, client, "failed", "fail") });
-    return;
+  /** Calls come before returns of the same time, so that they are concurrent. */
+  events(): HistoryEvent[] {
+    const [events, times] = [this.#events, this.#times];
+    const rank = (index: number): number => (events[index]?.type === "call" ? 0 : 1);
+    const order = times.map((_, index) => index);
+    order.sort((a, b) => (times[a] as number) - (times[b] as number) || rank(a) - rank(b));
+    const sorted = order.map((index) => events[index] as HistoryEvent);
+    // Without revisions in the answers, the revisions of the log have nothing to be compared with.
+    const log = this.#isRevisioned && this.#log.length > 0 ? [logOpen].concat(this.#log) : [];
+    return [foreignMeta("kv-jsonl", this.#startRevision ?? 1)].concat(sorted, log);
   }
-  if (status !== "ok") throw new FormatError(read.line, `"status" to be ok, unknown or fail, got ${status}`);
-  const ret = read.number("ret");
-  if (ret < call) throw new FormatError(read.line, `"ret" (${ret}) not to be before "call" (${call})`);
-  const revision = read.fields["rev"] === undefined ? unreported : read.number("rev");
-  into.push({ at: ret, order: 1, event: foreignAnswer(id, client, answerOf(read, key), revision) });
+
+  #addOperation(read: LineReader): void {
+    const [id, client, call, key] = [read.number("id"), read.number("client"), read.number("call"), read.text("key")];
+    this.#at(call, foreignCall(id, client, operationOf(read, key)));
+    this.#isRevisioned ||= typeof read.fields["rev"] === "number";
+    const status = read.text("status");
+    if (status === "unknown") return;
+    if (status === "fail") {
+      // The format records no time for a failure. The earliest one is safe, because a failed operation has no effect.
+      this.#at(call, foreignFailure(id, client, "failed", "fail"));
+      return;
+    }
+    if (status !== "ok") throw new FormatError(read.line, `"status" to be ok, unknown or fail, got ${status}`);
+    const ret = read.number("ret");
+    if (ret < call) throw new FormatError(read.line, `"ret" (${ret}) not to be before "call" (${call})`);
+    const revision = read.fields["rev"] === undefined ? unreported : read.number("rev");
+    this.#at(ret, foreignAnswer(id, client, answerOf(read, key), revision));
+  }
+
+  #at(time: number, event: HistoryEvent): void {
+    this.#times.push(time);
+    this.#events.push(event);
+  }
 }
 
 function operationOf(read: LineReader, key: string): Operation {
@@ -165,12 +166,12 @@ class LineReader {
   number(name: string): number {
     const value = this.fields[name];
     if (typeof value === "number" && Number.isSafeInteger(value)) return value;
-    throw new FormatError(this.line, `"${name}" to be an integer, got ${JSON.stringify(value)}`);
+    throw new FormatError(this.line, `"${name}" to be an integer, got ${describeValue(value)}`);
   }
 
   text(name: string): string {
     const value = this.fields[name];
     if (typeof value === "string") return value;
-    throw new FormatError(this.line, `"${name}" to be a string, got ${JSON.stringify(value)}`);
+    throw new FormatError(this.line, `"${name}" to be a string, got ${describeValue(value)}`);
   }
 }

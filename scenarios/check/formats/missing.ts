@@ -2,8 +2,10 @@
  * Lists what a history lacks and what therefore stays unchecked, so that a user does not read too much into "holds".
  */
 import type { HistoryEvent } from "../../history/history.ts";
-import { never, unreported } from "../../history/operations.ts";
-import type { SetHistory } from "../order/sets.ts";
+import { unreported } from "../../history/operations.ts";
+import type { JepsenHistory } from "../jepsen/jepsen.ts";
+import { unreadAddsOf } from "../jepsen/sets.ts";
+import { readTestOf } from "../jepsen/workload.ts";
 import type { FormatName, ParsedHistory } from "./format.ts";
 
 const noRevisions = "revisions: only values are compared";
@@ -11,34 +13,50 @@ const noWatches = "watches: the delivery of events is not checked";
 
 /** Each text has the form "what: consequence". */
 export function missingIn(parsed: ParsedHistory, format: FormatName): string[] {
-  if (parsed.type === "events") return missingInEvents(parsed.events, format);
-  const unread = parsed.type === "sets" ? parsed.sets.reduce((sum, set) => sum + unreadAdds(set), 0) : 0;
+  return parsed.type === "events" ? missingInEvents(parsed.events, format) : missingInJepsen(parsed);
+}
+
+function missingInJepsen({ calls, workload }: JepsenHistory): string[] {
+  const unread = workload === "set" || workload === "eventual-set" ? unreadAddsOf(calls) : 0;
+  const isRead = readTestOf(calls);
+  const lacks = (reads: boolean): boolean =>
+    calls.find((index) => calls.outcome(index) === "ok" && isRead(index) === reads) === undefined;
   return [
-    ...openCalls(parsed.open),
+    ...openCalls(calls.count((index) => calls.outcome(index) === "open")),
     ...when(unread > 0, `a read after ${unread} acknowledged adds: their loss would not be detected`),
-    noRevisions,
+    ...when(unread === 0 && lacks(true), "answered reads: the loss of a write may stay undetected"),
+    ...when(lacks(false), "acknowledged writes: no read could be stale"),
+    ...when(workload !== "versioned-register", noRevisions),
     noWatches,
   ];
 }
 
 function missingInEvents(events: readonly HistoryEvent[], format: FormatName): string[] {
-  const returns = events.filter((event) => event.type === "return");
-  const operations = events.flatMap((event) => (event.type === "call" ? [event.operation.op] : []));
-  const hasAnswerWithoutRevision = returns.some((event) => event.outcome === "ok" && event.revision === unreported);
-  const isReport = format === "etcd-robustness";
-  const phases = events.flatMap((event) => (event.type === "phase" ? [event.phase] : []));
+  /** The types of events, operations and phases that occur. */
+  const has = new Set<string>();
+  let [open, hasAnswerWithoutRevision] = [0, false];
+  for (const event of events) {
+    if (event.type === "return") {
+      open--;
+      hasAnswerWithoutRevision ||= event.outcome === "ok" && event.revision === unreported;
+    } else if (event.type === "call") {
+      open++;
+      if (format === "etcd-robustness") has.add(event.operation.op);
+    } else has.add(event.type);
+    if (event.type === "phase") has.add(event.phase);
+  }
   return [
     ...when(
-      phases.length > 0 && !phases.includes("final"),
+      has.has("phase") && !has.has("final"),
       "the final phase: the run ended early or the file is truncated, so lost writes may stay undetected",
     ),
     // kv-jsonl records an unknown outcome as a call without a return.
-    ...openCalls(format === "kv-jsonl" ? 0 : operations.length - returns.length),
+    ...openCalls(format === "kv-jsonl" ? 0 : open),
     ...when(hasAnswerWithoutRevision, noRevisions),
-    ...when(!events.some(({ type }) => type === "watchOpen"), noWatches),
-    ...when(isReport && operations.includes("leaseGrant"), "times to live: a lease may expire at any time"),
-    ...when(isReport && operations.includes("compact"), "revisions of compactions: a compacted read may succeed"),
-    ...when(!events.some(({ type }) => type === "replica"), "final hashes of the members: replicas are not compared"),
+    ...when(!has.has("watchOpen"), noWatches),
+    ...when(has.has("leaseGrant"), "times to live: a lease may expire at any time"),
+    ...when(has.has("compact"), "revisions of compactions: a compacted read may succeed"),
+    ...when(!has.has("replica"), "final hashes of the members: replicas are not compared"),
   ];
 }
 
@@ -46,6 +64,3 @@ const when = (condition: boolean, text: string): string[] => (condition ? [text]
 
 const openCalls = (count: number): string[] =>
   when(count > 0, `the returns of ${count} calls: their outcomes count as unknown, and the file may be truncated`);
-
-const unreadAdds = ({ adds, reads }: SetHistory): number =>
-  adds.filter(({ ret }) => ret !== never && ret > (reads.at(-1)?.call ?? -1)).length;

@@ -1,35 +1,134 @@
 /*
- * Parses history files of all known formats, and detects the format from the beginning of the file.
+ * Parses a history of any known format from the pieces of its text, and detects the format from its beginning.
  */
 import { unreachable } from "../../../core/index.ts";
-import { parseFaultline } from "./faultline.ts";
-import { type FormatName, jsonTextsOf, type ParsedHistory } from "./format.ts";
-import { parseJepsen } from "./jepsen.ts";
-import { looksLikeJepsen } from "./jepsen-events.ts";
-import { looksLikeKvJsonl, parseKvJsonl } from "./kv-jsonl.ts";
-import { looksLikeRobustness, RobustnessReport } from "./robustness.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import { type Fields, JsonRecords, type JsonSink } from "../../history/text/json-records.ts";
+import { FormatError, type RecordReader, TextFeed, UnreadableHistory } from "../../history/text/records.ts";
+import { JepsenCalls } from "../jepsen/calls.ts";
+import { EdnEvents, eventExample, isJepsenObject, jsonEvents, LogEvents } from "../jepsen/events.ts";
+import { type Workload, workloadOf } from "../jepsen/workload.ts";
+import { eventOf } from "./faultline.ts";
+import { type FormatName, formatNames, type ParsedHistory } from "./format.ts";
+import { KvJsonl } from "./kv-jsonl.ts";
+import { isRobustnessObject, RobustnessReport } from "./robustness.ts";
 
-/** @throws FormatError with the line and what was expected there, or UnsupportedHistory */
-export function parseHistory(text: string, format: FormatName): ParsedHistory {
-  switch (format) {
-    case "faultline":
-      return { type: "events", events: parseFaultline(text) };
-    case "kv-jsonl":
-      return { type: "events", events: parseKvJsonl(text) };
-    case "jepsen":
-      return parseJepsen(text);
-    case "etcd-robustness":
-      return { type: "events", events: new RobustnessReport().add(text, "input").events() };
-    default:
-      return unreachable(format);
+export interface ParseOptions {
+  /** Default: detected from the beginning of the text. */
+  readonly format?: FormatName | undefined;
+  /** The workload of a Jepsen history. Default: detected from its operations and values. */
+  readonly workload?: Workload | undefined;
+}
+
+/** The syntax is decided when this many characters after the first blanks are there. */
+const headLength = 65_536;
+const jsonStart = /^\s*(?:\[\s*)?\{\s*"/;
+const ednStart = /^(?:[\s,]|;[^\n]*\n)*(?:[[(](?:[\s,]|;[^\n]*\n)*)?(?:#_|#?[\w./-]*\s*\{(?:[\s,]|;[^\n]*\n)*[:#])/;
+
+/** Its methods throw FormatError with the line and what was expected there, or UnreadableHistory. */
+export class HistoryParser {
+  /** Undefined as long as the text has not shown it. */
+  format: FormatName | undefined;
+  readonly #workload: Workload | undefined;
+  readonly #feed: TextFeed;
+  #reader: RecordReader | undefined;
+  #records: JsonSink | undefined;
+  /** Returns the contents after the last record. */
+  #contents: (() => ParsedHistory) | undefined;
+
+  constructor({ format, workload }: ParseOptions) {
+    this.format = format;
+    this.#workload = workload;
+    const lineOf = (): number => this.#reader?.line ?? 1;
+    this.#feed = new TextFeed({
+      get line() {
+        return lineOf();
+      },
+      read: (text, isLast) => {
+        this.#reader ??= this.#readerFor(text, isLast);
+        return this.#reader?.read(text, isLast) ?? 0;
+      },
+    });
+  }
+
+  push(piece: string): void {
+    this.#feed.push(piece);
+  }
+
+  end(): ParsedHistory {
+    this.#feed.end();
+    if (this.#contents === undefined)
+      throw new UnreadableHistory("is empty; give a history with at least one operation");
+    return this.#contents();
+  }
+
+  #readerFor(text: string, isLast: boolean): RecordReader | undefined {
+    const head = text.trimStart().slice(0, headLength);
+    if (head === "" || (head.length < headLength && !isLast)) return undefined;
+    if (jsonStart.test(head) || (this.format ?? "jepsen") !== "jepsen") {
+      return new JsonRecords((fields, line, record) => {
+        this.#records ??= this.#recordsOf(this.format ?? formatOf(fields));
+        this.#records(fields, line, record);
+      });
+    }
+    const calls = new JepsenCalls();
+    if (ednStart.test(head)) {
+      this.format = "jepsen";
+      this.#contents = () => this.#jepsen(calls, 0);
+      return new EdnEvents(calls);
+    }
+    const log = new LogEvents(calls);
+    this.#contents = () => {
+      if (calls.length > 0 || calls.nemesis.length > 0) return this.#jepsen(calls, log.otherLines);
+      if (this.format !== undefined) throw new FormatError(1, eventExample);
+      throw new UnreadableHistory(`has a format that is not recognized; give --format ${formatNames.join("|")}`);
+    };
+    return log;
+  }
+
+  #recordsOf(format: FormatName): JsonSink {
+    this.format = format;
+    switch (format) {
+      case "faultline": {
+        const events: HistoryEvent[] = [];
+        this.#contents = () => ({ type: "events", events });
+        return (fields, line) => events.push(eventOf(fields, line));
+      }
+      case "kv-jsonl": {
+        const store = new KvJsonl();
+        this.#contents = () => ({ type: "events", events: store.events() });
+        return (fields, line) => store.add(fields, line);
+      }
+      case "jepsen": {
+        const calls = new JepsenCalls();
+        this.#contents = () => this.#jepsen(calls, 0);
+        return jsonEvents(calls);
+      }
+      case "etcd-robustness": {
+        const report = new RobustnessReport();
+        this.#contents = () => ({ type: "events", events: report.events() });
+        return report.recordsOf("input");
+      }
+      default:
+        return unreachable(format);
+    }
+  }
+
+  #jepsen(calls: JepsenCalls, otherLines: number): ParsedHistory {
+    this.format = "jepsen";
+    return { type: "jepsen", calls, workload: workloadOf(calls, this.#workload), otherLines };
   }
 }
 
-/** @returns undefined if the text does not begin like any known format */
-export function guessFormat(text: string): FormatName | undefined {
-  if (looksLikeJepsen(text)) return "jepsen";
-  if (!/^\s*[[{]/.test(text)) return undefined;
-  const [first] = jsonTextsOf(text);
-  if (looksLikeRobustness(first?.text ?? "")) return "etcd-robustness";
-  return looksLikeKvJsonl(first?.text ?? "") ? "kv-jsonl" : "faultline";
+function formatOf(first: Fields): FormatName {
+  if (isJepsenObject(first)) return "jepsen";
+  if (isRobustnessObject(first)) return "etcd-robustness";
+  return first["type"] === "meta" && !("scenario" in first) ? "kv-jsonl" : "faultline";
+}
+
+/** Parses a whole text. @throws as {@link HistoryParser} */
+export function parseHistory(text: string, format?: FormatName): ParsedHistory {
+  const parser = new HistoryParser({ format });
+  parser.push(text);
+  return parser.end();
 }

@@ -6,26 +6,26 @@
  */
 import type { HistoryEvent, HistoryWatchEvent, WatchOpenEvent } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
+import { type Fields, type JsonSink, withExactIntegers } from "../../history/text/json-records.ts";
+import { isRecord } from "../../shape.ts";
 import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "./foreign.ts";
-import { FormatError } from "./format.ts";
-import { type GoStruct, goStructsOf } from "./go-json.ts";
+import { GoStruct } from "./go-json.ts";
 import { answerOf, keyValueOf, operationOf, valueIn } from "./robustness-operations.ts";
 
-export const looksLikeRobustness = (object: string): boolean => /"(?:Input|Request)"\s*:\s*\{/.test(object);
+export const isRobustnessObject = (fields: Fields): boolean => isRecord(fields["Input"] ?? fields["Request"]);
 
 export class RobustnessReport {
   readonly #timed: { readonly ns: number; readonly event: HistoryEvent }[] = [];
   #calls = 0;
   #watches = 0;
 
-  /** Adds the operations and watches of one file. @param file names its watches in evidence @throws FormatError */
-  add(text: string, file: string): this {
-    if (text.trim() === "") throw new FormatError(1, "an operation or a watch, but the file is empty");
-    for (const record of goStructsOf(text)) {
-      if (record.has("Request")) this.#addWatch(record, `${file}:${record.line}`);
+  /** Returns the receiver for the operations and watches of one file. @param file names its watches in evidence */
+  recordsOf(file: string): JsonSink {
+    return (fields, line, text) => {
+      const record = new GoStruct(withExactIntegers(fields, text), line);
+      if (record.has("Request")) this.#addWatch(record, `${file}:${line}`);
       else this.#addOperation(record.requiring("Input", "Output", "Call", "Return"));
-    }
-    return this;
+    };
   }
 
   /** Calls come before other events of the same time, so that they are concurrent. */
@@ -109,6 +109,7 @@ function watchEventOf(event: GoStruct): HistoryWatchEvent {
   return {
     type: type === "put-operation" ? "put" : "delete",
     kv: { key, value: valueIn(event), createRevision, modRevision, version: unreported, lease: "" },
+    ...(type === "put-operation" && !event.flag("IsCreate") ? { isUpdate: true } : {}),
     ...(event.has("PrevValue") ? { prevKv: keyValueOf(key, event.struct("PrevValue")) } : {}),
   };
 }

@@ -43,8 +43,12 @@ export function kvHistory(options: KvHistoryOptions = {}): fc.Arbitrary<HistoryE
     { weight: unknownOutcomes ? 1 : 0, arbitrary: fc.constantFrom("request", "reply") },
   );
   const step = fc.record({ operation: kvRequest(ofRequests), requestMs: delayMs, replyMs: delayMs, lost });
-  return fc.array(step, { minLength: 1, maxLength: operationsMax, size: "max" }).map(historyOf);
+  return fc.array(step, { minLength: 1, maxLength: operationsMax, size: "max" }).map(withAnswer).map(historyOf);
 }
+
+/** A history without any answer shows nothing, and its verdict is "unknown". */
+const withAnswer = (steps: readonly Step[]): readonly Step[] =>
+  steps.some(({ lost }) => lost === "nothing") ? steps : steps.map((step) => ({ ...step, lost: "nothing" }));
 
 function historyOf(steps: readonly Step[]): HistoryEvent[] {
   let state = emptyKvState(1);

@@ -6,10 +6,11 @@
  * found its value.
  */
 import { never } from "../../../history/operations.ts";
-import { CompiledKey } from "./compiled-key.ts";
+import { CompiledKey, partOf } from "./compiled-key.ts";
 import { ConfigurationSet } from "./configurations.ts";
 import type { Condition, KeyOperation, KeyValue } from "./key-operation.ts";
 import { searchKey } from "./key-search.ts";
+import type { SearchResult } from "./search.ts";
 
 export interface Evidence {
   /** Positions of the operations that contradict each other, by call. */
@@ -18,14 +19,17 @@ export interface Evidence {
   readonly supporting: number;
   /** True if they contradict each other whatever the value was before them. */
   readonly anyStart: boolean;
+  /** A legal order of all that returned before the history became impossible; undefined if none was found in time. */
+  readonly explained: readonly number[] | undefined;
 }
 
 /**
- * Limits for one search, for each of its operations, and for all searches of one reduction. At the limit, the evidence
+ * Limits for one search, for each of its operations, and for all searches of one reduction, and each operation of it. At the limit, the evidence
  * is larger than necessary.
  */
 const trialSteps = 4;
 const totalSteps = 500_000;
+const totalStepsEach = 16;
 /** Limit for the operations of all searches that try one start. */
 const startSteps = 50_000;
 /** A value that no operation can find. */
@@ -36,9 +40,12 @@ interface Item {
   readonly operation: KeyOperation;
 }
 
-/** @param operations sorted by call; no order explains them */
-export function smallestEvidence(operations: readonly KeyOperation[], initial: KeyValue): Evidence {
-  return new Reduction(operations, initial).run();
+/**
+ * @param operations sorted by call; no order explains them
+ * @param stuck the position of the operation at which their search failed
+ */
+export function smallestEvidence(operations: readonly KeyOperation[], initial: KeyValue, stuck = 0): Evidence {
+  return new Reduction(operations, initial).run(operations[stuck]?.ret ?? 0);
 }
 
 class Reduction {
@@ -48,18 +55,20 @@ class Reduction {
   readonly #tried = new ConfigurationSet();
   readonly #hasAppends: boolean;
   #items: readonly Item[];
-  #steps = 0;
+  #stepsLeft: number;
 
   constructor(operations: readonly KeyOperation[], initial: KeyValue) {
     this.#initials = [initial];
+    this.#stepsLeft = totalSteps + totalStepsEach * operations.length;
     this.#key = new CompiledKey(operations);
     this.#hasAppends = operations.some(({ change }) => change.type === "append");
     this.#items = operations.map((operation, position) => ({ position, operation }));
   }
 
-  run(): Evidence {
-    this.#cutEnd();
+  run(likelyEnd: number): Evidence {
+    const explained = this.#cutEnd(likelyEnd);
     if (!this.#hasAppends) this.#cutStart();
+    this.#keepEnd();
     this.#removeChunks(({ operation }) => operation.change.type === "none");
     if (!this.#hasAppends) this.#cutStart();
     this.#removeChunks(({ operation }) => operation.change.type !== "none");
@@ -69,37 +78,56 @@ class Reduction {
       operations: shown.map((item) => item.position),
       supporting: supporting.size,
       anyStart: this.#initials.length > 1,
+      explained,
     };
+  }
+
+  #search(items: readonly Item[], initial: KeyValue): SearchResult | undefined {
+    if (this.#stepsLeft <= 0) return undefined;
+    const [positions, returns] = [items.map((item) => item.position), items.map((item) => item.operation.ret)];
+    const limits = { steps: 500 + trialSteps * items.length, tried: this.#tried };
+    const found = searchKey(partOf(this.#key, positions, returns), initial, limits);
+    this.#stepsLeft -= found.steps + items.length;
+    return found;
   }
 
   #isImpossible(items: readonly Item[], initials = this.#initials): boolean {
-    const part = {
-      positions: items.map((item) => item.position),
-      returns: items.map((item) => item.operation.ret),
-    };
-    return initials.every((initial) => {
-      if (this.#steps > totalSteps) return false;
-      const found = searchKey(this.#key, initial, { steps: 500 + trialSteps * items.length, tried: this.#tried }, part);
-      this.#steps += found.steps + items.length;
-      return found.type === "impossible";
-    });
+    return initials.every((initial) => this.#search(items, initial)?.type === "impossible");
   }
 
-  /** Removes everything that was called after the first return at which the history had become impossible. */
-  #cutEnd(): void {
-    const returns = this.#items.map(({ operation }) => operation.ret).filter((ret) => ret < never);
-    returns.sort((a, b) => a - b);
+  /**
+   * Removes everything that was called after the first return at which the history had become impossible. Returns the
+   * order of the longest beginning that was found to be possible.
+   */
+  #cutEnd(likelyEnd: number): number[] | undefined {
+    const returns = new Int32Array(this.#items.map(({ operation }) => operation.ret).filter((ret) => ret < never)).sort(
+      (a, b) => a - b,
+    );
     let [low, high] = [0, returns.length - 1];
     let shortest = this.#items;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
+    let explained: number[] | undefined = [];
+    const likely = returns.indexOf(likelyEnd);
+    const guesses = [likely + 4_096, likely + 64, likely - 1, likely];
+    while (low < high && this.#stepsLeft > 0) {
+      const middle = guesses.pop() ?? (low + high) >>> 1;
+      if (middle < low || middle >= high) continue;
       const part = until(this.#items, returns[middle] as number);
-      if (this.#isImpossible(part)) {
-        high = middle;
-        shortest = part;
-      } else low = middle + 1;
+      const found = this.#search(part, this.#initials[0]);
+      if (found?.type === "impossible") [high, shortest] = [middle, part];
+      else {
+        low = middle + 1;
+        explained = found?.type === "order" ? found.order.map((at) => (part[at] as Item).position) : undefined;
+      }
     }
     this.#items = shortest;
+    return low < high ? undefined : explained;
+  }
+
+  /** Tries the last operations alone with the writes that they found, which shows a read of a long replaced value. */
+  #keepEnd(): void {
+    if (this.#items.length < 1_000) return;
+    const end = this.#withFoundWrites(this.#items.slice(-100));
+    if (this.#isImpossible(end)) this.#items = end;
   }
 
   /** Removes the start as late as possible. */
@@ -108,7 +136,10 @@ class Reduction {
     const calls = this.#items.map((item) => item.operation.call);
     // Most contradictions are short, and short parts are tried quickly.
     let size = 8;
-    while (size < count && !this.#startAt(calls[count - size] as number)) size *= 2;
+    while (size < count && !this.#startAt(calls[count - size] as number)) {
+      if (size > startSteps) return;
+      size *= 2;
+    }
     let [low, high] = [Math.max(0, count - size), count - 1];
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
@@ -134,8 +165,8 @@ class Reduction {
   /** Tries to remove candidates in chunks that become smaller. */
   #removeChunks(isCandidate: (item: Item) => boolean): void {
     let candidates = this.#items.filter(isCandidate);
-    for (let size = Math.ceil(candidates.length / 2); size > 0; ) {
-      for (let end = candidates.length; end > 0; end -= size) {
+    for (let size = Math.ceil(candidates.length / 2); size > 0 && this.#stepsLeft > 0; ) {
+      for (let end = candidates.length; end > 0 && this.#stepsLeft > 0; end -= size) {
         const chunk = new Set(candidates.slice(Math.max(0, end - size), end));
         const rest = this.#withFoundWrites(this.#items.filter((item) => !chunk.has(item)));
         if (rest.length < this.#items.length && this.#isImpossible(rest)) this.#items = rest;
@@ -150,13 +181,25 @@ class Reduction {
   #withFoundWrites(kept: readonly Item[]): readonly Item[] {
     const remaining = new Set(kept);
     const removed = this.#items.filter((item) => !remaining.has(item) && item.operation.change.type !== "none");
-    const conditions = kept.map((item) => item.operation.before).filter((before) => before.type !== "any");
-    const waiting = [...conditions];
+    this.#stepsLeft -= this.#items.length >>> 3;
+    const byValue = new Map<KeyValue, Item[]>();
+    for (const item of removed) {
+      const { change } = item.operation;
+      if (change.type === "set" && byValue.get(change.value)?.push(item) === undefined)
+        byValue.set(change.value, [item]);
+    }
+    const waiting = kept.map((item) => item.operation.before);
     for (let before = waiting.pop(); before !== undefined; before = waiting.pop()) {
-      for (const item of removed) {
+      if (before.type === "any") continue;
+      const isIndexed = before.type === "is" && !this.#hasAppends;
+      const writes = isIndexed ? (byValue.get(before.value) ?? []) : removed;
+      if (isIndexed) byValue.delete(before.value);
+      this.#stepsLeft -= writes.length >>> 5;
+      if (this.#stepsLeft <= 0) return this.#items;
+      for (const item of writes) {
         if (remaining.has(item) || !this.#canExplain(item.operation, before)) continue;
         remaining.add(item);
-        if (item.operation.before.type !== "any") waiting.push(item.operation.before);
+        waiting.push(item.operation.before);
       }
     }
     return this.#items.filter((item) => remaining.has(item));
@@ -165,9 +208,9 @@ class Reduction {
   #canExplain({ change }: KeyOperation, before: Condition): boolean {
     if (change.type === "none" || before.type === "any") return false;
     if (before.type === "isNot") return change.type === "append" || change.value !== before.value;
-    if (!this.#hasAppends || before.value === undefined) return change.value === before.value;
+    if (!this.#hasAppends || typeof before.value !== "string") return change.value === before.value;
     if (change.type === "append") return before.value.includes(change.value);
-    return change.value !== undefined && before.value.startsWith(change.value);
+    return typeof change.value === "string" && before.value.startsWith(change.value);
   }
 
   /** Returns the writes that may also have happened later or never: the contradiction does not depend on them. */
@@ -176,9 +219,11 @@ class Reduction {
     for (const item of this.#items) {
       const { position, operation } = item;
       if (operation.change.type === "none") continue;
+      if (operation.ret === never) relaxed.add(position);
+      if (operation.ret === never || this.#stepsLeft <= 0) continue;
       const weaker = { position, operation: { ...operation, ret: never } };
       const items = this.#items.map((other) => (other === item ? weaker : other));
-      if (operation.ret < never && !this.#isImpossible(items)) continue;
+      if (!this.#isImpossible(items)) continue;
       this.#items = items;
       relaxed.add(position);
     }

@@ -3,7 +3,7 @@
  * decided therefore does not hide a violation in another one.
  */
 import { ConfigurationSet } from "./configurations.ts";
-import type { SearchLimits, SearchResult } from "./search.ts";
+import type { Deepest, SearchLimits, SearchResult } from "./search.ts";
 
 export interface Part {
   /** Number of operations. */
@@ -14,7 +14,13 @@ export interface Part {
 export type PartsResult<Searched extends Part> =
   /** One order for each part. */
   | { readonly type: "orders"; readonly orders: ReadonlyMap<Searched, readonly number[]>; readonly steps: number }
-  | { readonly type: "impossible"; readonly part: Searched; readonly stuck: number; readonly steps: number }
+  | {
+      readonly type: "impossible";
+      readonly part: Searched;
+      readonly stuck: number;
+      readonly deepest?: Deepest;
+      readonly steps: number;
+    }
   | { readonly type: "exhausted"; readonly part: Searched; readonly bound: "steps" | "memory"; readonly steps: number };
 
 const firstRoundSteps = 10_000;
@@ -35,7 +41,7 @@ export function searchInTurn<Searched extends Part>(
     for (const part of left) {
       const found = part.search({ steps: Math.min(Math.max(round, part.size * 4), stepsMax - steps), tried });
       steps += found.steps;
-      if (found.type === "impossible") return { type: "impossible", part, stuck: found.stuck, steps };
+      if (found.type === "impossible") return { ...found, part, steps };
       if (found.type === "order") orders.set(part, found.order);
       else if (found.bound === "memory") outOfMemory ??= part;
       else if (steps >= stepsMax) return { type: "exhausted", part, bound: "steps", steps };

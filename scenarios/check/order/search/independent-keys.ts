@@ -1,51 +1,79 @@
 /*
- * Checks recorded histories of other systems in which each operation concerns one key.
+ * Checks recorded histories of other systems in which each operation concerns one key. Only the keys that are being
+ * searched have their operations in memory as objects.
  */
-import { compareText } from "../../../history/operations.ts";
-import type { CheckResult } from "../../verdict.ts";
-import { boundText, searchInTurn } from "./in-turn.ts";
-import type { KeyValue } from "./key-operation.ts";
-import { type DescribedOperation, OneKey } from "./one-key.ts";
+import { type CheckResult, resultOf, unknownResult, type Violation } from "../../verdict.ts";
+import { boundText, type Part, searchInTurn } from "./in-turn.ts";
+import { type DescribedOperation, type KeyDomain, OneKey } from "./one-key.ts";
+import type { SearchLimits, SearchResult } from "./search.ts";
 
-export interface IndependentKeys {
-  /** Value of every key before the first operation. */
-  readonly initial: KeyValue;
-  /** Number of calls, with those that had no effect and are not in `operations`. */
-  readonly calls: number;
-  /** Sorted by call. `key` is the text that names the key in verdicts. */
-  readonly operations: readonly (DescribedOperation & { readonly key: string })[];
+export interface RecordedKey {
+  /** Names the key in verdicts. */
+  readonly name: string;
+  /** Number of operations. */
+  readonly size: number;
+  /** Builds the operations, sorted by call. */
+  readonly operations: () => readonly DescribedOperation[];
 }
 
-export function checkIndependentKeys(
-  { initial, operations }: Pick<IndependentKeys, "initial" | "operations">,
-  stepsMax: number,
-): CheckResult {
-  const byKey = new Map<string, OneKey>();
-  for (const operation of operations) {
-    let part = byKey.get(operation.key);
-    if (part === undefined) {
-      part = new OneKey(operation.key, initial);
-      byKey.set(operation.key, part);
-    }
-    part.operations.push(operation);
-  }
-  const parts = [...byKey.values()].sort((a, b) => compareText(a.name, b.name));
-  const base = { name: "linearizable", method: "search", judged: operations.length, violations: [] } as const;
+export interface IndependentKeys extends KeyDomain {
+  readonly keys: readonly RecordedKey[];
+}
+
+export function checkIndependentKeys(history: IndependentKeys, stepsMax: number): CheckResult {
+  return { ...decide(history, stepsMax), method: "search" };
+}
+
+function decide(history: IndependentKeys, stepsMax: number): CheckResult {
+  const name = "linearizable";
+  const parts = history.keys.filter(({ size }) => size > 0).map((key) => new KeyPart(key, history));
+  const judged = parts.reduce((sum, { size }) => sum + size, 0);
   const found = searchInTurn(parts, stepsMax);
-  if (found.type === "impossible") {
-    const violation = found.part.violation();
-    return { ...base, verdict: "violated", detail: violation.text, violations: [violation] };
-  }
+  if (found.type === "impossible") return resultOf(name, [found.part.violation()], judged, "");
   if (found.type === "exhausted") {
-    const detail = `found no order of the operations on ${found.part.name} ${boundText(found.bound, stepsMax)}`;
-    return { ...base, verdict: "unknown", detail };
+    const where = `${found.part.key.name} ${boundText(found.bound, stepsMax)}`;
+    return unknownResult(name, judged, `found no order of the operations on ${where}`);
   }
-  for (const [part, order] of found.orders) {
-    if (part.isLegal(order)) continue;
-    const detail = `the order found for ${part.name} failed its verification; this is a bug of the check`;
-    return { ...base, verdict: "unknown", detail };
+  const wrong = parts.find(({ isVerified }) => !isVerified)?.key.name;
+  if (wrong !== undefined) {
+    return unknownResult(
+      name,
+      judged,
+      `the order found for ${wrong} failed its verification; this is a bug of the check`,
+    );
   }
   const where = parts.length === 1 ? "fit one legal order" : `on ${parts.length} keys fit one legal order for each key`;
-  const detail = `${operations.length} operations ${where}, found by a search`;
-  return { ...base, verdict: "holds", detail };
+  return resultOf(name, [], judged, `${judged} operations ${where}, found by a search`);
+}
+
+class KeyPart implements Part {
+  readonly key: RecordedKey;
+  readonly size: number;
+  isVerified = false;
+  readonly #domain: KeyDomain;
+  #undecided: OneKey | undefined;
+
+  constructor(key: RecordedKey, domain: KeyDomain) {
+    this.key = key;
+    this.size = key.size;
+    this.#domain = domain;
+  }
+
+  /** Verifies an order at once, and returns none of it. */
+  search(limits: SearchLimits): SearchResult {
+    const found = this.#oneKey().search(limits);
+    if (found.type !== "order") return found;
+    this.isVerified = this.#oneKey().isLegal(found.order);
+    this.#undecided = undefined;
+    return { ...found, order: [] };
+  }
+
+  violation(): Violation {
+    return this.#oneKey().violation();
+  }
+
+  #oneKey(): OneKey {
+    this.#undecided ??= new OneKey(this.key.name, this.key.operations(), this.#domain);
+    return this.#undecided;
+  }
 }

@@ -3,8 +3,8 @@
  * and how the operation changes the value.
  */
 
-/** `undefined`: the key is absent. */
-export type KeyValue = string | undefined;
+/** `undefined`: the key is absent. A number stands for a value that is only compared, and never appended to. */
+export type KeyValue = string | number | undefined;
 
 export type Condition =
   | { readonly type: "any" }

@@ -12,24 +12,16 @@
  * - An operation with an unknown outcome is placed only directly before one that needs it.
  */
 import { never } from "../../../history/operations.ts";
-import { type CompiledKey, changes, type KeyPart } from "./compiled-key.ts";
+import { changes, type KeyColumns } from "./compiled-key.ts";
 import type { ConfigurationSet } from "./configurations.ts";
 import type { KeyValue } from "./key-operation.ts";
 import type { KeyStates } from "./key-states.ts";
 import type { SearchLimits, SearchResult } from "./search.ts";
 
-/**
- * @param initial the value before all operations
- * @returns positions in `part`, or in the whole history without it
- */
-export function searchKey(
-  key: CompiledKey,
-  initial: KeyValue,
-  { steps, tried }: SearchLimits,
-  part: KeyPart = { positions: key.call.map((_, index) => index), returns: key.ret },
-): SearchResult {
+/** @param initial the value before all operations */
+export function searchKey(key: KeyColumns, initial: KeyValue, { steps, tried }: SearchLimits): SearchResult {
   tried.clear();
-  return new KeySearch(key, part, initial, steps, tried).run();
+  return new KeySearch(key, initial, steps, tried).run();
 }
 
 interface Frame {
@@ -53,7 +45,7 @@ class LinkedOperations {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
 
-  constructor(operations: Int32Array, count: number) {
+  constructor(operations: readonly number[], count: number) {
     this.#next = new Int32Array(count + 1);
     this.#previous = new Int32Array(count + 1);
     let last = 0;
@@ -100,7 +92,7 @@ class KeySearch {
   readonly #isNot: Int32Array;
   readonly #change: Uint8Array;
   readonly #target: Int32Array;
-  readonly #text: string[] = [];
+  readonly #texts: readonly string[];
   readonly #kind: Int32Array;
   readonly #placed: Uint8Array;
 
@@ -136,37 +128,27 @@ class KeySearch {
   #furthest = 0;
   #steps = 0;
 
-  constructor(key: CompiledKey, part: KeyPart, initial: KeyValue, stepsMax: number, tried: ConfigurationSet) {
+  constructor(key: KeyColumns, initial: KeyValue, stepsMax: number, tried: ConfigurationSet) {
     this.#stepsMax = stepsMax;
     this.#tried = tried;
     this.#states = key.states;
     this.#initial = this.#states.stateOf(initial);
-    const { positions } = part;
-    const count = positions.length;
-    const columnOf = (column: Int32Array): Int32Array => {
-      const own = new Int32Array(count);
-      for (let index = 0; index < count; index++) own[index] = column[positions[index] as number] as number;
-      return own;
-    };
-    [this.#call, this.#is, this.#isNot] = [columnOf(key.call), columnOf(key.is), columnOf(key.isNot)];
-    [this.#target, this.#kind, this.#ret] = [columnOf(key.target), columnOf(key.kind), Int32Array.from(part.returns)];
-    this.#change = new Uint8Array(count);
+    const count = key.call.length;
+    [this.#call, this.#ret, this.#is, this.#isNot] = [key.call, key.ret, key.is, key.isNot];
+    [this.#change, this.#target, this.#texts, this.#kind] = [key.change, key.target, key.texts, key.kind];
     this.#placed = new Uint8Array(count);
     const certain: number[] = [];
     for (let index = 0; index < count; index++) {
-      const position = positions[index] as number;
-      this.#change[index] = key.change[position] as number;
-      this.#text.push(key.text[position] as string);
       if (this.#ret[index] !== never) certain.push(index);
       else if (this.#change[index] !== changes.none) this.#addUnknownKind(index);
     }
-    this.#certain = Int32Array.from(certain);
-    this.#byCall = new LinkedOperations(this.#certain, count);
-    const byReturn = Int32Array.from(certain).sort((a, b) => (this.#ret[a] as number) - (this.#ret[b] as number));
+    this.#certain = new Int32Array(certain);
+    this.#byCall = new LinkedOperations(certain, count);
+    const byReturn = certain.sort((a, b) => (this.#ret[a] as number) - (this.#ret[b] as number));
     this.#byReturn = new LinkedOperations(byReturn, count);
     this.#kindSeen = new Int32Array(key.kinds);
     this.#kindBest = new Int32Array(key.kinds);
-    const values = (): Int32Array => new Int32Array(this.#states.values.length);
+    const values = (): Int32Array => new Int32Array(this.#states.valueCount);
     [this.#mustFind, this.#mayFind, this.#mustNotFind, this.#setters] = [values(), values(), values(), values()];
     for (let index = 0; index < count; index++) this.#count(index, 1);
   }
@@ -179,7 +161,8 @@ class KeySearch {
       return;
     }
     this.#unknown.set(kind, [index]);
-    const value = this.#states.equal[this.#target[index] as number] as number;
+    const value =
+      this.#change[index] === changes.set ? (this.#states.equal[this.#target[index] as number] as number) : -1;
     const others = this.#unknownKinds.get(value);
     if (others === undefined) this.#unknownKinds.set(value, [kind]);
     else others.push(kind);
@@ -229,7 +212,7 @@ class KeySearch {
     if (isNot >= 0 && isNot === value) return -1;
     if (this.#change[index] === changes.none) return state;
     if (this.#change[index] === changes.set) return this.#target[index] as number;
-    return this.#states.append(state, this.#text[index] as string);
+    return this.#states.append(state, this.#texts[this.#target[index] as number] as string);
   }
 
   #try(frame: Frame, index: number): void {

@@ -2,17 +2,20 @@
  * Numbers the values that one key can have. Values that no later answer can tell apart get the same number, so a search
  * recognizes equivalent configurations, and long texts are never built by appending.
  *
- * `values` are the values that conditions mention, sorted. A state is known by the mentioned values that begin with it:
+ * Each value that a condition mentions has a position, in sorted order if there are appends. A state is known by the mentioned values that begin with it:
  * those with low ≤ position < high can still be reached by appending. All values that no condition can mention any more
  * are the state `other`.
  */
-import type { Condition, KeyOperation, KeyValue } from "./key-operation.ts";
+import { compareText } from "../../../history/operations.ts";
+import type { KeyOperation, KeyValue } from "./key-operation.ts";
 
 export class KeyStates {
   static readonly other = 0;
   readonly hasAppends: boolean;
-  readonly values: readonly string[];
-  /** For each state: the position in `values` of the value itself, or −1. */
+  /** Sorted texts of the mentioned values; empty without appends, because equality is then all that counts. */
+  readonly #values: readonly string[] = [];
+  readonly #positions = new Map<KeyValue, number>();
+  /** For each state: the position of the value itself, or −1. */
   readonly equal: number[] = [-1];
   readonly low: number[] = [0];
   readonly high: number[] = [0];
@@ -22,21 +25,38 @@ export class KeyStates {
 
   constructor(operations: readonly KeyOperation[]) {
     this.hasAppends = operations.some((operation) => operation.change.type === "append");
-    const mentioned = new Set<string>();
-    for (const { before } of operations) if (before.type !== "any") mentioned.add(textOf(before.value));
-    this.values = [...mentioned].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+    const positions = this.#positions;
+    for (const { before } of operations) {
+      if (before.type !== "any" && !positions.has(before.value)) positions.set(before.value, positions.size);
+    }
+    if (this.hasAppends) {
+      const sorted = [...positions.keys()].sort((a, b) => compareText(textOf(a), textOf(b)));
+      for (const [position, value] of sorted.entries()) positions.set(value, position);
+      this.#values = sorted.map(textOf);
+      return;
+    }
+    for (let position = 0; position < positions.size; position++) {
+      this.equal.push(position);
+      this.low.push(position);
+      this.high.push(position + 1);
+    }
   }
 
-  /** Returns the position of the value that a condition mentions. */
-  positionOf(condition: Condition & { readonly value: KeyValue }): number {
-    return this.#lowerBound(textOf(condition.value), 0, 0, this.values.length);
+  /** Number of mentioned values. */
+  get valueCount(): number {
+    return this.#positions.size;
+  }
+
+  /** Returns the position of a value that a condition mentions; −1 for any other. */
+  positionOf(value: KeyValue): number {
+    return this.#positions.get(value) ?? -1;
   }
 
   stateOf(value: KeyValue): number {
+    if (!this.hasAppends) return this.positionOf(value) + 1;
     const text = textOf(value);
-    const low = this.#lowerBound(text, 0, 0, this.values.length);
-    if (!this.hasAppends) return this.values[low] === text ? this.#state(low, low + 1, text.length) : KeyStates.other;
-    return this.#state(low, this.#upperBound(text, 0, low, this.values.length), text.length);
+    const low = this.#lowerBound(text, 0, 0, this.#values.length);
+    return this.#state(low, this.#upperBound(text, 0, low, this.#values.length), text.length);
   }
 
   append(state: number, text: string): number {
@@ -62,7 +82,7 @@ export class KeyStates {
     this.low.push(low);
     this.high.push(high);
     this.#length.push(length);
-    this.equal.push(this.values[low]?.length === length ? low : -1);
+    this.equal.push(this.#values[low]?.length === length ? low : -1);
     return state;
   }
 
@@ -89,7 +109,7 @@ export class KeyStates {
   }
 
   #part(position: number, from: number, length: number): string {
-    return (this.values[position] as string).slice(from, from + length);
+    return (this.#values[position] as string).slice(from, from + length);
   }
 }
 

@@ -3,7 +3,7 @@
  * description of a contradiction.
  */
 import { never } from "../../../history/operations.ts";
-import type { Violation } from "../../verdict.ts";
+import { type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { CompiledKey } from "./compiled-key.ts";
 import { smallestEvidence } from "./evidence.ts";
 import type { Part } from "./in-turn.ts";
@@ -17,52 +17,70 @@ export interface DescribedOperation extends KeyOperation {
   readonly text: string;
 }
 
-export class OneKey implements Part {
-  /** Names the key in texts, for example `"k3"` with quotes. */
-  readonly name: string;
+/** What all keys of a history have in common. */
+export interface KeyDomain {
+  /** The value before the first operation. */
   readonly initial: KeyValue;
-  /** Sorted by call. */
-  readonly operations: DescribedOperation[] = [];
-  #compiled: CompiledKey | undefined;
+  readonly textOf: (value: KeyValue) => string;
+}
 
-  constructor(name: string, initial: KeyValue) {
-    this.name = name;
-    this.initial = initial;
+/** Longer evidence is shown only from its end, where the history became impossible. */
+const evidenceShownMax = 16;
+
+export class OneKey implements Part {
+  readonly #name: string;
+  readonly #operations: readonly DescribedOperation[];
+  readonly #domain: KeyDomain;
+  #compiled: CompiledKey | undefined;
+  #stuck = 0;
+
+  /**
+   * @param name names the key in texts, for example `"k3"` with quotes
+   * @param operations sorted by call
+   */
+  constructor(name: string, operations: readonly DescribedOperation[], domain: KeyDomain) {
+    this.#name = name;
+    this.#operations = operations;
+    this.#domain = domain;
   }
 
   get size(): number {
-    return this.operations.length;
+    return this.#operations.length;
   }
 
   search(limits: SearchLimits): SearchResult {
-    this.#compiled ??= new CompiledKey(this.operations);
-    return searchKey(this.#compiled, this.initial, limits);
+    this.#compiled ??= new CompiledKey(this.#operations);
+    const found = searchKey(this.#compiled, this.#domain.initial, limits);
+    if (found.type === "impossible") this.#stuck = found.stuck;
+    return found;
   }
 
   /** Verifies an order: real time, completeness and a replay. */
   isLegal(order: readonly number[]): boolean {
-    let value = this.initial;
+    let value = this.#domain.initial;
     let latest = -1;
-    const placed = new Set<number>();
+    const placed = new Uint8Array(this.#operations.length);
     for (const index of order) {
-      const operation = this.operations[index];
-      if (operation === undefined || placed.has(index)) return false;
-      placed.add(index);
+      const operation = this.#operations[index];
+      if (operation === undefined || placed[index] === 1) return false;
+      placed[index] = 1;
       latest = Math.max(latest, operation.call);
       if (latest > operation.ret || !fits(operation.before, value)) return false;
       value = changed(operation.change, value);
     }
-    return this.operations.every((operation, index) => placed.has(index) || operation.ret === never);
+    return this.#operations.every((operation, index) => placed[index] === 1 || operation.ret === never);
   }
 
   /** Describes the smallest contradiction that was found. The operations must have no order. */
   violation(): Violation {
-    const { operations, supporting, anyStart } = smallestEvidence(this.operations, this.initial);
-    let text = "";
+    const evidence = smallestEvidence(this.#operations, this.#domain.initial, this.#stuck);
+    const { operations, supporting, anyStart, explained } = evidence;
+    const hidden = operations.length - evidenceShownMax;
+    let text = hidden > 0 ? `${hidden} earlier operations` : "";
     let latestReturn = -1;
     const calls: number[] = [];
-    for (const position of operations) {
-      const operation = this.operations[position] as DescribedOperation;
+    for (const position of operations.slice(-evidenceShownMax)) {
+      const operation = this.#operations[position] as DescribedOperation;
       if (text !== "") text += operation.call > latestReturn ? ", then " : ", at the same time ";
       text += operation.text;
       latestReturn = Math.max(latestReturn, operation.ret);
@@ -73,15 +91,41 @@ export class OneKey implements Part {
     const start = anyStart ? ", whatever the value was before" : "";
     return {
       rule: "no-order",
-      text: `no order of the operations on ${this.name} explains these answers: ${text}${start}${more}`,
+      text: `no order of the operations on ${this.#name} explains these answers: ${text}${start}${more}`,
       calls,
       watches: [],
+      ...(explained === undefined ? {} : { order: this.#longestOrder(explained) }),
     };
+  }
+
+  /** Continues a legal order with answered operations until none fits. */
+  #longestOrder(explained: readonly number[]): LongestOrder {
+    const { initial, textOf } = this.#domain;
+    const order = explained.map((position) => this.#operations[position] as DescribedOperation);
+    let value = order.reduce((before, { change }) => changed(change, before), initial);
+    const placed = new Set(explained);
+    const open = this.#operations.filter(({ ret }, position) => ret < never && !placed.has(position));
+    const firstReturn = open.reduce((first, { ret }) => Math.min(first, ret), never);
+    const next = open.filter(({ call }) => call < firstReturn);
+    for (let at = 0; at < next.length; at++) {
+      const operation = next[at] as DescribedOperation;
+      if (!fits(operation.before, value)) continue;
+      value = changed(operation.change, value);
+      order.push(...next.splice(at, 1));
+      at = -1;
+    }
+    const rejected = next.map(({ id, text, before }) => {
+      const needed = before.type === "is" ? textOf(before.value) : "another value";
+      return { call: id, text, reason: `it needs ${needed}, but the value is ${textOf(value)}` };
+    });
+    const last = order.slice(-orderShownMax).map(({ id, text }) => ({ call: id, text }));
+    return { length: order.length, last, state: `${this.#name} = ${textOf(value)}`, rejected };
   }
 }
 
 /** Describes a value that an operation found or wrote. The end of a long text usually tells more than its middle. */
 export function valueText(value: KeyValue): string {
   if (value === undefined) return "nothing";
-  return JSON.stringify(value.length > 60 ? `${value.slice(0, 20)}…${value.slice(-36)}` : value);
+  const text = String(value);
+  return JSON.stringify(text.length > 60 ? `${text.slice(0, 20)}…${text.slice(-36)}` : text);
 }

@@ -3,15 +3,15 @@
  * group with one key and simple operations has a faster search (key-search.ts) and gives smaller evidence.
  */
 
-import { opText } from "../../../history/operation-text.ts";
+import { answerText, operationText, opText } from "../../../history/operation-text.ts";
 import { answerWrote, type CompactHistory, mayWrite, never, type Op } from "../../../history/operations.ts";
-import type { Violation } from "../../verdict.ts";
+import type { CallText, LongestOrder, Violation } from "../../verdict.ts";
 import { KeyGroups } from "../key-groups.ts";
 import type { Order } from "../verify-order.ts";
 import { boundText, type Part, searchInTurn } from "./in-turn.ts";
 import { reduce } from "./key-operation-of.ts";
-import { OneKey } from "./one-key.ts";
-import { type SearchLimits, type SearchResult, searchOrder } from "./search.ts";
+import { type DescribedOperation, OneKey, valueText } from "./one-key.ts";
+import { type Deepest, type SearchLimits, type SearchResult, searchOrder } from "./search.ts";
 import { type Move, ValueModel } from "./value-model.ts";
 
 export type ValueSearchResult =
@@ -25,7 +25,7 @@ export function searchWithoutRevisions(history: CompactHistory, stepsMax: number
   const found = searchInTurn(groupsOf(history), stepsMax);
   const { steps } = found;
   if (found.type === "impossible") {
-    return { type: "impossible", violation: () => found.part.violation(found.stuck), steps };
+    return { type: "impossible", violation: () => found.part.violation(found.stuck, found.deepest), steps };
   }
   if (found.type === "exhausted") {
     return { type: "exhausted", detail: `${found.part.where} ${boundText(found.bound, stepsMax)}`, steps };
@@ -53,6 +53,8 @@ class Group implements Part {
   readonly #keys: readonly string[];
   readonly #key: string | undefined;
   #oneKey: OneKey | undefined;
+  /** That of the last search, if it found no order. */
+  #model: ValueModel | undefined;
 
   constructor(keys: readonly string[], key: string | undefined) {
     this.#keys = keys;
@@ -70,24 +72,27 @@ class Group implements Part {
   /** Call after all moves are added. An unanswered read can connect keys that no other operation does. */
   reduce(): void {
     const key = keyOf(this.moves[0]);
-    const oneKey = new OneKey(JSON.stringify(this.#key ?? ""), undefined);
+    const operations: DescribedOperation[] = [];
     for (const { op, search } of this.moves) {
       const reduced = op === undefined ? undefined : reduce(op);
       if (op === undefined || reduced === undefined || keyOf({ op }) !== key) return;
       const { before, change, text } = reduced;
       const { call, ret } = search;
-      oneKey.operations.push({ id: op.id, call, ret, before, change, text: `${text} (call ${op.id})` });
+      operations.push({ id: op.id, call, ret, before, change, text: `${text} (call ${op.id})` });
     }
-    this.#oneKey = oneKey;
+    this.#oneKey = new OneKey(JSON.stringify(this.#key ?? ""), operations, { initial: undefined, textOf: valueText });
   }
 
   search(limits: SearchLimits): SearchResult {
     if (this.#oneKey !== undefined) return this.#oneKey.search(limits);
     const operations = this.moves.map((move) => move.search);
-    return searchOrder(operations, new ValueModel(this.#keys, this.moves), limits);
+    const model = new ValueModel(this.#keys, this.moves);
+    const found = searchOrder(operations, model, limits);
+    this.#model = found.type === "impossible" ? model : undefined;
+    return found;
   }
 
-  violation(stuck: number): Violation {
+  violation(stuck: number, deepest: Deepest | undefined): Violation {
     if (this.#oneKey !== undefined) return this.#oneKey.violation();
     const op = this.moves[stuck]?.op;
     return {
@@ -95,7 +100,20 @@ class Group implements Part {
       text: `no order of ${this.where} explains the answers; every order fails at ${opText(op)} or earlier`,
       calls: op === undefined ? [] : [op.id],
       watches: [],
+      ...(deepest === undefined ? {} : { order: this.#longestOrder(deepest) }),
     };
+  }
+
+  #longestOrder({ length, last, state, next }: Deepest): LongestOrder {
+    const described = (position: number): CallText => {
+      const { op, lease } = this.moves[position] as Move;
+      return { call: op?.id ?? 0, text: op === undefined ? `lease ${lease} expires` : operationText(op.step.source) };
+    };
+    const rejected = next.map((position) => {
+      const answer = this.moves[position]?.op?.answer;
+      return { ...described(position), reason: `this state does not give its answer, ${answer && answerText(answer)}` };
+    });
+    return { length, last: last.map(described), state: this.#model?.stateText(state) ?? "", rejected };
   }
 }
 

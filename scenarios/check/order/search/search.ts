@@ -7,6 +7,7 @@
  * steps is limited.
  */
 import { never } from "../../../history/operations.ts";
+import { orderShownMax } from "../../verdict.ts";
 import type { ConfigurationSet } from "./configurations.ts";
 
 export interface SearchLimits {
@@ -35,11 +36,19 @@ export interface SearchModel {
   /** Steps that the model has spent on large states, in addition to one for each call of `step`. */
   readonly extraSteps: number;
 }
+/** The order with the most answered operations that a search reached. Operations are given by their positions. */
+export interface Deepest {
+  readonly length: number;
+  readonly last: readonly number[];
+  readonly state: number;
+  /** The answered operations that real time allows next. */
+  readonly next: readonly number[];
+}
 export type SearchResult =
   /** `order`: positions of the operations. Those with an unknown outcome may be missing. */
   | { readonly type: "order"; readonly order: readonly number[]; readonly steps: number }
   /** `stuck`: the operation at whose return every order failed, or at an earlier one. */
-  | { readonly type: "impossible"; readonly stuck: number; readonly steps: number }
+  | { readonly type: "impossible"; readonly stuck: number; readonly steps: number; readonly deepest?: Deepest }
   | { readonly type: "exhausted"; readonly bound: "steps" | "memory"; readonly steps: number };
 
 interface Frame {
@@ -84,6 +93,8 @@ class Search {
   /** Number of moves that were listed. Eight cost about as much as one step. */
   #listed = 0;
   #furthest = 0;
+  #deepest: Deepest = { length: 0, last: [], state: 0, next: [] };
+  #fewestLeft = never;
 
   constructor(operations: readonly SearchOperation[], model: SearchModel, stepsMax: number, tried: ConfigurationSet) {
     this.#tried = tried;
@@ -109,11 +120,12 @@ class Search {
       const frame = this.#frames.at(-1);
       if (frame === undefined) {
         const stuck = this.#byReturn[Math.min(this.#furthest, this.#byReturn.length - 1)] as number;
-        return { type: "impossible", stuck, steps: this.#spent };
+        return { type: "impossible", stuck, steps: this.#spent, deepest: this.#deepest };
       }
       if (this.#spent > this.#stepsMax) return { type: "exhausted", bound: "steps", steps: this.#spent };
       if (this.#tried.isFull || this.#model.isFull) return { type: "exhausted", bound: "memory", steps: this.#spent };
       if (frame.next >= frame.moves.length) {
+        if (this.#certainLeft < this.#fewestLeft) this.#keepAsDeepest(frame);
         this.#frames.pop();
         this.#takeBackTo(frame.placedBefore);
         continue;
@@ -124,6 +136,12 @@ class Search {
 
   get #spent(): number {
     return this.#steps + this.#model.extraSteps + (this.#listed >>> 3);
+  }
+
+  #keepAsDeepest({ state, moves }: Frame): void {
+    const next = moves.map((move) => Math.floor(move / choicesMax)).filter((index) => this.#op(index).ret < never);
+    this.#fewestLeft = this.#certainLeft;
+    this.#deepest = { length: this.#order.length, last: this.#order.slice(-orderShownMax), state, next };
   }
 
   #try(frame: Frame, move: number): void {

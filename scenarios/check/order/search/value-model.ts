@@ -6,6 +6,7 @@
  */
 import { unreachable } from "../../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
+import { listText, quoteBytes } from "../../../history/operation-text.ts";
 import { type CompiledCompare, compareText, contentAfter, type Op, type Step } from "../../../history/operations.ts";
 import { compareHolds } from "../key-values.ts";
 import type { SearchModel, SearchOperation } from "./search.ts";
@@ -67,6 +68,13 @@ export class ValueModel implements SearchModel {
     const next = !fits ? -1 : run.after === before ? state : this.#numberOf(run.after);
     known.set(name, next);
     return next;
+  }
+
+  /** Describes the first keys of a state. */
+  stateText(state: number): string {
+    const cells = [...(this.#states[state] as State)].sort(([a], [b]) => a - b);
+    const texts = cells.map(([key, { value }]) => `${quoteBytes(this.#names[key] as string)} = ${quoteBytes(value)}`);
+    return cells.length === 0 ? "no keys" : listText(texts);
   }
 
   #numberOf(state: State): number {

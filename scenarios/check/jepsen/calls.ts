@@ -1,0 +1,227 @@
+/*
+ * The calls of a Jepsen history, whatever its workload is. It pairs each call with its return as the events arrive, and
+ * keeps eleven integers for each call.
+ */
+import { enlarged } from "../../history/integer-lists.ts";
+import { never } from "../../history/operations.ts";
+import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
+import { FormatError, shorten } from "../../history/text/records.ts";
+
+export type EventType = "invoke" | "ok" | "fail" | "info";
+
+export interface JepsenEvent {
+  readonly line: number;
+  readonly process: EdnValue;
+  readonly type: EventType;
+  /** The operation, as a keyword; nil if the event names none. */
+  readonly f: EdnValue;
+  /** The field `:key`; nil if there is none. */
+  readonly key: EdnValue;
+  readonly value: EdnValue;
+  readonly timeNs: number | undefined;
+}
+
+/** "fail": the operation did not happen. "info" and "open", a call without a return: it may have happened. */
+export type Outcome = "open" | "ok" | "fail" | "info";
+const outcomes: readonly Outcome[] = ["open", "ok", "fail", "info"];
+
+/** One call as texts, for pages. */
+export interface DescribedCall {
+  /** As in the `calls` of a violation. */
+  readonly id: number;
+  readonly process: string;
+  readonly f: string;
+  readonly request: string;
+  /** Undefined unless the outcome is "ok". */
+  readonly answer: string | undefined;
+  readonly outcome: Outcome;
+  /** Positions among all events. */
+  readonly call: number;
+  readonly ret: number | undefined;
+  /** From the first event on; undefined if the history has no times. */
+  readonly callMs: number | undefined;
+  readonly retMs: number | undefined;
+}
+
+export interface NemesisEvent {
+  readonly position: number;
+  readonly atMs: number | undefined;
+  readonly text: string;
+}
+
+const column = { line: 0, process: 1, f: 2, key: 3, request: 4, answer: 5, outcome: 6, call: 7, ret: 8 } as const;
+const [callMsColumn, retMsColumn, rowLength] = [9, 10, 11];
+const noTime = -1;
+/** A page cannot show more. */
+const nemesisEventsMax = 10_000;
+
+/** Calls are numbered from 0 in the order in which they were made. */
+export class JepsenCalls {
+  readonly values: EdnValues = new EdnValues();
+  readonly nemesis: NemesisEvent[] = [];
+  length = 0;
+  readonly #nemesisNames: readonly EdnValue[] = [this.values.atom(":nemesis"), this.values.string("nemesis")];
+  #rows = new Int32Array(64 * rowLength);
+  /** For each process, its call without a return, or −1. */
+  readonly #open = new Map<EdnValue, number>();
+  #byKey: Map<EdnValue, number[]> | undefined;
+  #events = 0;
+  #startNs: number | undefined;
+  /** False if a line has several calls. Their positions then name them. */
+  #isOneALine = true;
+
+  /** @throws FormatError if the event does not fit the open call of its process */
+  add(event: JepsenEvent): void {
+    const { line, process, type, f } = event;
+    const position = this.#events++;
+    const open = this.#open.get(process) ?? -1;
+    if (process < 0 && this.#isNemesis(event, open)) this.#addNemesis(event, position);
+    else if (type === "invoke") {
+      if (open >= 0) {
+        throw new FormatError(line, `a return of process ${this.values.text(process)} first, which has an open call`);
+      }
+      this.#addCall(event, position);
+    } else if (open >= 0 && this.f(open) === f) {
+      const row = open * rowLength;
+      this.#rows[row + column.answer] = event.value;
+      this.#rows[row + column.outcome] = outcomes.indexOf(type);
+      this.#rows[row + column.ret] = position;
+      this.#rows[row + retMsColumn] = this.#msOf(event);
+      this.#open.set(process, -1);
+    } else {
+      const [name, has] = [
+        this.values.text(f),
+        open < 0 ? "no open call" : `an open ${this.values.text(this.f(open))}`,
+      ];
+      throw new FormatError(line, `an open ${name} of process ${this.values.text(process)}, which has ${has}`);
+    }
+  }
+
+  f = (index: number): EdnValue => this.#cell(index, column.f);
+  key = (index: number): EdnValue => this.#cell(index, column.key);
+  line = (index: number): number => this.#cell(index, column.line);
+  outcome = (index: number): Outcome => outcomes[this.#cell(index, column.outcome)] as Outcome;
+  /** The value of the call. */
+  request = (index: number): EdnValue => this.#cell(index, column.request);
+  /** The value of the return; nil unless the outcome is "ok". */
+  answer = (index: number): EdnValue => (this.outcome(index) === "ok" ? this.#cell(index, column.answer) : nil);
+  /** The position of the call among all events. */
+  call = (index: number): number => this.#cell(index, column.call);
+  /** The position of the return; `never` unless the outcome is "ok". */
+  ret = (index: number): number => (this.outcome(index) === "ok" ? this.#cell(index, column.ret) : never);
+
+  /** The value that a write stores. A client may fill it in only when it returns. */
+  written(index: number): EdnValue {
+    const [request, returned, outcome] = [this.request(index), this.#cell(index, column.answer), this.outcome(index)];
+    return (outcome === "ok" && returned !== nil) || (outcome === "info" && request === nil) ? returned : request;
+  }
+
+  /** The line of the call, or the number of its event if a line has several calls. */
+  id(index: number): number {
+    return this.#isOneALine ? this.line(index) : this.call(index) + 1;
+  }
+
+  /** For example "line 7". */
+  place(index: number): string {
+    return `${this.#isOneALine ? "line" : "event"} ${this.id(index)}`;
+  }
+
+  /** The name of the operation without its colon. */
+  name(index: number): string {
+    return this.values.text(this.f(index)).replace(/^:/, "");
+  }
+
+  /** Returns the first call that satisfies the condition. */
+  find(condition: (index: number) => boolean): number | undefined {
+    for (let index = 0; index < this.length; index++) if (condition(index)) return index;
+    return undefined;
+  }
+
+  count(condition: (index: number) => boolean): number {
+    let count = 0;
+    for (let index = 0; index < this.length; index++) if (condition(index)) count++;
+    return count;
+  }
+
+  /** Takes the keys out of the values, which must be `[key value]`. An answer may also be nil. */
+  splitKeys(): void {
+    for (let index = 0; index < this.length; index++) {
+      const [request, returned, row] = [this.request(index), this.#cell(index, column.answer), index * rowLength];
+      this.#rows[row + column.key] = this.values.itemOf(request, 0);
+      this.#rows[row + column.request] = this.values.itemOf(request, 1);
+      this.#rows[row + column.answer] = this.values.isTuple(returned, 2) ? this.values.itemOf(returned, 1) : nil;
+    }
+  }
+
+  /** The calls of each key, in the order of the first calls. Use it only after all calls have their keys. */
+  get byKey(): ReadonlyMap<EdnValue, readonly number[]> {
+    this.#byKey ??= this.#grouped();
+    return this.#byKey;
+  }
+
+  #grouped(): Map<EdnValue, number[]> {
+    const groups = new Map<EdnValue, number[]>();
+    for (let index = 0; index < this.length; index++) {
+      const group = groups.get(this.key(index));
+      if (group === undefined) groups.set(this.key(index), [index]);
+      else group.push(index);
+    }
+    return groups;
+  }
+
+  at(index: number): DescribedCall {
+    const { values } = this;
+    const [outcome, key, request] = [this.outcome(index), this.key(index), values.text(this.request(index))];
+    return {
+      id: this.id(index),
+      process: values.text(this.#cell(index, column.process)),
+      f: this.name(index),
+      request: key === nil ? request : `[${values.text(key)} ${request}]`,
+      answer: outcome === "ok" ? values.text(this.answer(index)) : undefined,
+      outcome,
+      call: this.call(index),
+      ret: outcome === "open" ? undefined : this.#cell(index, column.ret),
+      callMs: knownMs(this.#cell(index, callMsColumn)),
+      retMs: outcome === "open" ? undefined : knownMs(this.#cell(index, retMsColumn)),
+    };
+  }
+
+  #cell(index: number, offset: number): number {
+    return this.#rows[index * rowLength + offset] as number;
+  }
+
+  /** Other processes with names, which only report and never call, are no clients either. */
+  #isNemesis({ process, type }: JepsenEvent, open: number): boolean {
+    return this.#nemesisNames.includes(process) || (type === "info" && open < 0);
+  }
+
+  #addNemesis(event: JepsenEvent, position: number): void {
+    if (this.nemesis.length >= nemesisEventsMax) return;
+    const { f, value } = event;
+    const text = shorten([f, value].flatMap((part) => (part === nil ? [] : this.values.text(part))).join(" "));
+    this.nemesis.push({ position, atMs: knownMs(this.#msOf(event)), text });
+  }
+
+  #addCall(event: JepsenEvent, position: number): void {
+    const row = this.length * rowLength;
+    if (row === this.#rows.length) this.#rows = enlarged(this.#rows, rowLength);
+    if (this.length > 0 && this.line(this.length - 1) === event.line) this.#isOneALine = false;
+    const rows = this.#rows;
+    rows[row + column.line] = event.line;
+    rows[row + column.process] = event.process;
+    rows[row + column.f] = event.f;
+    rows[row + column.key] = event.key;
+    rows[row + column.request] = event.value;
+    rows[row + column.call] = position;
+    rows[row + callMsColumn] = this.#msOf(event);
+    this.#open.set(event.process, this.length++);
+  }
+
+  #msOf({ timeNs }: JepsenEvent): number {
+    if (timeNs === undefined) return noTime;
+    this.#startNs ??= timeNs;
+    return Math.max(0, timeNs - this.#startNs) / 1e6;
+  }
+}
+
+const knownMs = (ms: number): number | undefined => (ms === noTime ? undefined : ms);

@@ -1,0 +1,57 @@
+/*
+ * A history of Jepsen with its workload, and its check.
+ */
+import { unreachable } from "../../../core/index.ts";
+import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
+import type { EdnValue } from "../../history/text/edn-values.ts";
+import { FormatError, shorten } from "../../history/text/records.ts";
+import { type CheckResult, noAnswerText, unknownResult } from "../verdict.ts";
+import type { JepsenCalls } from "./calls.ts";
+import { checkRegisters } from "./registers.ts";
+import { checkSets } from "./sets.ts";
+import { checkVersionedRegisters } from "./versioned-registers.ts";
+import type { Workload } from "./workload.ts";
+
+export interface JepsenHistory {
+  readonly type: "jepsen";
+  readonly calls: JepsenCalls;
+  readonly workload: Workload;
+  /** Number of lines of a log that are not events. */
+  readonly otherLines: number;
+}
+
+/** @param initial the value of every register or text before the first call, from {@link initialValueOf} */
+export function checkJepsen(history: JepsenHistory, initial: EdnValue | undefined, stepsMax: number): CheckResult {
+  const { calls, workload } = history;
+  const isSet = workload === "set" || workload === "eventual-set";
+  if (calls.find((index) => calls.outcome(index) === "ok") === undefined) {
+    return unknownResult(isSet ? "set" : "linearizable", 0, noAnswerText(calls.length));
+  }
+  switch (workload) {
+    case "register":
+    case "text":
+      return checkRegisters(calls, { isText: workload === "text", initial }, stepsMax);
+    case "versioned-register":
+      return checkVersionedRegisters(calls, stepsMax);
+    case "set":
+    case "eventual-set":
+      return checkSets(calls, workload === "eventual-set");
+    default:
+      return unreachable(workload);
+  }
+}
+
+/** Reads an initial value from EDN. Returns what is wrong with it instead, if the history cannot begin with it. */
+export function initialValueOf({ calls, workload }: JepsenHistory, text: string): EdnValue | string {
+  if (workload !== "register" && workload !== "text") return `a ${workload} is always empty at the start`;
+  const reader = new EdnReader(calls.values);
+  reader.begin(text, 0, text.length);
+  try {
+    const value = reader.value(true);
+    const fits = workload === "register" || calls.values.kindOf(value) === "string";
+    if (fits && reader.peek() === endOfText) return value;
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+  }
+  return `${shorten(text)} is not one ${workload === "text" ? "string" : "value"} in EDN; write for example 0, nil or '"a"'`;
+}
