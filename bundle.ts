@@ -1,7 +1,9 @@
 /*
  * The second step of `npm run build`: joins the compiled modules of each command into one file in `dist/bundles`.
- * `reports/cli/bundles.ts` loads these files. The entry points of the library are bundled there too.
+ * `reports/cli/bundles.ts` loads these files. The entry points of the library and the scripts of
+ * report pages are bundled there too.
  */
+
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { setFlagsFromString } from "node:v8";
@@ -9,6 +11,8 @@ import { Script } from "node:vm";
 import { build, type Plugin } from "esbuild";
 import { copyDeclarations } from "./bundle-types.ts";
 import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/cli/bundles.ts";
+import { scriptFiles } from "./reports/page/scripts.ts";
+import { bundleForBrowser, packScript } from "./sim/browser-bundle.ts";
 import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
 
 const dist = import.meta.dirname;
@@ -148,9 +152,20 @@ function licencesOf(files: readonly string[]): string {
   return texts.join("\n\n");
 }
 
+/** Writes the two scripts of report pages. Each begins with the licences of its packages, because pages are sent around. */
+async function writePageScripts(): Promise<void> {
+  const scriptOf = async (module: string): Promise<string> => {
+    const { script, files } = await bundleForBrowser(join(dist, module));
+    return `/*\n${licencesOf(files)}\n*/\n${script}`;
+  };
+  writeFileSync(join(bundlesFolder, scriptFiles.page), await scriptOf("reports/page/browser/main.js"));
+  writeFileSync(join(bundlesFolder, scriptFiles.simulator), packScript(await scriptOf("sim/browser-worker.js")));
+}
+
 if (!Object.keys(bundledModules).every(isCurrent)) {
   rmSync(bundlesFolder, { recursive: true, force: true });
   mkdirSync(bundlesFolder);
+  await writePageScripts();
   const library = await writeLibrary();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
   const packages = await Promise.all(packedPackages.map(writePackage));

@@ -1,8 +1,10 @@
 /*
  * The result of a run, as both worlds return it and reports read it.
  */
+
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { HistoryEvent } from "./history/history.ts";
+import type { TraceEvent } from "./history/trace.ts";
 import type { Plan } from "./plan/plan.ts";
 import type { SituationCounts } from "./plan/situations.ts";
 import type { SmallScopeName } from "./plan/step-plan.ts";
@@ -49,6 +51,8 @@ export interface RunResult<Kind = Plan> {
   readonly shrinking?: { readonly parts: number; readonly partsBefore: number };
   /** The event at which a member of a simulated cluster broke a rule. The history ends before it. */
   readonly lastStep?: StoryStep;
+  /** Messages and states of the members, for the diagram of a simulated run. Only the run that a page draws has them. */
+  readonly trace?: readonly TraceEvent[];
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
 }

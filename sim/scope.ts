@@ -1,3 +1,4 @@
+import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
 import type { Plan } from "../scenarios/plan/plan.ts";
 import type { ScopeName } from "../scenarios/plan/step-plan.ts";
@@ -36,6 +37,8 @@ export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> {
   trace(plan: Kind, options: TraceOptions): Trace;
   /** One step of a small scope's plan in plain words. */
   stepText?(step: unknown): string;
+  /** As {@link explain}, with all events and with the members at each of them, for a replay. Recording does not change the run. */
+  record(plan: Kind, mode: RunMode): Recording<Kind>;
   /** The first mistake in a plan file that `parseAnyPlan` cannot find, because only the scope knows its steps. */
   issueOf?(plan: Kind): ValidationIssue | undefined;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
@@ -61,6 +64,13 @@ export interface SimulatedRun<Kind> {
   /** True if the run has failed before any check of its history. */
   readonly hasFailed: boolean;
   check(): RunResult<Kind>;
+}
+
+export interface Recording<Kind> {
+  readonly result: RunResult<Kind>;
+  readonly trace: readonly TraceEvent[];
+  /** The members after the events with that {@link TraceEvent.position}. */
+  snapshotsAt(position: number): readonly MemberSnapshot[];
 }
 
 export interface ShrinkOptions<Kind> {

@@ -2,8 +2,10 @@
  * faultline report writes the report of one run again.
  */
 
+import { exitCodes } from "../exit-code.ts";
 import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
+import { simulatorScript } from "../page/scripts.ts";
 import { runVerb } from "./command.ts";
 
 /** @param argv after the command @returns the exit code of the process */
@@ -12,11 +14,16 @@ export function runReport(argv: readonly string[]): Promise<number> {
     program
       .description("Writes report.html and junit.xml of a run again, from its plan, history and verdict.")
       .argument("<RUN>", "directory of the run")
-      .addHelpText("after", "\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n")
+      .addHelpText(
+        "after",
+        "\nIf files are missing or cut off, the page says so and the exit code is 2.\n\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n",
+      )
       .action((path: string) => {
-        const run = rewriteReport(path);
-        process.stdout.write(`${linesOfRun(run, path).join("\n")}\n`);
-        setExit(exitCodeOfVerdict(run.verdict));
+        const { run, missing } = rewriteReport(path, simulatorScript());
+        process.stdout.write(
+          `${[...linesOfRun(run, path), ...missing.map((text) => `  missing  ${text}`)].join("\n")}\n`,
+        );
+        setExit(missing.length > 0 ? exitCodes.usage : exitCodeOfVerdict(run.verdict));
       });
   });
 }

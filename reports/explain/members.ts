@@ -4,6 +4,7 @@
  * answered.
  */
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { ShownEvent } from "./shown-history.ts";
 
 export type MemberState =
   | "unseen"
@@ -28,7 +29,7 @@ export interface MemberLane {
 }
 
 /** In the order of the member list of the history; members added later follow in order of their first event. */
-export function memberLanes(history: readonly HistoryEvent[], endMs: number): MemberLane[] {
+export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], endMs: number): MemberLane[] {
   const lanes = new Map<string, { spans: MemberSpan[]; sinceMs: number; state: MemberState; term: number }>();
   const laneOf = (name: string) => {
     let lane = lanes.get(name);

@@ -3,10 +3,10 @@
  * write.
  */
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
-import { type OperationPair, pairOperations } from "./timeline.ts";
+import { pairOperations, type ShownPair } from "./timeline.ts";
 
 export interface OperationFigures {
-  readonly op: Operation["op"];
+  readonly op: string;
   readonly ok: number;
   readonly failed: number;
   readonly unknown: number;
@@ -17,10 +17,10 @@ export interface OperationFigures {
 }
 
 /** One row for each kind of operation, in order of names. An operation without an answer counts as unknown. */
-export function figuresOf(pairs: readonly OperationPair[]): OperationFigures[] {
-  const kinds = [...new Set(pairs.map(({ call }) => call.operation.op))].sort((a, b) => (a < b ? -1 : 1));
+export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
+  const kinds = [...new Set(pairs.map(({ call }) => call.kind))].sort((a, b) => (a < b ? -1 : 1));
   return kinds.map((op) => {
-    const mine = pairs.filter(({ call }) => call.operation.op === op);
+    const mine = pairs.filter(({ call }) => call.kind === op);
     const durations: number[] = [];
     const counts = { ok: 0, failed: 0, unknown: 0 };
     for (const { call, returned } of mine) {

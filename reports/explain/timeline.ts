@@ -1,6 +1,6 @@
 /*
  * Converts a history to the timeline that the page of a run draws. Its rows are arrays, not objects, because a large
- * run has a hundred thousand of them. `page/data.ts` gives their columns names again.
+ * run has a hundred thousand of them. `page/browser/timeline/data.ts` gives their columns names again.
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type {
@@ -10,8 +10,10 @@ import type {
   WatchOpenEvent,
   WatchReplyEvent,
 } from "../../scenarios/history/history.ts";
-import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
+import { type ShownCall, type ShownEvent, type ShownReturn, watchReplyText } from "./shown-history.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */
 export type OutcomeNumber = 0 | 1 | 2 | 3;
@@ -26,6 +28,7 @@ export type OperationRow = readonly [
   request: string,
   answer: string,
   isEvidence: 0 | 1,
+  kind: string,
 ];
 export type WatchRow = readonly [
   id: number,
@@ -60,11 +63,14 @@ export interface Timeline {
     readonly result: string;
     readonly detail: string;
   }[];
+  readonly faultPeriods: readonly FaultPeriod[];
   readonly phases: readonly { readonly atMs: number; readonly phase: string }[];
   readonly clients: readonly ClientLane[];
   readonly watches: readonly WatchLane[];
   /** Accepted operations that were left out because the page cannot hold more. */
   readonly omitted: number;
+  /** Each accepted operation that is shown stands for this many. */
+  readonly sampledEvery: number;
 }
 
 /** Of more operations, accepted ones that are not evidence are left out, evenly over the run. */
@@ -84,14 +90,25 @@ export function pairOperations(history: readonly HistoryEvent[]): OperationPair[
     .map((call) => ({ call, returned: returns.get(call.id) }));
 }
 
-export function timelineOf(history: readonly HistoryEvent[], checks: readonly CheckResult[]): Timeline {
+export interface ShownPair {
+  readonly call: ShownCall;
+  readonly returned: ShownReturn | undefined;
+}
+
+/** As {@link pairOperations}. */
+export function pairShownCalls(history: readonly ShownEvent[]): ShownPair[] {
+  const returns = new Map(history.filter((event) => event.type === "return").map((event) => [event.id, event]));
+  return history.filter((event) => event.type === "call").map((call) => ({ call, returned: returns.get(call.id) }));
+}
+
+export function timelineOf(history: readonly ShownEvent[], checks: readonly CheckResult[]): Timeline {
   const endMs = Math.max(1, lastMs(history));
-  const pairs = pairOperations(history);
+  const pairs = pairShownCalls(history);
   const evidence = {
     calls: new Set(checks.flatMap((check) => check.violations.flatMap(({ calls }) => calls))),
     watches: new Set(checks.flatMap((check) => check.violations.flatMap(({ watches }) => watches))),
   };
-  const every = Math.ceil(pairs.length / operationsShownMax);
+  const every = Math.max(1, Math.ceil(pairs.length / operationsShownMax));
   const shown =
     every === 1
       ? pairs
@@ -103,14 +120,24 @@ export function timelineOf(history: readonly HistoryEvent[], checks: readonly Ch
     endMs,
     members: memberLanes(history, endMs),
     faults: history.filter((event) => event.type === "fault"),
+    faultPeriods: faultPeriodsOf(history, endMs),
     phases: history.filter((event) => event.type === "phase").map(({ atMs, phase }) => ({ atMs, phase })),
     clients: clientLanes(shown, endMs, evidence.calls),
     watches: watchLanes(history, endMs, evidence.watches),
     omitted: pairs.length - shown.length,
+    sampledEvery: every,
   };
 }
 
-function lastMs(history: readonly HistoryEvent[]): number {
+function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {
+  const faults = new ActiveFaults();
+  for (const { fault: name, members, result, atMs } of history.filter((event) => event.type === "fault")) {
+    if (result === "done") faults.note({ name, members }, atMs);
+  }
+  return faults.periodsUntil(endMs);
+}
+
+function lastMs(history: readonly ShownEvent[]): number {
   let last = 0;
   for (const event of history) if (event.type !== "meta" && event.atMs > last) last = event.atMs;
   return last;
@@ -122,7 +149,7 @@ const outcomeNumbers = { ok: 0, failed: 1, unknown: 2 } as const;
  * One lane for each client. After an unknown outcome a client continues under a new number, because its old operation
  * may still take effect. The new number continues the old lane, so that a long run does not get ever more lanes.
  */
-function clientLanes(pairs: readonly OperationPair[], endMs: number, evidence: ReadonlySet<number>): ClientLane[] {
+function clientLanes(pairs: readonly ShownPair[], endMs: number, evidence: ReadonlySet<number>): ClientLane[] {
   const lanes: {
     caller: string | undefined;
     clients: number[];
@@ -153,9 +180,10 @@ function clientLanes(pairs: readonly OperationPair[], endMs: number, evidence: R
       outcome,
       call.client,
       call.member,
-      operationText(call.operation),
-      returnText(returned),
+      call.request,
+      returned?.answer ?? returnText(undefined),
       evidence.has(call.id) ? 1 : 0,
+      call.kind,
     ]);
     if (outcome === 2) lane.retiredAtMs = toMs;
   }
@@ -168,7 +196,7 @@ function clientLanes(pairs: readonly OperationPair[], endMs: number, evidence: R
   }));
 }
 
-function watchLanes(history: readonly HistoryEvent[], endMs: number, evidence: ReadonlySet<number>): WatchLane[] {
+function watchLanes(history: readonly ShownEvent[], endMs: number, evidence: ReadonlySet<number>): WatchLane[] {
   const opens: WatchOpenEvent[] = [];
   const replies = new Map<number, WatchReplyEvent[]>();
   const ends = new Map<number, { readonly atMs: number; readonly reason: string }>();
@@ -209,21 +237,8 @@ function watchLanes(history: readonly HistoryEvent[], endMs: number, evidence: R
 }
 
 function markOf(reply: WatchReplyEvent): ReplyMark {
-  if (reply.canceled) {
-    const why = reply.compactRevision > 0 ? `, compacted at ${reply.compactRevision}` : "";
-    return [reply.atMs, 3, `canceled at revision ${reply.revision}${why}`];
-  }
-  if (reply.created) return [reply.atMs, 2, `created at revision ${reply.revision}`];
-  if (reply.events.length === 0) return [reply.atMs, 1, `progress: up to revision ${reply.revision}`];
-  const shown = reply.events
-    .slice(0, 4)
-    .map(({ type, kv }) =>
-      type === "put"
-        ? `put ${quoteBytes(kv.key, 32)} = ${quoteBytes(kv.value, 32)} @${kv.modRevision}`
-        : `delete ${quoteBytes(kv.key, 32)} @${kv.modRevision}`,
-    );
-  const more = reply.events.length - shown.length;
-  return [reply.atMs, 0, `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`];
+  const kind = reply.canceled ? 3 : reply.created ? 2 : reply.events.length === 0 ? 1 : 0;
+  return [reply.atMs, kind, watchReplyText(reply)];
 }
 
 function rangeLabel(word: string, numbers: readonly number[]): string {

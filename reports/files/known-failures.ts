@@ -10,7 +10,6 @@ import { join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
-import { isStepDirectory } from "./step-directory.ts";
 import { readTextFile, replaceTextFile, requireWritableDirectory } from "./text-file.ts";
 
 export interface SettledFailure {
@@ -28,8 +27,8 @@ export class KnownFailures {
     this.#path = path;
     requireWritableDirectory("--known", path);
     // `settle` would replace the plan of a run by its shrunk.json.
-    const run = this.names().find(
-      (name) => existsSync(join(path, name, "history.jsonl")) || isStepDirectory(join(path, name)),
+    const run = this.names().find((name) =>
+      ["history.jsonl", "explanation.json"].some((file) => existsSync(join(path, name, file))),
     );
     if (run !== undefined) {
       throw new UsageError(

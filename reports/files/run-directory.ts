@@ -1,30 +1,48 @@
 /*
- * Reads and writes the directory of a run: plan.json, history.jsonl, verdict.json, report.html, junit.xml, and
+ * Writes the directory of a run: plan.json, history.jsonl, verdict.json, report.html, junit.xml, and
  * members/*.log of drills. A drill writes its history during the run, so that a crash of Faultline or of a check does
  * not lose it. `faultline report` writes the page and the JUnit file again from the other files.
  */
 
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { eventOf } from "../../scenarios/check/formats/faultline.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { JsonRecords } from "../../scenarios/history/text/json-records.ts";
-import { FormatError } from "../../scenarios/history/text/records.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { RunResult, RunSummary } from "../../scenarios/run.ts";
+import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
+import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
+import type { ClusterTrial } from "../explain/cluster-trial.ts";
 import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
-import { readJsonFile, readTextFile } from "./text-file.ts";
+import { readJsonFile } from "./text-file.ts";
 
 /** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
 export const toolVersion = "faultline 0.1.0";
 
-/** What a directory of any scope has besides its plan, once its run is checked and shrunk. */
-export const resultFiles = ["verdict.json", "report.html", "junit.xml", "shrunk.json", "shrunk-run.json"];
+/** What a directory can have besides its plan. */
+const resultFiles = [
+  ...["members", "history.jsonl", "explanation.json", "trace.json", "cluster"],
+  ...["verdict.json", "report.html", "junit.xml", "shrunk.json", "shrunk-run.json"],
+];
+
+/** The content of explanation.json, which a small scope has in place of a history. */
+export interface StepExplanation {
+  /** The shrunk plan of a failed run; otherwise the plan itself. */
+  readonly plan: AnyPlan;
+  readonly trace: Trace;
+  readonly cluster?: ClusterTrial;
+}
+
+/** What only the simulator can add to the files of a run. */
+export interface SimulatedExtras {
+  /** The run of the shrunk plan. */
+  readonly shrunk?: RunResult<AnyPlan> | undefined;
+  readonly steps?: StepExplanation | undefined;
+  /** The script with which the page replays the run. */
+  readonly simulator?: string;
+}
 
 export class RunDirectory {
   readonly path: string;
@@ -37,11 +55,9 @@ export class RunDirectory {
    * Creates the directory and writes the plan. Deletes the results of an earlier run: if this one ends early, they would
    * be taken for its own.
    */
-  static create(path: string, plan: Plan): RunDirectory {
-    for (const name of ["members", "history.jsonl", ...resultFiles]) {
-      rmSync(join(path, name), { recursive: true, force: true });
-    }
-    mkdirSync(join(path, "members"), { recursive: true });
+  static create(path: string, plan: AnyPlan): RunDirectory {
+    for (const name of resultFiles) rmSync(join(path, name), { recursive: true, force: true });
+    mkdirSync(isStepPlan(plan) ? path : join(path, "members"), { recursive: true });
     writeFileSync(join(path, "plan.json"), serialisePlan(plan));
     return new RunDirectory(path);
   }
@@ -62,15 +78,20 @@ export class RunDirectory {
     writer.close();
   }
 
-  /** Writes verdict.json, report.html and junit.xml. @param shrunk the run of the shrunk plan */
-  writeVerdict(run: RunResult, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
+  /** Writes verdict.json, report.html and junit.xml, and what `faultline report` needs to write them again. */
+  writeVerdict(run: PicturedRun, { shrunk, steps, simulator }: SimulatedExtras = {}): ExplainedSummary {
     const summary = explainedSummaryOf(run, shrunk);
-    writeFileSync(join(this.path, "verdict.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
-    writeFileSync(join(this.path, "report.html"), pageOf(run));
-    writeFileSync(join(this.path, "junit.xml"), junitOf([summary]));
+    const write = (name: string, text: string): void => writeFileSync(join(this.path, name), text);
+    write("verdict.json", indented(summary));
+    if (steps !== undefined) write("explanation.json", indented(steps));
+    if (run.trace !== undefined) write("trace.json", `${JSON.stringify(run.trace)}\n`);
+    write("report.html", pageOf(run, { shrunk, steps: steps?.trace, simulator }));
+    write("junit.xml", junitOf([summary]));
     return summary;
   }
 }
+
+const indented = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;
 
 /** Appends events as JSON lines. Writes to the file after each 64 KiB and at `flush`. */
 export class HistoryWriter {
@@ -101,21 +122,17 @@ export class HistoryWriter {
   }
 }
 
-/** The result without plan and history, which have their own files. */
-export function summaryOf(run: RunResult<unknown>): RunSummary {
-  const { plan: _plan, history: _history, ...rest } = run;
+/** The result without plan, history and trace, which have their own files. */
+export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unknown }): RunSummary {
+  const { plan: _plan, history: _history, trace: _trace, ...rest } = run;
   return { ...rest, tool: toolVersion };
 }
 
 /** The content of verdict.json. @param shrunk the run of the shrunk plan, which is then the one explained */
-export function explainedSummaryOf(run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
-  return { ...summaryOf(run), ...explanationFieldsOf(shrunk ?? run) };
-}
-
-export function explanationFieldsOf(told: RunResult<AnyPlan>): Pick<ExplainedSummary, "explanation" | "shrinking"> {
-  const { shrinking } = told;
-  const explanation = explanationOf(told);
-  return { ...(shrinking && { shrinking }), ...(explanation && { explanation }) };
+export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
+  const { shrinking } = shrunk ?? run;
+  const explanation = explanationOf(shrunk ?? run);
+  return { ...summaryOf(run), ...(shrinking && { shrinking }), ...(explanation && { explanation }) };
 }
 
 /** Writes shrunk.json, which is only the plan, and shrunk-run.json, from which reports explain the failure. */
@@ -128,36 +145,6 @@ export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
 export function readShrunk(path: string): RunResult<AnyPlan> | undefined {
   const file = join(path, "shrunk-run.json");
   return existsSync(file) ? readJson(file) : undefined;
-}
-
-/** @throws UsageError when a file is missing or malformed */
-export function readRunDirectory(path: string): RunResult {
-  const {
-    tool: _tool,
-    explanation: _told,
-    shrinking: _shrunk,
-    ...summary
-  } = readJson<ExplainedSummary>(join(path, "verdict.json"));
-  if (typeof summary.scenario !== "string" || !Array.isArray(summary.checks)) {
-    throw new UsageError(`${join(path, "verdict.json")} is not the verdict of a run; give the directory of a run`);
-  }
-  return {
-    ...summary,
-    plan: readJson<Plan>(join(path, "plan.json")),
-    history: readHistoryFile(join(path, "history.jsonl")),
-  };
-}
-
-/** Ignores an incomplete last line, which a crash can leave. @throws UsageError for any other malformed line */
-function readHistoryFile(path: string): HistoryEvent[] {
-  const history: HistoryEvent[] = [];
-  try {
-    new JsonRecords((fields, line) => history.push(eventOf(fields, line))).read(readTextFile(existing(path)), true);
-  } catch (error) {
-    if (!(error instanceof FormatError)) throw error;
-    if (!error.isTruncated) throw new UsageError(`${path} is not a valid history: ${error.message}`);
-  }
-  return history;
 }
 
 export const readJson = <Shape>(path: string): Shape => readJsonFile(existing(path)) as Shape;

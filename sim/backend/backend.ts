@@ -188,14 +188,18 @@ export class SimBackend implements Backend {
     return total - kept;
   }
 
-  /** Returns a second backend with the committed content of this one, all of it durable. */
-  copy(): SimBackend {
+  /**
+   * Returns a second backend with the committed content of this one, all of it durable.
+   *
+   * @param unsynced number of unsynced commits to include
+   */
+  copy(unsynced = this.#commits.length): SimBackend {
     const copy = new SimBackend();
     copy.#replace(snapshotOf(this.#contents));
     copy.#undo = [...this.#undo];
     copy.#commits = [...this.#commits];
     copy.#allocatedPages = this.#allocatedPages;
-    copy.crash();
+    copy.#fallBackTo(unsynced);
     copy.synced(copy.lastCommit);
     return copy;
   }

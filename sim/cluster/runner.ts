@@ -19,6 +19,7 @@ export interface RunOptions {
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;
+  readonly onMessage?: WorldOptions["onMessage"];
 }
 
 /** The plan that a seed generates for the simulator. */
@@ -26,9 +27,9 @@ export const planOf = (scenario: Scenario, seed: number): Plan =>
   generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
 
 /** A world with core's members, ready to run the plan. */
-export function worldOf(plan: Plan, options: Pick<RunOptions, "recodeEvery" | "invariants"> = {}): World {
-  const { recodeEvery, invariants = true } = options;
-  const world: WorldOptions = { startMember, recode: roundTrip, invariants };
+export function worldOf(plan: Plan, options: RunOptions = {}): World {
+  const { recodeEvery, invariants = true, onMessage } = options;
+  const world: WorldOptions = { startMember, recode: roundTrip, invariants, onMessage };
   return new World(plan, recodeEvery === undefined ? world : { ...world, recodeEvery });
 }
 

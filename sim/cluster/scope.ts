@@ -8,11 +8,13 @@ import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
+import { essentialsOf } from "../recording/recorder.ts";
 import { defaultMode, type RunMode, type Scope, type SimulatedRun } from "../scope.ts";
+import { recordCluster } from "./recording.ts";
 import { verifyPlan } from "./replay.ts";
-import { checkHistory, type EndedRun, endedRunOf, planOf, resultOf, resultOfBoth, worldOf } from "./runner.ts";
+import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth, worldOf } from "./runner.ts";
 import { shrinkPlan, sizeOf } from "./shrink.ts";
-import { lastStepOf, traceOf } from "./trace.ts";
+import { traceOf } from "./trace.ts";
 import type { World } from "./world.ts";
 
 export const clusterScope: Scope<Plan, Plan> = {
@@ -30,16 +32,14 @@ export const clusterScope: Scope<Plan, Plan> = {
   sizeOf,
   shrink: shrinkPlan,
   explain,
+  record: recordCluster,
   trace: (plan, options) => traceOf(worldOf(plan, options), options),
 };
 
 function explain(plan: Plan, mode = defaultMode): RunResult {
   if (mode.verify) return simulate(plan, mode).check();
-  const startedMs = performance.now();
-  const world = worldOf(plan, mode);
-  world.run();
-  const result = resultOf(world, { startedMs });
-  return world.broken === undefined ? result : { ...result, lastStep: lastStepOf(world) };
+  const { result, trace } = recordCluster(plan, mode);
+  return { ...result, trace: essentialsOf(trace) };
 }
 
 function simulate(plan: Plan, { verify, invariants }: RunMode, onClock?: (now: () => number) => void) {

@@ -25,11 +25,12 @@ export function traceOf(world: World, { untilMs = Infinity, eventsMax = Infinity
 }
 
 /** `12.345 ms n2 peerMessage 1→2 append …`. */
-export function traceLine(world: World, event: ScheduledEvent): string {
-  const time = `${(event.timeUs / 1_000).toFixed(3)} ms`;
-  const kind = kindNames[event.kind] ?? `kind ${event.kind}`;
-  return `${time} ${ownerOf(world, event)} ${kind}${detailOf(event)}`;
-}
+export const traceLine = (world: World, event: ScheduledEvent): string =>
+  `${(event.timeUs / 1_000).toFixed(3)} ms ${untimedLine(world, event)}`;
+
+/** The same without the time. */
+export const untimedLine = (world: World, event: ScheduledEvent): string =>
+  `${ownerOf(world, event)} ${kindNames[event.kind] ?? `kind ${event.kind}`}${detailOf(event)}`;
 
 /** The state of each member, one line each, for a replay that stops early. */
 export function stateLines(world: World): readonly string[] {

@@ -53,7 +53,16 @@ export interface WorldOptions {
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;
+  readonly onMessage?: MessageObserver | undefined;
 }
+
+/** Learns what happens to each message between members. `from` and `to` are slots. */
+export type MessageObserver = (
+  kind: "send" | "receive" | "lose",
+  from: number,
+  to: number,
+  message: PeerMessage,
+) => void;
 
 /** Simulated time that a run may take beyond its planned phases. */
 const overtimeMs = 300_000;
@@ -192,6 +201,8 @@ export class World implements HostWorld<MemberHost> {
     if (receiver === undefined || receiver.slot === from) return;
     const to = receiver.slot;
     const delaysMs = this.network.send(from, to);
+    this.#options.onMessage?.("send", from, to, message);
+    if (delaysMs.length === 0) this.#options.onMessage?.("lose", from, to, message);
     const { processNumber } = receiver;
     const isClogged = delaysMs.length > 0 && this.network.isClogged(from, to);
     for (let copy = 0; copy < delaysMs.length; copy++) {
@@ -302,9 +313,14 @@ export class World implements HostWorld<MemberHost> {
   #deliver(event: ScheduledEvent): void {
     const host = this.hosts[event.slot];
     // A connection belongs to one process: messages sent to an earlier process, or while none was running, are lost.
-    if (host === undefined || !host.isUp || host.processNumber !== event.processNumber) return;
-    if (this.network.isCut(event.number, event.slot) || host.hold(event)) return;
+    const isConnected = host?.isUp === true && host.processNumber === event.processNumber;
     let message = event.payload as PeerMessage;
+    if (!isConnected || this.network.isCut(event.number, event.slot)) {
+      this.#options.onMessage?.("lose", event.number, event.slot, message);
+      return;
+    }
+    if (host.hold(event)) return;
+    this.#options.onMessage?.("receive", event.number, event.slot, message);
     this.digest.addMessage(message);
     const { recode } = this.#options;
     if (recode !== undefined && this.#recoded.selects(message)) {

@@ -12,9 +12,10 @@ import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/text-file.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
-import { exploreExhaustively, noSeeds, searchSeeds } from "../campaign/bugs/bug-search.ts";
+import { exploreExhaustively, noSeeds, searchSeeds, writeBugReport } from "../campaign/bugs/bug-search.ts";
 import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
@@ -31,6 +32,7 @@ interface Flags {
   readonly by?: "seeds" | "exhaustive";
   readonly withoutInvariants?: true;
   readonly out?: string;
+  readonly report?: string;
   readonly json?: true;
 }
 
@@ -75,6 +77,7 @@ export function run(argv: readonly string[]): Promise<number> {
         "check only what clients observe and whether members crash, not the members' internal state; implies --by seeds",
       )
       .option("--out <dir>", "write the results to <dir>/bugs.md")
+      .option("--report <dir>", "write the page of each failure below <dir>/<name>; its replay has the bug")
       .option("--json", "print one JSON object for each bug")
       .addHelpText("after", "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n")
       .action(async (names: readonly string[], flags: Flags) => setExit(await search(names, flags, argv)));
@@ -86,6 +89,7 @@ async function search(names: readonly string[], given: Flags, argv: readonly str
   checkCombination(waiting, given);
   const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: scenarioScope } : given;
   if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
+  if (flags.report !== undefined) requireWritableDirectory("--report", flags.report);
   const planned = waiting.length;
   const reports: BugReport[] = [];
   const progress = new Progress();
@@ -182,7 +186,13 @@ function bugsNamed(names: readonly string[]): readonly PlantedBug[] {
 async function searchOne(bug: PlantedBug, flags: Flags, progress: Progress): Promise<BugReport> {
   const { name, isHeldOut, smallScenario } = bug;
   const onRuns = (runs: number): void => progress.show(`${name}: ${runs} runs`);
-  const bySeeds = flags.by === "exhaustive" ? noSeeds : await searchSeeds(bug, orderOf(flags), onRuns);
+  const onFailure = async (plan: AnyPlan): Promise<void> => {
+    if (flags.report === undefined) return;
+    const page = await writeBugReport(bug, plan, orderOf(flags), join(flags.report, name));
+    progress.clear();
+    process.stderr.write(`report   ${page}\n`);
+  };
+  const bySeeds = flags.by === "exhaustive" ? noSeeds : await searchSeeds(bug, orderOf(flags), onRuns, onFailure);
   const explores = flags.by !== "seeds" && smallScenario !== undefined;
   if (explores) progress.show(`${name}: exhaustive search of ${smallScenario}`, true);
   const exhaustive = explores ? await exploreExhaustively(bug, smallScenario, flags.budgetS) : null;

@@ -10,6 +10,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { writeShrunk } from "../../reports/files/run-directory.ts";
+import { simulatorScript } from "../../reports/page/scripts.ts";
 import { causeOf } from "../../scenarios/check/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
@@ -55,7 +56,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   if (isRepeated) {
     writeShrunk(path, shrunk);
-    rewriteReport(path);
+    rewriteReport(path, simulatorScript());
   } else writeFileSync(file, serialisePlan(shrunk.plan));
   const { sizeOf } = scopeOf(plan);
   const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];

@@ -8,9 +8,9 @@ import type { Progress } from "../../reports/cli/command.ts";
 import type { ClusterTrial } from "../../reports/explain/cluster-trial.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
 import { worstFirst } from "../../reports/explain/verdict.ts";
-import { explainedSummaryOf, RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
-import { createStepDirectory, writeStepVerdict } from "../../reports/files/step-directory.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
+import { simulatorScript } from "../../reports/page/scripts.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
@@ -34,34 +34,26 @@ export interface Shrinking {
 
 /** Replaces the directory by that of this run. @param shrunk the result of {@link shrunkRunOf} */
 export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
-  const { plan } = run;
-  if (!isStepPlan(plan)) {
-    const directory = RunDirectory.create(path, plan);
-    directory.writeHistory(run.history);
-    if (shrunk !== undefined) writeShrunk(path, shrunk);
-    return directory.writeVerdict({ ...run, plan }, shrunk);
-  }
-  createStepDirectory(path, plan);
+  const directory = RunDirectory.create(path, run.plan);
+  const scope = scopeOf(run.plan);
+  const { plan } = shrunk ?? run;
+  if (!scope.isSmall) directory.writeHistory(run.history);
   if (shrunk !== undefined) writeShrunk(path, shrunk);
-  const told = shrunk !== undefined && isStepPlan(shrunk.plan) ? shrunk.plan : plan;
-  const cluster = shrunk && writeClusterTrial(join(path, "cluster"), told);
-  const summary = { ...explainedSummaryOf(run, shrunk), ...(cluster && { cluster }) };
-  writeStepVerdict(path, summary, {
-    plan: told,
-    trace: scopeOf(told).trace(told, defaultMode),
-    ...(cluster && { cluster }),
-  });
-  return summary;
+  const trial = shrunk && writeClusterTrial(join(path, "cluster"), plan);
+  const cluster = trial && { cluster: trial };
+  const steps = scope.isSmall ? { plan, trace: scope.trace(plan, defaultMode), ...cluster } : undefined;
+  return directory.writeVerdict({ ...run, ...cluster }, { shrunk, steps, simulator: simulatorScript() });
 }
 
 /** Shrinks a violated run if there is time for it, and writes its directory. */
 export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shrinking): Promise<ExplainedSummary> {
-  if (run.verdict !== "violated") return writeRun(path, run);
-  if (how.shrinkMs > 0 && how.signal?.aborted !== true) {
+  // The history of a cluster is enough for the picture of a run without a violation.
+  if (run.verdict !== "violated" && !scopeOf(run.plan).isSmall) return writeRun(path, run);
+  if (run.verdict === "violated" && how.shrinkMs > 0 && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
-  const { story, lastStep } = scopeOf(run.plan).explain(run.plan, how.mode);
-  return writeRun(path, { ...run, ...(story && { story }), ...(lastStep && { lastStep }) });
+  const { story, lastStep, trace } = scopeOf(run.plan).explain(run.plan, how.mode);
+  return writeRun(path, { ...run, ...(story && { story }), ...(lastStep && { lastStep }), ...(trace && { trace }) });
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import type { Raft, Random } from "../../core/raft-only.ts";
 import { beliefsText } from "../../scenarios/history/beliefs.ts";
+import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import { raftBeliefOf } from "../raft-belief.ts";
 import type { SmallScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { LimitReached } from "./failure.ts";
@@ -19,6 +20,7 @@ import { toCluster } from "./to-cluster.ts";
 import { RaftCluster } from "./world/cluster.ts";
 import { DiskFaults } from "./world/disk-faults.ts";
 import { performStep } from "./world/perform.ts";
+import { entryText, snapshotOf } from "./world/snapshot.ts";
 
 export const raftScope: SmallScope<RaftSetup, RaftStep> = {
   name: "raft",
@@ -31,6 +33,7 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
   finishText,
   simplerSetups,
   standIn,
+  entryText,
   toCluster,
 };
 
@@ -77,6 +80,10 @@ class RaftWorld implements StepWorld<RaftStep> {
       // The check begins again if a loss was undone.
       this.finish();
     }
+  }
+
+  snapshots(): readonly MemberSnapshot[] {
+    return this.#cluster.members.filter(({ incarnations }) => incarnations.length > 0).map(snapshotOf);
   }
 
   #handleLimit(error: unknown): void {

@@ -3,10 +3,13 @@
  */
 
 import type { Random } from "../../core/index.ts";
+import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import type { Shape } from "../../scenarios/shape.ts";
+import type { EntryText } from "../recording/message-label.ts";
+import type { Observation } from "../recording/recorder.ts";
 
 export interface SmallScope<Setup = unknown, Step = unknown> {
   readonly name: SmallScopeName;
@@ -24,6 +27,10 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   simplerSetups(setup: Setup): readonly Setup[];
   /** A random step that may have the effect of these steps together, for shrinking. The list may be empty. */
   standIn?(steps: readonly Step[], setup: Setup, random: Random): Step;
+  /** The content of a log entry in a few words. */
+  readonly entryText: EntryText;
+  /** What a diagram shows for a step that the world does not trace. */
+  observationOf?(step: Step): Observation | undefined;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
   toCluster(plan: StepPlan<Setup, Step>, attempt: number): Plan;
 }
@@ -31,8 +38,8 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
 export interface WorldStart<Setup> {
   readonly setup: Setup;
   readonly seed: number;
-  /** Receives a line for each event. Tracing must not change the run. */
-  readonly trace: ((line: string) => void) | undefined;
+  /** Receives a line for each event, and what a diagram needs to draw it. Tracing must not change the run. */
+  readonly trace: ((line: string, observed?: Observation) => void) | undefined;
 }
 
 export interface StepWorld<Step> {
@@ -60,6 +67,8 @@ export interface StepWorld<Step> {
   perform(step: Step): void;
   /** Runs the checks that follow the last step. @throws RuleError */
   finish(): void;
+  /** The present state of all members. It may be called in the middle of a step. */
+  snapshots(): readonly MemberSnapshot[];
 }
 
 /** Ends the run of a small scope at a broken rule. */

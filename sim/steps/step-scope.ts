@@ -6,7 +6,9 @@ import { type BrokenRule, type CheckResult, worstVerdict } from "../../scenarios
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
 import { listOf } from "../../scenarios/shape.ts";
+import { essentialsOf } from "../recording/recorder.ts";
 import { defaultMode, type RunMode, type Scope, type Variation } from "../scope.ts";
+import { recordSteps, snapshotsOfSteps } from "./recording.ts";
 import { runSeed, runSteps, type StepRun } from "./run-steps.ts";
 import { shrinkSteps } from "./shrink-steps.ts";
 import type { SmallScope } from "./small-scope.ts";
@@ -18,6 +20,7 @@ interface StepDraft {
 }
 
 export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
+  const told = (plan: StepPlan, mode: RunMode) => ({ ...resultOf(small, plan, mode), story: storyOf(small, plan) });
   return {
     name: small.name,
     isSmall: true,
@@ -31,9 +34,14 @@ export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
     },
     sizeOf: ({ steps }) => steps.length,
     shrink: (plan, options) => shrinkSteps(small, plan, options),
-    explain: (plan, mode = defaultMode) => ({ ...resultOf(small, plan, mode), story: storyOf(small, plan) }),
+    explain: (plan, mode = defaultMode) => ({ ...told(plan, mode), trace: essentialsOf(recordSteps(small, plan)) }),
     stepText: (step) => small.tell(step).text,
     trace: (plan) => traceOf(small, plan),
+    record: (plan, mode) => ({
+      result: told(plan, mode),
+      trace: recordSteps(small, plan),
+      snapshotsAt: (position) => snapshotsOfSteps(small, plan, position),
+    }),
     issueOf: ({ setup, steps }) =>
       small.setupShape(setup, "plan.setup") ?? listOf(small.stepShape)(steps, "plan.steps"),
     toCluster: small.toCluster,

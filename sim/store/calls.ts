@@ -2,6 +2,7 @@
  * Carries out the call of a client at one member: identifies the caller, then serves a read or appends a write to the
  * log. Permissions are checked where core checks them: for a write when it is applied, for other calls at once.
  */
+
 import { bytesOfText, type RefusalName } from "../../core/index.ts";
 import {
   type Identity,
@@ -15,6 +16,7 @@ import {
 import type { LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history/history.ts";
 import { keysOfLease } from "../../scenarios/model/kv.ts";
 import { keyRangeOf } from "../../scenarios/session/convert.ts";
+import { replyOf } from "./context.ts";
 import type { StoreMember } from "./member.ts";
 import { refusalOfAccess } from "./model/access.ts";
 import type { Command, KeyRead, Query } from "./operations.ts";
@@ -173,6 +175,6 @@ function isAllowed(
 }
 
 function passes({ name, run }: StoreMember, refusal: RefusalName | undefined): boolean {
-  if (refusal !== undefined) run.trace?.(`${name} refuses the call: ${refusal}`);
+  if (refusal !== undefined) run.trace?.(`${name} refuses the call: ${refusal}`, replyOf({ name }));
   return refusal === undefined;
 }

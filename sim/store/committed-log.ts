@@ -60,6 +60,10 @@ export class CommittedLog {
     return this.#entries.slice(index - this.#base.index);
   }
 
+  last(count: number): readonly Committed[] {
+    return this.#entries.slice(-count);
+  }
+
   /** Returns the new term. */
   beginTerm(): number {
     this.#term = termOf(this.#term + 1);

@@ -1,10 +1,13 @@
 /*
  * The state that the parts of a run share, and the view that the rules have of one member.
  */
+
 import type { MemberConfig } from "../../core/index.ts";
 import type { StateMachine } from "../../core/store-only.ts";
 import { HistoryKeyValues } from "../../scenarios/session/history-key-values.ts";
 import { Digest } from "../digest.ts";
+import type { Observation } from "../recording/recorder.ts";
+import type { WorldStart } from "../steps/small-scope.ts";
 import { CommittedLog } from "./committed-log.ts";
 import type { LeaseGrant, ModelState } from "./model/state.ts";
 import type { MemberName } from "./plan.ts";
@@ -16,7 +19,7 @@ export class Run {
   events = 0;
   readonly digest = new Digest();
   readonly keyValues = new HistoryKeyValues();
-  readonly trace: ((line: string) => void) | undefined;
+  readonly trace: WorldStart<unknown>["trace"];
 
   constructor(trace: Run["trace"]) {
     this.trace = trace;
@@ -56,3 +59,10 @@ export interface MemberView {
   readonly run: Run;
   readonly cluster: ClientKnowledge;
 }
+
+/** For a diagram: a reply to the client of all calls, or to a stream of watches. */
+export const replyOf = ({ name }: Pick<MemberView, "name">, to = "client"): Observation => ({
+  kind: "reply",
+  lane: name,
+  to,
+});

@@ -2,8 +2,10 @@
  * One incarnation of a member without Raft. It connects core's state machine, applier and watch hub in the same order as
  * core/member.ts, and takes its entries from the committed log.
  */
+
 import type { Entry, MemberConfig } from "../../core/index.ts";
 import { type Applied, Applier, StateMachine } from "../../core/store-only.ts";
+import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { SimBackend } from "../backend/backend.ts";
 import type { ClientKnowledge, MemberView, Run } from "./context.ts";
 import type { ModelState } from "./model/state.ts";
@@ -69,7 +71,11 @@ export class StoreMember implements MemberView {
       config,
       onApplied: (entry, applied) => this.#noteApplied(entry, applied),
     });
-    run.trace?.(`${name} starts at index ${this.machine.appliedIndex}`);
+    run.trace?.(`${name} starts at index ${this.machine.appliedIndex}`, {
+      kind: "state",
+      belief: { role: "follower", term: 0 },
+      summary: [`applied ${this.machine.appliedIndex}`, `revision ${this.machine.store.currentRevision}`],
+    });
     if (cluster.log.lastIndex > 0) this.#checkLoaded();
   }
 
@@ -96,6 +102,10 @@ export class StoreMember implements MemberView {
   /** @param term undefined: the member follows */
   lead(term: number | undefined): void {
     const { lessor } = this.machine;
+    if (this.leads || term !== undefined) {
+      const belief = { role: term === undefined ? "follower" : "leader", term: term ?? 0 } as const;
+      this.run.trace?.(`${this.name} is ${roleText(belief)}`, { kind: "state", belief });
+    }
     if (this.leads) lessor.demote();
     if (lessor.isPrimary) fail(this, "wrong-state", "the lease timers still run after the end of the leadership");
     this.leaseTimers = undefined;

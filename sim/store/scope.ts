@@ -3,11 +3,13 @@
  */
 
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
+import { commandText } from "../recording/snapshots.ts";
 import { runSteps } from "../steps/run-steps.ts";
 import type { SmallScope, WorldStart } from "../steps/small-scope.ts";
 import { generateSetup } from "./generate/setup.ts";
 import type { Settings, StoreSetup, StoreStep } from "./plan.ts";
 import { setupShape, stepShape } from "./plan-shape.ts";
+import { observationOf } from "./recording.ts";
 import { finishText, setupText, tell } from "./story.ts";
 import { toCluster } from "./to-cluster.ts";
 import { StoreWorld } from "./world.ts";
@@ -22,6 +24,8 @@ export const storeScope: SmallScope<StoreSetup, StoreStep> = {
   tell,
   finishText,
   simplerSetups,
+  entryText: commandText,
+  observationOf,
   toCluster: (plan, attempt) => toCluster(plan, revisionsOf(plan), attempt),
 };
 

@@ -12,6 +12,7 @@ import {
   type Random,
 } from "../../core/index.ts";
 import { beliefsText } from "../../scenarios/history/beliefs.ts";
+import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import { SimBackend } from "../backend/backend.ts";
 import type { StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { call, mayWatch } from "./calls.ts";
@@ -20,6 +21,7 @@ import { generateSteps } from "./generate/steps.ts";
 import { StoreMember } from "./member.ts";
 import { initialState } from "./model/state.ts";
 import { type MemberName, memberNames, type StoreSetup, type StoreStep } from "./plan.ts";
+import { snapshotOf } from "./recording.ts";
 import { fail } from "./rules/expect.ts";
 import { checkState } from "./rules/state.ts";
 import { checkStoredHistory } from "./rules/stored-history.ts";
@@ -99,6 +101,10 @@ export class StoreWorld implements StepWorld<StoreStep> {
       checkState(member);
       checkStoredHistory(member, member.host.backend);
     }
+  }
+
+  snapshots(): readonly MemberSnapshot[] {
+    return this.#members.map(snapshotOf);
   }
 
   #performAt(member: StoreMember, step: Exclude<StoreStep, { step: "tick" }>): void {

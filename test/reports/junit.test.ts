@@ -2,7 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { RunDirectory, readRunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { readRun } from "../../reports/files/read-run.ts";
+import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { escapeXml } from "../../reports/html.ts";
 import { junitOf } from "../../reports/page/junit.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
@@ -67,20 +68,20 @@ describe("JUnit", () => {
 });
 
 describe("a run directory", () => {
-  test("a run is read as it was written; only an incomplete last line of the history is ignored", () => {
+  test("a run is read as it was written; a damaged line of the history is left out and named", () => {
     const path = mkdtempSync(join(tmpdir(), "faultline-run-"));
     try {
       const run = syntheticRun();
       const directory = RunDirectory.create(path, run.plan);
       directory.writeHistory(run.history);
       directory.writeVerdict(run);
-      expect(readRunDirectory(path)).toEqual(run);
+      expect(readRun(path)).toMatchObject({ run, missing: [] });
       const file = join(path, "history.jsonl");
       const text = readFileSync(file, "utf8");
       writeFileSync(file, `${text}{"type":"call","i`);
-      expect(readRunDirectory(path).history).toHaveLength(run.history.length);
+      expect(readRun(path).run.history).toHaveLength(run.history.length);
       writeFileSync(file, `{"type":"meta"\n${text}`);
-      expect(() => readRunDirectory(path)).toThrow(/history\.jsonl:1: not a JSON line/);
+      expect(readRun(path).missing).toEqual(["history.jsonl: line 1 is cut off or damaged, and left out."]);
     } finally {
       rmSync(path, { recursive: true });
     }

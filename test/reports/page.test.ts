@@ -1,6 +1,7 @@
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { memberLanes } from "../../reports/explain/members.ts";
+import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
 import { operationsShownMax, type Timeline, timelineOf } from "../../reports/explain/timeline.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
@@ -71,12 +72,23 @@ describe("the page of a run", () => {
 
   test("of too many operations only accepted ones are left out, and their number is shown", () => {
     const timeline = timelineOf(
-      Array.from({ length: operationsShownMax + 10 }, (_, id): HistoryEvent[] => [
-        { type: "call", id, client: 1, atMs: id, member: "m1", operation: { op: "put", key: "k", value: "v" } },
-        id === 7
-          ? { type: "return", id, client: 1, atMs: id, outcome: "unknown", error: "lost" }
-          : { type: "return", id, client: 1, atMs: id, outcome: "ok", revision: 2, raftTerm: 1, answer: { op: "put" } },
-      ]).flat(),
+      shownHistoryOf(
+        Array.from({ length: operationsShownMax + 10 }, (_, id): HistoryEvent[] => [
+          { type: "call", id, client: 1, atMs: id, member: "m1", operation: { op: "put", key: "k", value: "v" } },
+          id === 7
+            ? { type: "return", id, client: 1, atMs: id, outcome: "unknown", error: "lost" }
+            : {
+                type: "return",
+                id,
+                client: 1,
+                atMs: id,
+                outcome: "ok",
+                revision: 2,
+                raftTerm: 1,
+                answer: { op: "put" },
+              },
+        ]).flat(),
+      ),
       [],
     );
     const shown = timeline.clients.flatMap(({ operations }) => operations);
@@ -86,7 +98,7 @@ describe("the page of a run", () => {
   });
 
   test("a client that continues under a new number keeps its lane, and operations of a lane never overlap", () => {
-    const lanes = timelineOf(syntheticRun().history, []).clients;
+    const lanes = timelineOf(shownHistoryOf(syntheticRun().history), []).clients;
     expect(lanes).toHaveLength(6);
     for (const { operations } of lanes) {
       for (let position = 1; position < operations.length; position++) {
@@ -96,7 +108,7 @@ describe("the page of a run", () => {
   });
 
   test("the spans of a member have no gaps and show when it was down or paused", () => {
-    const { members, endMs } = timelineOf(syntheticRun().history, []);
+    const { members, endMs } = timelineOf(shownHistoryOf(syntheticRun().history), []);
     expect(members.map(({ name }) => name)).toEqual(["m1", "m2", "m3"]);
     for (const { spans } of members) {
       expect(spans[0]?.fromMs).toBe(0);

@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { pageOf } from "../../reports/page/page.ts";
-import { script } from "../../reports/page/script.ts";
+import { pageScript } from "../../reports/page/scripts.ts";
 import { syntheticRun } from "./synthetic.ts";
+
+const script = pageScript();
 
 /** A developer's machine may lack Chromium. Where CI is set, the test must run. */
 const hasNoBrowser = process.env["CI"] !== "true" && !existsSync("/usr/bin/chromium");

@@ -40,7 +40,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^@bufbuild\/protobuf/,
     ],
   },
-  reports: { may: ["scenarios"], cliMay: ["core"], packages: [node, /^commander$/, /^esbuild$/] },
+  reports: { may: ["scenarios"], cliMay: ["core"], packages: [node, /^commander$/, /^esbuild$/, /^uplot$/] },
 };
 /** Whether a file implements a command of the command line. */
 const isCli = (file: SourceFile): boolean =>

@@ -3,8 +3,9 @@
  */
 
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { causeOf } from "../../../scenarios/check/verdict.ts";
+import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { scopes } from "../../scopes.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
@@ -27,12 +28,15 @@ export const noSeeds: SeedResult = {
 
 /** Time for the copy to start, and to finish its last run, on a busy machine. */
 const graceMs = 20_000;
+/** The report of a small scope tries its failure in whole clusters. */
+const reportMsMax = 120_000;
 
 /** @throws Error when the search crashes, or when its failure also occurs without the bug */
 export async function searchSeeds(
   bug: PlantedBug,
   order: SearchOrder,
   onRuns: (runs: number) => void,
+  onFailure?: (plan: AnyPlan) => Promise<void>,
 ): Promise<SeedResult> {
   let status: SearchStatus = { runs: 0, wallMs: 0, cpuMs: 0 };
   const { code, errors, wasStopped } = await PlantedCopy.using(bug, "sim/campaign/bugs/search-process.ts", (copy) =>
@@ -53,6 +57,7 @@ export async function searchSeeds(
     writeFileSync(join(folder, "plan.json"), serialisePlan(plan));
     throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
   }
+  await onFailure?.(plan);
   const rule = check.violations[0]?.rule ?? null;
   return {
     ...cost,
@@ -63,6 +68,27 @@ export async function searchSeeds(
     planSize: scopes[scope].sizeOf(plan),
     shrinkCpuMs: status.shrinkCpuMs,
   };
+}
+
+/**
+ * Replays a failure in a program with the bug, which writes the directory of the run below `out`.
+ *
+ * @returns the path of its page
+ * @throws Error when the replay writes none
+ */
+export function writeBugReport(bug: PlantedBug, plan: AnyPlan, order: SearchOrder, out: string): Promise<string> {
+  return PlantedCopy.using(bug, "sim/commands/replay-command.ts", async (copy) => {
+    writeFileSync(join(copy.path, "plan.json"), serialisePlan(plan));
+    const shrinkS = String(Math.max(1, order.shrinkMs / 1_000));
+    const flags = ["--json", "--out", resolve(out), "--shrink-s", shrinkS];
+    if (!order.mode.invariants) flags.push("--without-invariants");
+    let directory: string | null = null;
+    const { errors } = await copy.run(["plan.json", ...flags], order.shrinkMs + reportMsMax, (line) => {
+      directory = JSON.parse(line).run;
+    });
+    if (directory === null) throw new Error(`the replay of the failure writes no report:\n${errors}`);
+    return join(directory, "report.html");
+  });
 }
 
 /** @throws Error when the search crashes */

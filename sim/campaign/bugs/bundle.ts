@@ -15,10 +15,6 @@ export async function bundle(
   bug?: PlantedBug,
   plugins: readonly Plugin[] = [],
 ): Promise<void> {
-  const read = (path: string): string => readFileSync(join(checkout, path), "utf8");
-  const changed = bug === undefined ? new Map<string, string>() : applyCodeChange(bug.change, read);
-  // Each file that matches costs a round trip to esbuild's process.
-  const filter = new RegExp(`/(?:${[...changed.keys()].join("|")})$`);
   await build({
     entryPoints: [join(checkout, entry)],
     bundle: true,
@@ -28,16 +24,21 @@ export async function bundle(
     packages: "external",
     outfile,
     logLevel: "error",
-    plugins: [
-      ...plugins,
-      {
-        name: "planted-bug",
-        setup: ({ onLoad }) =>
-          onLoad({ filter }, ({ path }) => {
-            const contents = changed.get(relative(checkout, path));
-            return contents === undefined ? undefined : { contents, loader: "ts" };
-          }),
-      },
-    ],
+    plugins: bug === undefined ? [...plugins] : [...plugins, plantingPlugin(bug)],
   });
+}
+
+/** @throws Error when the change does not fit the sources */
+export function plantingPlugin(bug: PlantedBug): Plugin {
+  const changed = applyCodeChange(bug.change, (path) => readFileSync(join(checkout, path), "utf8"));
+  // Each file that matches costs a round trip to esbuild's process.
+  const filter = new RegExp(`/(?:${[...changed.keys()].join("|")})$`);
+  return {
+    name: "planted-bug",
+    setup: ({ onLoad }) =>
+      onLoad({ filter }, ({ path }) => {
+        const contents = changed.get(relative(checkout, path));
+        return contents === undefined ? undefined : { contents, loader: "ts" };
+      }),
+  };
 }

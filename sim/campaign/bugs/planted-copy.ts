@@ -1,13 +1,16 @@
 /*
  * A temporary program with one bug planted in it. It is bundled from the sources, in a fraction of a second.
  */
+
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { pathToFileURL } from "node:url";
 import type { Plugin } from "esbuild";
+import { bundleForBrowser, packScript } from "../../browser-bundle.ts";
 import { recordingPlugin } from "../search/recording-plugin.ts";
-import { bundle } from "./bundle.ts";
+import { bundle, plantingPlugin } from "./bundle.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
 /** How a command ended. */
@@ -21,15 +24,20 @@ export interface CommandRun {
   readonly wasStopped: boolean;
 }
 
-/** The script of report pages is read from files beside its module, so that module stays outside the bundle. */
-const compiledPageScript: Plugin = {
-  name: "page-script",
-  setup: ({ onResolve }) =>
-    onResolve({ filter: /\/script\.ts$/ }, () => ({
-      path: join(checkout, "dist/reports/page/script.js"),
-      external: true,
-    })),
-};
+/** A copy that writes report pages puts a simulator with its own bug into them. Other copies do not pay for it. */
+const pageScripts = (bug: PlantedBug): Plugin => ({
+  name: "page-scripts",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\/reports\/page\/scripts\.ts$/ }, async () => {
+      const { script } = await bundleForBrowser(join(checkout, "sim/browser-worker.ts"), [plantingPlugin(bug)]);
+      const built = pathToFileURL(join(checkout, "dist/reports/page/scripts.js")).href;
+      const lines = [
+        `export { pageScript } from ${JSON.stringify(built)};`,
+        `export const simulatorScript = () => ${JSON.stringify(packScript(script))};`,
+      ];
+      return { contents: lines.join("\n") };
+    }),
+});
 
 const main = 'import { run } from "./program.mjs";\nprocess.exitCode = await run(process.argv.slice(2));\n';
 
@@ -54,7 +62,7 @@ export class PlantedCopy {
   ): Promise<Result> {
     const copy = new PlantedCopy();
     try {
-      await bundle(entry, join(copy.path, "program.mjs"), bug, [recordingPlugin, compiledPageScript]);
+      await bundle(entry, join(copy.path, "program.mjs"), bug, [recordingPlugin, pageScripts(bug)]);
       writeFileSync(join(copy.path, "main.mjs"), main);
       return await use(copy);
     } finally {

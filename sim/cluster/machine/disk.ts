@@ -146,11 +146,11 @@ export class SimDisk {
     return undefined;
   }
 
-  /** A second disk with the same content, all of it durable. */
-  copy(): SimDisk {
+  /** A second disk with the same content, all of it durable. @param unsynced number of unsynced operations to include */
+  copy(unsynced = this.#unsynced.length): SimDisk {
     const disk = new SimDisk();
     disk.#durable = copyOf(this.#durable);
-    for (const operation of this.#unsynced) applyTo(disk.#durable, operation);
+    for (const operation of this.#unsynced.slice(0, unsynced)) applyTo(disk.#durable, operation);
     disk.#recount();
     return disk;
   }

@@ -156,6 +156,11 @@ export class HostDisk {
     return { disk: this.#disk.copy(), backend: this.#backend.copy(), incarnation: this.incarnation };
   }
 
+  /** What is certain to survive a power loss. */
+  durableCopy(): DiskCopy {
+    return { disk: this.#disk.copy(0), backend: this.#backend.copy(0), incarnation: this.incarnation };
+  }
+
   /** No process may be running. */
   restore(copy: DiskCopy): void {
     this.#disk = copy.disk.copy();

@@ -7,6 +7,7 @@
 import type { Random } from "../../../core/raft-only.ts";
 import { someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { SimRandom } from "../../random.ts";
+import { faultAt } from "../../recording/recorder.ts";
 import { fail } from "../failure.ts";
 import { isListed, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
@@ -39,7 +40,7 @@ export function runFinalCheck(cluster: RaftCluster): void {
     setup: { finalCheck },
   } = cluster;
   if (finalCheck === "none") return;
-  cluster.tracer?.line(`the faults end; final check: ${finalCheck}`);
+  cluster.tracer?.line(`the faults end; final check: ${finalCheck}`, faultAt("healAll"));
   const random = new SimRandom(cluster.seed).fork("final");
   cluster.network.heal();
   cluster.stalled = undefined;

@@ -60,6 +60,12 @@ export const decodeNumber = (data: Uint8Array): number =>
 export const encodeChanges = (changes: readonly MemberChange[]): Uint8Array =>
   new Uint8Array(changes.map(({ change, member }) => changeKinds.indexOf(change) * 16 + slotOfName(member)));
 
+export const decodeChanges = (data: Uint8Array): MemberChange[] =>
+  [...data].flatMap((byte) => {
+    const change = changeKinds[byte >> 4];
+    return change === undefined ? [] : [{ change, member: `n${(byte % 16) + 1}` }];
+  });
+
 export function applyEntry(state: MachineState, { index, term, kind, data }: Entry): MachineState {
   let { configuration, removed, voted } = state;
   // 30 bits fit into a small integer of V8.

@@ -3,13 +3,7 @@
  * input for a member that is down has no effect.
  */
 
-import {
-  defaultMemberConfig,
-  describeMessage,
-  type MemberConfig,
-  type Raft,
-  type RaftMessage,
-} from "../../../core/raft-only.ts";
+import { defaultMemberConfig, type MemberConfig, type Raft, type RaftMessage } from "../../../core/raft-only.ts";
 import { SimRandom } from "../../random.ts";
 import type { WorldStart } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
@@ -88,20 +82,23 @@ export class RaftCluster implements SharedState {
 
   crash(member: Member, seed: number): void {
     if (member.process === undefined) return;
-    this.tracer?.line(`${member.name} crashes; unfinished writes: ${member.disk.unfinished.length}`);
+    this.tracer?.crashed(member);
     member.crash(seed);
   }
 
   send(from: Member, message: RaftMessage): void {
     const receiverId = message.to;
     const to = this.members.find(({ id }) => id === receiverId);
-    if (to === undefined || this.network.isCut(from, to)) return;
-    this.network.inFlight.push({ type: message.type, from, to, message });
+    if (to === undefined || this.network.isCut(from, to)) this.tracer?.lost(message);
+    else this.network.inFlight.push({ type: message.type, from, to, message });
   }
 
   deliver({ from, to, message }: Envelope): void {
-    if (to.process === undefined || this.network.isCut(from, to)) return;
-    this.tracer?.line(`${to.name} receives ${describeMessage(message)}`);
+    if (to.process === undefined || this.network.isCut(from, to)) {
+      this.tracer?.lost(message);
+      return;
+    }
+    this.tracer?.received(message);
     const impossibility = to.process.raft.impossibility(message);
     if (impossibility !== undefined) {
       if (to.ownHistory === undefined) fail("impossible-message", from, impossibility);
@@ -117,7 +114,7 @@ export class RaftCluster implements SharedState {
     for (let next: Member | undefined; next !== member; ) {
       next = this.setup.clocks ? this.clocks.advanceToNext() : member;
       if (next.process === undefined) continue;
-      this.tracer?.line(`${next.name} ticks`);
+      this.tracer?.line(`${next.name} ticks`, { isRoutine: true });
       next.ticks += 1;
       this.#beginInput(next)?.tick();
       this.#endInput(next);
@@ -132,7 +129,7 @@ export class RaftCluster implements SharedState {
       if (write === undefined) return;
       const next = left > 1 ? disk.unfinished[0] : undefined;
       if (next !== undefined && next.backend === undefined && write.backend === undefined) continue;
-      this.tracer?.line(`${member.name} has synced write ${write.writeId}`);
+      this.tracer?.synced(member, write);
       this.#beginInput(member)?.written(write);
       this.#endInput(member);
     }

@@ -35,7 +35,7 @@ export class DiskFaults {
     )
       disk.backend = member.process.backend.image;
     this.#copies.push({ member, disk });
-    this.#cluster.tracer?.line(`the disk of ${member.name} is copied: ${disk.log.describe()}`);
+    this.#cluster.tracer?.line(`the disk of ${member.name} is copied: ${disk.log.describe()}`, { kind: "fault" });
   }
 
   /** @param back number of newer copies to pass over */
@@ -55,7 +55,7 @@ export class DiskFaults {
     // Core refuses to start a sole voter from a damaged log.
     if (disk.backend.state.configuration.voters.length === 1) return;
     this.#cluster.crash(member, 0);
-    this.#cluster.tracer?.line(`a bit flips in the log of ${member.name}`);
+    this.#cluster.tracer?.line(`a bit flips in the log of ${member.name}`, { kind: "fault" });
     disk.damage(seed);
     member.hasLostState = true;
   }
@@ -64,7 +64,7 @@ export class DiskFaults {
   probe(member: Member, fault: "power loss" | "flipped bit", seed: number): void {
     const { setup, config, history, tracer } = this.#cluster;
     if (!setup.logFormat || member.ownHistory !== undefined) return;
-    tracer?.line(`a copy of the disk of ${member.name} is read after a ${fault}`);
+    tracer?.line(`a copy of the disk of ${member.name} is read after a ${fault}`, { kind: "fault" });
     const disk = member.disk.copy();
     if (fault === "power loss") disk.losePower(seed, member.process?.backend.image);
     else disk.damage(seed);
@@ -100,7 +100,7 @@ export class DiskFaults {
       member.ownHistory = { hasWritten: false, hasReceivedSnapshot: false, offeredIndex: 0 };
     }
     cluster.crash(member, 0);
-    cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`);
+    cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`, { kind: "fault" });
     if (!member.isUnaware) this.#originals.set(member, member.disk);
     member.isUnaware ||= !disk.log.endsLike(member.disk.log) || disk.lastIndex !== member.disk.lastIndex;
     member.hasLostState = true;

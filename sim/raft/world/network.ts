@@ -38,7 +38,7 @@ export class Network {
     this.#cuts.fill(0);
   }
 
-  /** Returns the message that a step delivers; undefined if it is dropped or does not exist. */
+  /** Returns the message that a step delivers or drops; undefined if it does not exist. */
   select(step: MessageStep): Envelope | undefined {
     const list = step.step === "redeliver" ? this.delivered : this.inFlight;
     const position = positionOf(list, step);
@@ -47,8 +47,7 @@ export class Network {
     // Faster than `splice`, which allocates its result.
     for (let at = position + 1; at < list.length; at++) list[at - 1] = list[at] ?? envelope;
     list.pop();
-    if (step.step === "drop") return undefined;
-    this.delivered.push(envelope);
+    if (step.step !== "drop") this.delivered.push(envelope);
     return envelope;
   }
 

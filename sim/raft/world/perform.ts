@@ -3,6 +3,7 @@
  */
 
 import { type Append, type Entry, indexOf, type MemberId, noTerm, type Raft } from "../../../core/raft-only.ts";
+import { faultAt } from "../../recording/recorder.ts";
 import { idOfSlot, isListed, isSoleVoter, slotOfName } from "../member/configuration.ts";
 import { firstWallClockMs, type Member } from "../member/member.ts";
 import type { MemberChange, MemberStep, RaftStep } from "../plan/step.ts";
@@ -18,7 +19,9 @@ export function performStep(cluster: RaftCluster, disks: DiskFaults, step: RaftS
     case "duplicate":
     case "redeliver": {
       const envelope = network.select(step);
-      if (envelope !== undefined) cluster.deliver(envelope);
+      if (envelope === undefined) break;
+      if (step.step === "drop") cluster.tracer?.lost(envelope.message);
+      else cluster.deliver(envelope);
       break;
     }
     case "partition":
@@ -28,7 +31,7 @@ export function performStep(cluster: RaftCluster, disks: DiskFaults, step: RaftS
       );
       break;
     case "heal":
-      cluster.tracer?.line("all links work");
+      cluster.tracer?.line("all links work", faultAt("healNetwork"));
       network.heal();
       break;
     case "settle":
@@ -48,7 +51,8 @@ export function performStep(cluster: RaftCluster, disks: DiskFaults, step: RaftS
 
 /** Cuts the links between the group and all other members. */
 export function partition({ members, network, tracer }: RaftCluster, group: readonly Member[]): void {
-  tracer?.line(`the links between {${group.map(({ name }) => name).join(", ")}} and the other members are cut`);
+  const names = group.map(({ name }) => name);
+  tracer?.line(`the links between {${names.join(", ")}} and the other members are cut`, faultAt("partition", ...names));
   for (const from of members) {
     for (const to of members) if (group.includes(from) !== group.includes(to)) network.cut(from, to);
   }
@@ -87,11 +91,11 @@ function performAtMember(cluster: RaftCluster, disks: DiskFaults, member: Member
       member.plannedCrash = { outputs: step.outputs, seed: step.seed };
       break;
     case "pause":
-      cluster.tracer?.line(`${member.name} misses ${step.ticks} ticks`);
+      cluster.tracer?.line(`${member.name} misses ${step.ticks} ticks`, { kind: "fault" });
       cluster.clocks.advance(member, step.ticks);
       break;
     case "setClockBack":
-      cluster.tracer?.line(`the wall clock of ${member.name} is set back`);
+      cluster.tracer?.line(`the wall clock of ${member.name} is set back`, { kind: "fault" });
       member.wallClockMs = firstWallClockMs;
       break;
     case "copyDisk":
@@ -120,7 +124,7 @@ function performOnLink(cluster: RaftCluster, member: Member, step: Extract<Membe
   const to = cluster.members[slotOfName(step.to)];
   if (to === undefined || to === member) return;
   if (step.step === "cut") {
-    cluster.tracer?.line(`the link from ${member.name} to ${to.name} is cut`);
+    cluster.tracer?.line(`the link from ${member.name} to ${to.name} is cut`, faultAt("cutOneWay", member.name));
     cluster.network.cut(member, to);
     return;
   }
@@ -130,7 +134,10 @@ function performOnLink(cluster: RaftCluster, member: Member, step: Extract<Membe
   const maySend =
     raft.progressOf(to.id) !== undefined && !isSoleVoter(raft.configuration, raft.id) && member.batchedInputs === 0;
   if (step.step === "sendEntries") {
-    if (maySend) cluster.send(member, appendOf(raft, to.id, step));
+    if (!maySend) return;
+    const append = appendOf(raft, to.id, step);
+    cluster.tracer?.sent(member.name, append);
+    cluster.send(member, append);
   } else if (step.step !== "sendSnapshot" || maySend) cluster.request(member, { type: step.step, to: to.id });
 }
 

@@ -3,7 +3,14 @@
  * positions are printed as term/index.
  */
 
-import { describeConfiguration, describeMessage, type Raft, unreachable } from "../../../core/raft-only.ts";
+import {
+  describeConfiguration,
+  describeMessage,
+  type Raft,
+  type RaftMessage,
+  unreachable,
+} from "../../../core/raft-only.ts";
+import type { Observation } from "../../recording/recorder.ts";
 import type { DiskWrite } from "../member/disk.ts";
 import { decodeNumber } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
@@ -11,21 +18,48 @@ import type { ProcessOutput } from "../member/outputs.ts";
 import type { Request } from "../member/process.ts";
 
 export class Tracer {
-  readonly line: (text: string) => void;
-  readonly #states = new Map<Member, string>();
+  readonly line: (text: string, observed?: Observation) => void;
+  readonly #states = new Map<string, string>();
 
-  constructor(line: (text: string) => void) {
+  constructor(line: Tracer["line"]) {
     this.line = line;
   }
 
   request({ name }: Member, request: Request): void {
-    this.line(`${name} ${describeRequest(request)}`);
+    const line = `${name} ${describeRequest(request)}`;
+    if (request.type === "write") {
+      const label = `write command ${request.commands.map(decodeNumber).join(", ")}`;
+      this.line(line, { kind: "request", lane: "client", to: name, label });
+    } else if (request.type === "read") {
+      this.line(line, { kind: "request", lane: "client", to: name, label: `read ${request.readContext}` });
+    } else this.line(line);
   }
 
   output({ name }: Member, { message, write }: ProcessOutput): void {
-    this.line(
-      `  ${name} ${message === undefined ? `begins ${describeWrite(write)}` : `sends ${describeMessage(message)}`}`,
-    );
+    if (message === undefined) this.line(`  ${name} begins ${describeWrite(write)}`, { kind: "disk" });
+    else this.sent(name, message);
+  }
+
+  sent(name: string, message: RaftMessage): void {
+    this.line(`  ${name} sends ${describeMessage(message)}`, observationOf("send", message));
+  }
+
+  received(message: RaftMessage): void {
+    this.line(`n${message.to} receives ${describeMessage(message)}`, observationOf("receive", message));
+  }
+
+  lost(message: RaftMessage): void {
+    this.line(`  the network loses ${describeMessage(message)}`, observationOf("lose", message));
+  }
+
+  synced({ name }: Member, write: DiskWrite): void {
+    this.line(`${name} has synced write ${write.writeId}`, { kind: "disk", label: `synced ${describeWrite(write)}` });
+  }
+
+  crashed({ name, disk }: Member): void {
+    const line = `${name} crashes; unfinished writes: ${disk.unfinished.length}`;
+    this.#states.delete(name);
+    this.line(line, { kind: "fault", belief: { role: "down", term: 0 } });
   }
 
   /** Prints the state if it has changed. */
@@ -33,10 +67,17 @@ export class Tracer {
     const role = raft.recoveryStatus === "normal" ? raft.role : raft.recoveryStatus;
     const log = `last ${raft.termAt(raft.lastIndex)}/${raft.lastIndex}, committed ${raft.commitIndex}, applied ${raft.appliedIndex}`;
     const text = `  ${member.name} is ${role} in term ${raft.term}: ${log}, ${describeConfiguration(raft.configuration)}`;
-    if (this.#states.get(member) !== text) this.line(text);
-    this.#states.set(member, text);
+    if (this.#states.get(member.name) !== text) this.line(text, { raft });
+    this.#states.set(member.name, text);
   }
 }
+
+const observationOf = (kind: "send" | "receive" | "lose", message: RaftMessage): Observation => ({
+  kind,
+  lane: `n${message.from}`,
+  to: `n${message.to}`,
+  message,
+});
 
 function describeRequest(request: Request): string {
   switch (request.type) {

@@ -7,7 +7,7 @@ import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scena
 import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
 import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";
 import type { Committed } from "../committed-log.ts";
-import type { MemberView } from "../context.ts";
+import { type MemberView, replyOf } from "../context.ts";
 import { isDataCommand, type ModelState } from "../model/state.ts";
 import type { Command, FilteredRange, KeyRead } from "../operations.ts";
 import { idOfMember, recordOf } from "../requests.ts";
@@ -24,6 +24,7 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
   const revision = member.machine.store.currentRevision;
   member.run.trace?.(
     `${member.name} applies entry ${entry.index}, ${command === undefined ? `the start of term ${entry.term}` : show(command)}: ${refusal ?? `revision ${revision}`}`,
+    { kind: "state", summary: [`applied ${entry.index}`, `revision ${revision}`] },
   );
   const { appliedIndex, appliedTerm } = member.machine;
   expectSame(member, "wrong-state", {
@@ -93,7 +94,7 @@ function compare(member: MemberView, operation: UnaryOperation, model: KvResult,
         answer: answerOf(operation, result.answer, member.run.keyValues) ?? "responses that do not fit the request",
       }
     : result?.refusal;
-  member.run.trace?.(`${member.name} answers ${show(actual)}`);
+  member.run.trace?.(`${member.name} answers ${show(actual)}`, replyOf(member));
   expectSame(member, "wrong-answer", { of: operation, expected, actual });
 }
 
@@ -126,7 +127,7 @@ function checkHash(member: MemberView, revision: number, kv: KvState, result: Re
   const subject = { hashRevision: revision || kv.revision, compactRevision: kv.compactRevision || -1 };
   const hash = result.ok && result.answer.type === "hashKv" ? result.answer.hash : undefined;
   const actual = result.ok ? result.answer : result.refusal;
-  member.run.trace?.(`${member.name} answers ${show(actual)}`);
+  member.run.trace?.(`${member.name} answers ${show(actual)}`, replyOf(member));
   const expected = readable.ok ? { type: "hashKv", hash, ...subject } : readable.refusal;
   expectSame(member, "wrong-answer", { of: { op: "hashKv", revision }, expected, actual });
   if (hash !== undefined)

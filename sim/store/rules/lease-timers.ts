@@ -4,7 +4,7 @@
  * Source: etcd v3 API, Lease; expiry and leader change.
  */
 import { revokeRetryMs } from "../../../core/store-only.ts";
-import type { MemberView } from "../context.ts";
+import { type MemberView, replyOf } from "../context.ts";
 import type { LeaseGrant } from "../model/state.ts";
 import { idOfLease } from "../requests.ts";
 import { expectSame, fail } from "./expect.ts";
@@ -57,7 +57,7 @@ export class LeaseTimers {
     const { machine, run, name } = this.#member;
     const timer = this.#timers.get(lease);
     const actual = machine.lessor.renew(idOfLease(lease), run.nowMs);
-    run.trace?.(`${name} answers the keep-alive of lease ${lease} with ${actual} s`);
+    run.trace?.(`${name} answers the keep-alive of lease ${lease} with ${actual} s`, replyOf(this.#member));
     const isAlive = timer !== undefined && run.nowMs < (actual > 0 ? timer.latestMs : timer.earliestMs);
     const expected = isAlive ? timer.grant.ttlSeconds : 0;
     expectSame(this.#member, "wrong-answer", { of: { op: "leaseKeepAlive", lease }, expected, actual });

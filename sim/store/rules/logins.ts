@@ -12,7 +12,7 @@ import {
 } from "../../../core/store-only.ts";
 import type { LoginOperation } from "../../../scenarios/history/history.ts";
 import { SimRandom } from "../../random.ts";
-import type { MemberView } from "../context.ts";
+import { type MemberView, replyOf } from "../context.ts";
 import { expectSame, fail } from "./expect.ts";
 import { outboxOf } from "./reads.ts";
 
@@ -93,7 +93,7 @@ export class Logins {
     const login = this.#loginOf(requestId);
     const password = state.auth.users.get(login.user)?.password;
     const ofPassword = password === "" ? "authNoPassword" : password === login.password ? "a token" : "authFailed";
-    run.trace?.(`${name} answers the login of ${login.user}: ${actual}`);
+    run.trace?.(`${name} answers the login of ${login.user}: ${actual}`, replyOf(this.#member));
     expectSame(this.#member, "wrong-identity", {
       of: login,
       expected: state.auth.enabled ? ofPassword : "authNotEnabled",

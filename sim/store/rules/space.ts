@@ -4,7 +4,7 @@
  */
 import type { Backend } from "../../../core/index.ts";
 import { type CommandRequest, memberItself, Quota } from "../../../core/store-only.ts";
-import type { MemberView } from "../context.ts";
+import { type MemberView, replyOf } from "../context.ts";
 import { quotaBytesOf, refusalOfAlarms } from "../model/state.ts";
 import type { AlarmChange, Command } from "../operations.ts";
 import { memberNames } from "../plan.ts";
@@ -76,7 +76,7 @@ export class Space {
     const actual = this.#quota.check(request);
     expectSame(this.#member, "wrong-quota", { of: command, expected, actual });
     if (actual === "raiseAlarm") cluster.log.append(this.#alarm);
-    if (actual !== "pass") run.trace?.(`${name} refuses the write: noSpace`);
+    if (actual !== "pass") run.trace?.(`${name} refuses the write: noSpace`, replyOf(this.#member));
     return actual === "pass";
   }
 }

@@ -5,7 +5,7 @@
 import { type RefusalName, refusals, type StreamId, streamIdOf, unreachable, watchIdOf } from "../../../core/index.ts";
 import { WatchHub, type WatchReplyBody } from "../../../core/store-only.ts";
 import { keyRangeOf } from "../../../scenarios/session/convert.ts";
-import type { MemberView } from "../context.ts";
+import { type MemberView, replyOf } from "../context.ts";
 import { isEmptyRange } from "../model/users.ts";
 import type { StreamStep, WatchOptions } from "../plan.ts";
 import { expectSame, fail } from "./expect.ts";
@@ -213,6 +213,7 @@ export class WatchStreams {
     if (events.length === 0)
       member.run.trace?.(
         `${member.name} sends to ${id < 0 ? "" : `watch ${id} of `}stream ${streamId}: ${describe(reply)}`,
+        replyOf(member, "watches"),
       );
     if (compactRevision === 0) {
       expectSame(member, "wrong-watch-reply", {

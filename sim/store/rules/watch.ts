@@ -7,7 +7,7 @@ import type { WatchEvent } from "../../../core/index.ts";
 import type { HistoryKeyValue } from "../../../scenarios/history/history.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { contents, isInside, type KvChange } from "../../../scenarios/model/kv.ts";
-import type { MemberView } from "../context.ts";
+import { type MemberView, replyOf } from "../context.ts";
 import type { WatchOptions } from "../plan.ts";
 import { expectSame, fail, show } from "./expect.ts";
 
@@ -42,7 +42,7 @@ export class Watch {
       kv: run.keyValues.of(keyValue),
       prevKv: prevKv && run.keyValues.of(prevKv),
     }));
-    run.trace?.(`${this.#member.name} sends to ${this.name}: ${show(actual)}`);
+    run.trace?.(`${this.#member.name} sends to ${this.name}: ${show(actual)}`, replyOf(this.#member, "watches"));
     const expected: typeof actual = [];
     for (const change of this.#advanceTo(actual.at(-1)?.kv.modRevision ?? 0)) {
       const { key, revision } = change;

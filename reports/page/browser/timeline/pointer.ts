@@ -11,8 +11,8 @@ export function listen(elements: Elements, view: View, layout: () => Layout): vo
   listenToRows(elements, view, layout);
   listenToOverview(elements.overview, view);
   listenToTools(elements, view);
-  document.addEventListener("keydown", (event) => {
-    if (event.target instanceof HTMLInputElement || event.ctrlKey || event.metaKey || event.altKey) return;
+  elements.lanes.addEventListener("keydown", (event) => {
+    if (event.ctrlKey || event.metaKey || event.altKey) return;
     if (handleKey(event.key, view)) event.preventDefault();
   });
 }
@@ -143,6 +143,10 @@ function handleKey(key: string, view: View): boolean {
       return true;
     case "0":
       view.show(0, view.data.endMs);
+      return true;
+    case "n":
+    case "p":
+      view.selectNeighbour(key === "n" ? 1 : -1);
       return true;
     case "Escape":
       view.select(undefined);

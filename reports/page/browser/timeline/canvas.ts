@@ -22,6 +22,7 @@ const colourNames = [
   "paused",
   "unseen",
   "fault",
+  "shade",
   "reply",
   "progress",
   "laneText",

@@ -1,12 +1,7 @@
 /*
- * The elements of the page that the script fills or listens to. `page.ts` writes them.
+ * The elements of the page that the script fills or listens to. `timeline-section.ts` writes them.
  */
-
-function elementOf<Kind extends HTMLElement>(id: string, kind: new () => Kind): Kind {
-  const element = document.getElementById(id);
-  if (element instanceof kind) return element;
-  throw new Error(`the page has no #${id}`);
-}
+import { elementOf } from "../dom.ts";
 
 export const findElements = () => ({
   overview: elementOf("overview", HTMLCanvasElement),
@@ -22,6 +17,8 @@ export const findElements = () => ({
   zoomIn: elementOf("zoom-in", HTMLButtonElement),
   zoomOut: elementOf("zoom-out", HTMLButtonElement),
   zoomAll: elementOf("zoom-all", HTMLButtonElement),
+  latency: elementOf("latency", HTMLElement),
+  throughput: elementOf("throughput", HTMLElement),
   /** Heading of the timeline. */
   time: elementOf("time", HTMLElement),
 });

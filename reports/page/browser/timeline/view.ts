@@ -2,7 +2,7 @@
  * What the reader looks at: the visible part of the run, the selected item and the search. Converts between times and
  * positions on the canvas.
  */
-import type { MemberSpan } from "../../explain/members.ts";
+import type { MemberSpan } from "../../../explain/members.ts";
 import type { Fault, Operation, PageData, Reply, Watch } from "./data.ts";
 
 /** Something on the timeline that has details. */
@@ -13,7 +13,7 @@ export type Item =
   | { readonly kind: "watch"; readonly watch: Watch; readonly reply: Reply | undefined };
 
 /** Pixels left of the timeline, where the names of the rows stand, and right of it. */
-export const leftPx = 150;
+export const leftPx = innerWidth < 640 ? 92 : 150;
 export const rightPx = 14;
 
 export class View {
@@ -77,6 +77,21 @@ export class View {
   select(item: Item | undefined): void {
     this.selected = item;
     this.#onChange();
+  }
+
+  /** Selects the next or previous call in time, among those that the search found, and moves it into sight. */
+  selectNeighbour(direction: 1 | -1): void {
+    const calls = this.data.clients
+      .flatMap(({ operations }) => operations)
+      .filter(({ id }) => this.found?.has(id) !== false);
+    calls.sort((a, b) => a.fromMs - b.fromMs);
+    const { selected } = this;
+    const current = selected?.kind === "call" ? calls.indexOf(selected.operation) : -1;
+    const operation = current < 0 ? calls.find(({ fromMs }) => fromMs >= this.fromMs) : calls[current + direction];
+    if (operation === undefined) return;
+    const { fromMs } = operation;
+    if (fromMs < this.fromMs || fromMs > this.toMs) this.show(fromMs - this.spanMs / 2, fromMs + this.spanMs / 2);
+    this.select({ kind: "call", operation });
   }
 
   search(text: string): void {

@@ -29,13 +29,14 @@ export function drawRows(canvas: HTMLCanvasElement, view: View, colours: Colours
   context.fillRect(leftPx - 3, 0, 1, height);
 }
 
-/** Phases as tinted columns, time marks as lines, faults as broken lines. */
+/** Periods of faults as tinted columns, time marks as lines, faults as broken lines. */
 function drawBackground({ context, view, colours }: Painting, height: number): void {
-  for (const [position, { x, width }] of phaseBoxes(view).entries()) {
-    if (position % 2 === 1) continue;
-    context.fillStyle = colours.panel;
-    context.fillRect(x, 0, width, height);
+  context.fillStyle = colours.shade;
+  context.beginPath();
+  for (const { fromMs, toMs } of view.data.faultPeriods) {
+    context.rect(view.visibleX(fromMs), 0, view.visibleX(toMs) - view.visibleX(fromMs), height);
   }
+  context.fill();
   context.fillStyle = colours.line;
   for (const ms of ticksOf(view).times) context.fillRect(view.xOf(ms), 0, 1, height);
   context.globalAlpha = 0.45;
@@ -208,7 +209,7 @@ function drawClient(painting: Painting, row: Extract<Row, { readonly kind: "clie
     if (outcome >= 2 && width > 6) hatch(context, { x, y, width: width - 1, height }, "#000000");
     if (height >= 12 && width > 40 && !isDimmed) {
       context.font = smallFont;
-      context.fillStyle = outcome === 0 ? lightText : darkText;
+      context.fillStyle = darkText;
       context.fillText(fitText(context, operation.request, width - 8), x + 4, y + height / 2 + 0.5);
       context.font = normalFont;
     }

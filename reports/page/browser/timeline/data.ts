@@ -1,9 +1,9 @@
 /*
- * The data of the page: unpacks the timeline that the page carries and gives the columns of its rows names. All other
+ * The data of the page: gives names to the columns of the timeline's rows. All other
  * modules read these objects.
  */
-import type { MemberLane } from "../../explain/members.ts";
-import type { OperationRow, OutcomeNumber, ReplyMark, Timeline, WatchRow } from "../../explain/timeline.ts";
+import type { MemberLane } from "../../../explain/members.ts";
+import type { OperationRow, OutcomeNumber, ReplyMark, Timeline, WatchRow } from "../../../explain/timeline.ts";
 
 export interface Operation {
   readonly id: number;
@@ -14,6 +14,7 @@ export interface Operation {
   readonly member: string;
   readonly request: string;
   readonly answer: string;
+  readonly kind: string;
   readonly isEvidence: boolean;
 }
 export interface Reply {
@@ -43,7 +44,7 @@ export interface WatchRows {
   readonly watches: readonly Watch[];
 }
 export type Fault = Timeline["faults"][number];
-export interface PageData {
+export interface PageData extends Pick<Timeline, "faultPeriods" | "sampledEvery"> {
   readonly endMs: number;
   readonly phases: Timeline["phases"];
   readonly faults: readonly Fault[];
@@ -52,20 +53,16 @@ export interface PageData {
   readonly watches: readonly WatchRows[];
 }
 
-/** @param packed the timeline as JSON, compressed with gzip, in base64 */
-export async function unpackData(packed: string): Promise<PageData> {
-  const bytes = Uint8Array.from(atob(packed), (character) => character.charCodeAt(0));
-  const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
-  const timeline = (await new Response(stream).json()) as Timeline;
-  const { endMs, phases, faults, members } = timeline;
+export function dataOf(timeline: Timeline): PageData {
+  const { endMs, phases, faults, faultPeriods, members, sampledEvery } = timeline;
   const clients = timeline.clients.map(({ label, operations }) => ({ label, operations: operations.map(operationOf) }));
   const watches = timeline.watches.map((lane) => ({ label: lane.label, watches: lane.watches.map(watchOf) }));
-  return { endMs, phases, faults, members, clients, watches };
+  return { endMs, phases, faults, faultPeriods, members, clients, watches, sampledEvery };
 }
 
 function operationOf(row: OperationRow): Operation {
-  const [id, fromMs, toMs, outcome, client, member, request, answer, isEvidence] = row;
-  return { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence: isEvidence === 1 };
+  const [id, fromMs, toMs, outcome, client, member, request, answer, isEvidence, kind] = row;
+  return { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence: isEvidence === 1, kind };
 }
 
 function watchOf(row: WatchRow): Watch {

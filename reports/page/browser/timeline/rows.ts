@@ -1,7 +1,7 @@
 /*
  * The rows of the timeline from top to bottom: phases, faults, members, clients, watches.
  */
-import type { MemberLane } from "../../explain/members.ts";
+import type { MemberLane } from "../../../explain/members.ts";
 import type { ClientRow, WatchRows } from "./data.ts";
 import type { View } from "./view.ts";
 
@@ -32,7 +32,7 @@ export function layoutOf({ data, onlyEvidence }: View): Layout {
   };
   if (data.phases.length > 0) add("phases", 22, { kind: "phases" });
   add("faults", 26, { kind: "faults" });
-  addTitle("Members");
+  if (data.members.length > 0) addTitle("Members");
   for (const lane of data.members) add(lane.name, 24, { kind: "member", lane });
 
   const isShown = (items: readonly { readonly isEvidence: boolean }[]): boolean =>

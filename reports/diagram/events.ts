@@ -1,0 +1,135 @@
+/*
+ * Merges the history of a run and the trace of its simulator into one list of events. A drill has only a history, and a
+ * small scope only a trace.
+ */
+
+import { roleText } from "../../scenarios/history/beliefs.ts";
+import { faultText } from "../../scenarios/history/fault-text.ts";
+import { watchText } from "../../scenarios/history/operation-text.ts";
+import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
+import { type ShownEvent, watchReplyText } from "../explain/shown-history.ts";
+
+export interface RunEvent extends TraceEvent {
+  /** The call or watch of the history that the event belongs to. */
+  readonly call?: number;
+  readonly watch?: number;
+  /** The revisions that a reply reports. */
+  readonly revisions?: readonly number[];
+}
+type Described = Omit<RunEvent, "position">;
+
+/** @returns events in the order in which they happened */
+export function runEventsOf(history: readonly ShownEvent[], trace: readonly TraceEvent[] = []): RunEvent[] {
+  const events: RunEvent[] = [];
+  const describer = new HistoryDescriber();
+  let described = 0;
+  let position = 0;
+  const describeUntil = (length: number): void => {
+    for (const event of history.slice(described, length)) {
+      const one = describer.describe(event);
+      if (one !== undefined && event.type !== "meta") events.push({ position, atMs: event.atMs, ...one });
+    }
+    described = Math.max(described, length);
+  };
+  for (const event of trace) {
+    describeUntil(event.historyLength ?? 0);
+    position = event.position;
+    events.push(event);
+  }
+  describeUntil(history.length);
+  return events;
+}
+
+/** The two ends of a call or a watch. */
+interface Connection {
+  readonly client: string;
+  readonly member: string;
+}
+
+const phaseTexts = { liveness: "the faults end; writes must succeed again", final: "final reads" } as const;
+
+class HistoryDescriber {
+  readonly #calls = new Map<number, Connection>();
+  readonly #watches = new Map<number, Connection>();
+  readonly #roles = new Map<string, string>();
+
+  /** @returns undefined for an event that tells the reader nothing new */
+  describe(event: ShownEvent): Described | undefined {
+    switch (event.type) {
+      case "call": {
+        const client = event.caller ?? `client ${event.client}`;
+        this.#calls.set(event.id, { client, member: event.member });
+        return { kind: "request", lane: client, to: event.member, text: event.request, call: event.id };
+      }
+      case "return": {
+        const { client, member } = this.#calls.get(event.id) ?? { client: "", member: "" };
+        const { id: call, answer: text, revision } = event;
+        if (event.outcome === "unknown") return { kind: "note", lane: client, text, call };
+        return { kind: "reply", lane: member, to: client, text, call, revisions: revision ? [revision] : [] };
+      }
+      case "watchOpen": {
+        const client = event.caller ?? `watcher ${event.client}`;
+        this.#watches.set(event.watch, { client, member: event.member });
+        return { kind: "request", lane: client, to: event.member, text: watchText(event), watch: event.watch };
+      }
+      case "watchAsk":
+      case "watchReply":
+      case "watchEnd":
+        return this.#describeWatch(event);
+      case "fault": {
+        const { fault: name, members, result } = event;
+        if (result === "skipped")
+          return { kind: "note", lane: "", text: `${name} is skipped: ${event.detail}`, isRoutine: true };
+        return { kind: "fault", lane: "", text: faultText(event), fault: { name, members } };
+      }
+      case "role":
+        return this.#describeRole(event.member, { role: event.role, term: event.term });
+      case "life":
+        if (event.event === "started") return this.#describeRole(event.member, { role: "follower", term: 0 }, "starts");
+        return this.#describeRole(event.member, { role: "down", term: 0 }, `down: ${event.detail}`);
+      case "phase":
+        return event.phase === "safety" ? undefined : { kind: "note", lane: "", text: phaseTexts[event.phase] };
+      case "replica":
+        return { kind: "note", lane: event.member, text: `hash ${event.hash} at revision ${event.revision}` };
+      case "autoCompaction":
+        return { kind: "note", lane: event.member, text: `compacts at revision ${event.revision} by itself` };
+      case "alarms": {
+        const alarms = event.alarms.map(({ member, alarm }) => `${alarm} ${member}`.trim());
+        return { kind: "note", lane: event.member, text: `alarms: ${alarms.join(", ") || "none"}` };
+      }
+      case "program": {
+        const text =
+          event.kind === "log" || event.kind === "output" ? event.text : `${event.kind} ${event.text}`.trim();
+        return { kind: "note", lane: event.caller, text };
+      }
+      case "meta":
+        return undefined;
+      default:
+        return event satisfies never;
+    }
+  }
+
+  #describeWatch(event: Extract<ShownEvent, { type: "watchAsk" | "watchReply" | "watchEnd" }>): Described {
+    const { watch } = event;
+    const { client, member } = this.#watches.get(watch) ?? { client: "", member: "" };
+    if (event.type === "watchEnd") return { kind: "note", lane: client, text: `watch ends: ${event.reason}`, watch };
+    if (event.type === "watchAsk") return { kind: "request", lane: client, to: member, text: "progress?", watch };
+    const revisions = event.events.length === 0 ? [event.revision] : event.events.map(({ kv }) => kv.modRevision);
+    return { kind: "reply", lane: member, to: client, text: watchReplyText(event), watch, revisions };
+  }
+
+  #describeRole(lane: string, belief: Belief, text = roleText(belief)): Described | undefined {
+    const state = belief.role === "down" ? belief.role : roleText(belief);
+    const before = this.#roles.get(lane);
+    if (before === state) return undefined;
+    this.#roles.set(lane, state);
+    // Every member begins as a follower.
+    return {
+      kind: "state",
+      lane,
+      text,
+      belief,
+      ...(before === undefined && belief.term === 0 ? { isRoutine: true } : {}),
+    };
+  }
+}

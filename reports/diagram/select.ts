@@ -1,0 +1,182 @@
+/*
+ * Chooses the few events that a diagram shows. Each event gets a weight, and the heaviest ones are kept: first the
+ * contradiction and the steps of the explanation, then faults and elections, then the messages that led to them.
+ */
+import type { Violation } from "../../scenarios/check/verdict.ts";
+import type { TraceKind } from "../../scenarios/history/trace.ts";
+import type { StoryStep } from "../../scenarios/run.ts";
+import type { RunEvent } from "./events.ts";
+
+export interface Selection {
+  /** Indexes of the events to draw, ascending. */
+  readonly shown: readonly number[];
+  /** Indexes of the events that contradict each other. */
+  readonly evidence: ReadonlySet<number>;
+  /** By index of an event: the number of the step that tells of it, from 1. */
+  readonly stepNumbers: ReadonlyMap<number, number>;
+}
+
+export interface Subject {
+  /** Undefined: no check is violated. */
+  readonly violation: Violation | undefined;
+  readonly steps: readonly StoryStep[];
+  readonly rowsMax: number;
+}
+
+const kindWeights: { readonly [Kind in TraceKind]: number } = {
+  fault: 100,
+  request: 36,
+  reply: 36,
+  send: 30,
+  receive: 30,
+  lose: 30,
+  state: 24,
+  note: 24,
+  disk: 16,
+};
+const weights = { evidence: 1_000, step: 120, leader: 90, role: 30, cause: 70, recent: 80, routine: -60 } as const;
+/** Each event further from the failure keeps this share of the weight for being recent. */
+const recentDecay = 0.9;
+/** More lanes of clients would leave no room for labels. */
+const clientLanesMax = 5;
+
+export function selectEvents(events: readonly RunEvent[], { violation, steps, rowsMax }: Subject): Selection {
+  const evidence = evidenceOf(events, violation);
+  const stepNumbers = stepNumbersOf(events, steps);
+  const last = evidence.size === 0 ? events.length - 1 : Math.max(...evidence, ...stepNumbers.keys());
+  const weighed = weigh(events.slice(0, last + 1), violation !== undefined);
+  const add = (indexes: Iterable<number>, weight: number): void => {
+    for (const index of indexes) weighed[index] = (weighed[index] ?? 0) + weight;
+  };
+  add(evidence, weights.evidence);
+  add(stepNumbers.keys(), weights.step);
+  if (violation !== undefined) add(causesOf(events, evidence), weights.cause);
+  return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
+}
+
+/** The calls of the violation. Of its watches, the replies with a revision that the violation names, or else the last. */
+function evidenceOf(events: readonly RunEvent[], violation: Violation | undefined): Set<number> {
+  const evidence = new Set<number>();
+  if (violation === undefined) return evidence;
+  const calls = new Set(violation.calls.slice(-12));
+  const named = new Set(violation.text.match(/(?<!watch |call |\w)\d+/g)?.map(Number));
+  for (const [index, { call }] of events.entries()) if (call !== undefined && calls.has(call)) evidence.add(index);
+  for (const watch of violation.watches.slice(0, 3)) {
+    const own = [...events.keys()].filter((index) => events[index]?.watch === watch);
+    const replies = own.filter((index) => events[index]?.revisions?.some((revision) => named.has(revision)));
+    for (const index of [...own.slice(0, 1), ...(replies.length > 0 ? replies.slice(0, 4) : own.slice(-1))]) {
+      evidence.add(index);
+    }
+  }
+  return evidence;
+}
+
+function stepNumbersOf(events: readonly RunEvent[], steps: readonly StoryStep[]): Map<number, number> {
+  const numbers = new Map<number, number>();
+  const ended = endedMessages(events);
+  for (const [position, step] of steps.entries()) {
+    const fits = (event: RunEvent, index: number): boolean =>
+      tellsOf(step, event) && !numbers.has(index) && isDrawn(event, ended);
+    const index = events.findIndex((event, at) => !event.isRoutine && fits(event, at));
+    const found = index >= 0 ? index : events.findIndex(fits);
+    if (found >= 0) numbers.set(found, position + 1);
+  }
+  return numbers;
+}
+
+function tellsOf(step: StoryStep, event: RunEvent): boolean {
+  if (step.kind === "error") return false;
+  if (step.planStep !== undefined) return event.planStep === step.planStep;
+  if (step.call !== undefined) return event.call === step.call;
+  if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;
+  if (step.watch !== undefined) return event.watch === step.watch;
+  if (step.kind === "fault") return event.kind === "fault";
+  return (event.belief !== undefined || event.kind === "note") && event.lane !== "" && step.text.includes(event.lane);
+}
+
+/** The messages that arrive or are lost. */
+export const endedMessages = (events: readonly RunEvent[]): ReadonlySet<number | undefined> =>
+  new Set(events.filter(({ kind }) => kind === "receive" || kind === "lose").map(({ message }) => message));
+
+/** A message is drawn where it ends. Only one that is still in flight is drawn where it was sent. */
+export const isDrawn = ({ kind, message }: RunEvent, ended: ReadonlySet<number | undefined>): boolean =>
+  kind !== "send" || !ended.has(message);
+
+function weigh(events: readonly RunEvent[], favoursEnd: boolean): number[] {
+  const ended = endedMessages(events);
+  const weighed = events.map(() => Number.NEGATIVE_INFINITY);
+  let recent = favoursEnd ? weights.recent : 0;
+  for (let index = events.length - 1; index >= 0; index--) {
+    const event = events[index];
+    if (event === undefined || !isDrawn(event, ended)) continue;
+    const role = event.belief === undefined ? 0 : event.belief.role === "leader" ? weights.leader : weights.role;
+    weighed[index] = (event.isRoutine ? weights.routine : kindWeights[event.kind] + role) + recent;
+    recent *= event.isRoutine && event.message === undefined ? recentDecay ** 0.5 : recentDecay;
+  }
+  return weighed;
+}
+
+/** What led to each answer of the contradiction, or to the end of the run if a rule inside a member broke. */
+function causesOf(events: readonly RunEvent[], evidence: ReadonlySet<number>): number[] {
+  if (evidence.size === 0) return chainBefore(events, { from: events.length - 1, until: 0, length: 12 });
+  return [...evidence].flatMap((index) => {
+    const { kind, call } = events[index] ?? {};
+    if (kind !== "reply" || call === undefined) return [];
+    const until = events.findLastIndex((event, at) => at < index && event.call === call);
+    return chainBefore(events, { from: index, until, length: 4 });
+  });
+}
+
+/** Walks back along the lane of an event. At a message that the member received, it continues at the sender. */
+function chainBefore(
+  events: readonly RunEvent[],
+  { from, until, length }: { readonly from: number; readonly until: number; readonly length: number },
+): number[] {
+  const chain: number[] = [];
+  let lane = placeOf(events[from]);
+  let awaited: number | undefined;
+  for (let index = from; index > until && chain.length < length; index--) {
+    const event = events[index];
+    if (event === undefined) break;
+    if (awaited !== undefined) {
+      if (event.kind === "send" && event.message === awaited) awaited = undefined;
+    } else if (placeOf(event) === lane && (index === from || !event.isRoutine) && event.call === undefined) {
+      chain.push(index);
+      if (event.kind === "receive") [lane, awaited] = [event.lane, event.message];
+    }
+  }
+  return chain;
+}
+
+/** The lane whose state an event changes. */
+export const placeOf = (event: RunEvent | undefined): string | undefined =>
+  event?.kind === "receive" || event?.kind === "request" ? event.to : event?.lane;
+
+/** A call is drawn with its answer, or not at all. Events without any weight stay out even if there is room. */
+function heaviest(events: readonly RunEvent[], weighed: readonly number[], rowsMax: number): number[] {
+  const weightOf = (index: number): number => weighed[index] ?? 0;
+  const ofCall = new Map<number, number[]>();
+  for (const index of weighed.keys()) {
+    const call = events[index]?.call;
+    if (call !== undefined) ofCall.set(call, [...(ofCall.get(call) ?? []), index]);
+  }
+  const candidates = [...weighed.keys()].filter((index) => weightOf(index) > 0);
+  const shown = new Set<number>();
+  const clients = new Set<string>();
+  for (const index of candidates.sort((a, b) => weightOf(b) - weightOf(a) || a - b)) {
+    if (shown.size >= rowsMax) break;
+    const group = ofCall.get(events[index]?.call ?? -1) ?? [index];
+    const client = clientOf(events[group[0] ?? index]);
+    const isCrowded = client !== undefined && !clients.has(client) && clients.size >= clientLanesMax;
+    if (shown.size + group.length > rowsMax || (isCrowded && weightOf(index) < weights.evidence)) continue;
+    if (client !== undefined) clients.add(client);
+    for (const member of group) shown.add(member);
+  }
+  return [...shown].sort((a, b) => a - b);
+}
+
+/** The client that takes part in the event. */
+export function clientOf(event: RunEvent | undefined): string | undefined {
+  if (event?.kind === "reply") return event.to;
+  return event?.kind === "request" || event?.call !== undefined || event?.watch !== undefined ? event.lane : undefined;
+}

@@ -1,0 +1,152 @@
+/*
+ * Draws a diagram as SVG. Time runs downwards, one row for each event, so that every arrow has room for its label. The
+ * style sheet gives the colours; shapes and words carry the same information without them.
+ */
+import { type Child, element, type Markup } from "../markup.ts";
+import type { Diagram, Row, Surroundings } from "./diagram.ts";
+import { Grid, linePx, type TextBlock } from "./grid.ts";
+
+const headPx = 30;
+const gapPx = 5;
+
+/** A row with its place: `y` is the height of its arrow or mark. */
+interface PlacedRow {
+  readonly row: Row;
+  readonly label: TextBlock;
+  readonly top: number;
+  readonly y: number;
+  readonly bottom: number;
+}
+
+/** The height of {@link diagramSvg}. */
+export const heightOf = (diagram: Diagram, widthPx: number): number => layoutOf(diagram, widthPx).height;
+
+/** @param current index of the event to mark as the reader's position */
+export function diagramSvg(diagram: Diagram, { widthPx, current }: { widthPx: number; current?: number }): Markup {
+  const { grid, placed, failure, lanesEnd, summaries, height } = layoutOf(diagram, widthPx);
+  const look = `diagram ${grid.isNarrow ? "narrow" : "wide"}`;
+  return element(
+    "svg",
+    { class: look, viewBox: `0 0 ${widthPx} ${height}`, role: "group", "aria-label": "Space-time diagram" },
+    diagram.lanes.map(({ name }) => laneLine(name, grid, placed, lanesEnd)),
+    diagram.lanes.map(({ name, isMember }) => laneHead(name, isMember, grid)),
+    placed.map((one, position) => rowGroup(one, placed.slice(0, position), grid, one.row.index === current)),
+    failure?.markup,
+    summaries.map((block) => textOf(block, lanesEnd + 3, "summary")),
+  );
+}
+
+function layoutOf(diagram: Diagram, widthPx: number) {
+  const grid = new Grid(diagram.lanes, widthPx);
+  const placed = placeRows(diagram.rows, grid);
+  const rowsEnd = (placed.at(-1)?.bottom ?? headPx) + 6;
+  const failure = diagram.failure && failureBox(diagram.failure, grid, rowsEnd);
+  const lanesEnd = failure?.bottom ?? rowsEnd;
+  const summaries = diagram.lanes.map(({ name, summary }) => grid.column(name, summary));
+  const height = lanesEnd + 8 + linePx * Math.max(0, ...summaries.map(({ lines }) => lines.length));
+  return { grid, placed, failure, lanesEnd, summaries, height };
+}
+
+function placeRows(rows: readonly Row[], grid: Grid): PlacedRow[] {
+  let bottom = headPx;
+  return rows.map((row) => {
+    const { lane, to, label = row.event.text, kind } = row.event;
+    const lanes = kind === "fault" || lane === "" ? [] : [lane, to ?? lane];
+    const block = grid.block(label, lanes, row.isEvidence || grid.isNarrow ? 3 : kind === "reply" ? 2 : 1);
+    const top = bottom + (row.followsGap ? gapPx : 0);
+    const textPx = block.lines.length * linePx;
+    bottom = top + textPx + 8;
+    return { row, label: block, top, y: to === undefined ? (top + bottom) / 2 : top + textPx + 3, bottom };
+  });
+}
+
+function laneHead(name: string, isMember: boolean, grid: Grid): Child {
+  const block = grid.column(name, [name]);
+  return textOf(block, headPx - 5 - block.lines.length * linePx, isMember ? "name member" : "name");
+}
+
+/** A thin line, a band for each role, and a shade while a fault lasts. */
+function laneLine(name: string, grid: Grid, placed: readonly PlacedRow[], end: number): Child {
+  const x = grid.xOf(name);
+  const changes: (readonly [y: number, Surroundings])[] = placed.flatMap(({ row, top, y }, position) => [
+    [position === 0 ? headPx - 2 : top, row.before] as const,
+    [y, row.after] as const,
+  ]);
+  const bands = (classOf: (surroundings: Surroundings) => string | undefined): Child => {
+    const spans = changes.map(([y, surroundings]) => ({ y, look: classOf(surroundings) }));
+    const starts = spans.filter(({ look }, position) => position === 0 || look !== spans[position - 1]?.look);
+    return starts.map(
+      ({ y, look }, position) =>
+        look !== undefined && element("path", { class: look, d: `M${x} ${y}V${starts[position + 1]?.y ?? end}` }),
+    );
+  };
+  return [
+    bands(({ impaired }) => (impaired.has(name) ? "impaired" : undefined)),
+    element("path", { class: "lane", d: `M${x} ${headPx - 2}V${end}` }),
+    bands(({ states }) => (states.has(name) ? `band ${states.get(name)}` : undefined)),
+  ];
+}
+
+function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, isCurrent: boolean): Markup {
+  const { row, top, bottom } = placed;
+  const { event, isEvidence, stepNumber, when } = row;
+  const looks = ["row", event.kind, isEvidence && "evidence", isCurrent && "current", event.belief?.role];
+  const isNewTime = when !== earlier.at(-1)?.row.when && !grid.isNarrow;
+  const middle = (top + bottom) / 2;
+  return element(
+    "g",
+    { class: looks.filter(Boolean).join(" "), "data-position": event.position },
+    element("title", {}, event.text),
+    element("rect", { class: "back", x: 0, y: top, width: grid.widthPx, height: bottom - top }),
+    row.followsGap && element("path", { class: "gap", d: `M${grid.leftPx} ${top - gapPx / 2}H${grid.widthPx}` }),
+    isNewTime && element("text", { class: "when", x: grid.leftPx - 4, y: middle + 4 }, when),
+    stepNumber !== undefined && [
+      element("circle", { class: "step", cx: 10, cy: middle, r: 8.5 }),
+      element("text", { class: "step", x: 10, y: middle + 3.5 }, String(stepNumber)),
+    ],
+    event.to === undefined ? mark(placed, grid) : arrow(placed, earlier.at(-row.rowsInFlight)?.top, grid),
+  );
+}
+
+/** A message that is lost ends in a cross, and one that is still in flight ends early. */
+function arrow({ row, label, top, y }: PlacedRow, sentY: number | undefined, grid: Grid): Child {
+  const { kind, lane, to = lane } = row.event;
+  const from = grid.xOf(lane);
+  const sign = Math.sign(grid.xOf(to) - from) || 1;
+  const end = grid.xOf(to) - sign * (kind === "lose" || kind === "send" ? Math.min(26, grid.lanePx / 3) : 4);
+  const tip = kind === "lose" ? `M${end - 4} ${y - 4}l8 8m0-8l-8 8` : `M${end} ${y}l${-7 * sign} -3.5v7z`;
+  const isDelayed = row.rowsInFlight > 0;
+  return [
+    isDelayed && element("path", { class: "delay", d: `M${from} ${sentY}h${8 * sign}V${y}` }),
+    element("path", { class: "shaft", d: `M${from + (isDelayed ? 8 : 3) * sign} ${y}H${end}` }),
+    element("path", { class: "tip", d: tip }),
+    textOf(label, top, "label"),
+  ];
+}
+
+/** A box on the lane, or a bar across all lanes. */
+function mark({ row, label, top, bottom }: PlacedRow, grid: Grid): Child {
+  const isAcross = row.event.kind === "fault" || row.event.lane === "";
+  const width = isAcross ? grid.widthPx - grid.leftPx - 1 : label.widthPx + 12;
+  const x = isAcross ? grid.leftPx : label.x - width / 2;
+  return [
+    element("rect", { class: "box", x, y: top + 2, width, height: bottom - top - 4, rx: isAcross ? 2 : 7 }),
+    textOf(label, top + 3.5, "label"),
+  ];
+}
+
+function failureBox(
+  { text, lanes }: NonNullable<Diagram["failure"]>,
+  grid: Grid,
+  top: number,
+): { readonly markup: Markup; readonly bottom: number } {
+  const block = grid.block(`✗ ${text}`, lanes, 2);
+  const [width, height] = [Math.min(block.widthPx * 1.15 + 16, grid.widthPx), block.lines.length * linePx + 10];
+  const x = Math.max(0, Math.min(block.x - width / 2, grid.widthPx - width));
+  const box = element("rect", { x, y: top, width, height, rx: 5 });
+  const label = textOf({ ...block, x: x + width / 2 }, top + 4, "verdict");
+  return { markup: element("g", { class: "failure" }, box, label), bottom: top + height };
+}
+
+const textOf = ({ lines, x }: TextBlock, top: number, look: string): Child =>
+  lines.map((line, position) => element("text", { class: look, x, y: top + (position + 1) * linePx - 2.5 }, line));

@@ -1,0 +1,43 @@
+/*
+ * A history as a page shows it: requests and answers are text. Histories of other systems, whose operations etcd does not
+ * have, can take this form too.
+ */
+import type { CallEvent, HistoryEvent, ReturnEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import { operationText, quoteBytes, returnText } from "../../scenarios/history/operation-text.ts";
+
+export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member" | "caller"> {
+  /** The kind of call, for example "put". */
+  readonly kind: string;
+  readonly request: string;
+}
+export interface ShownReturn extends Pick<ReturnEvent, "type" | "id" | "atMs" | "outcome"> {
+  readonly answer: string;
+  readonly revision?: number;
+}
+export type ShownEvent = Exclude<HistoryEvent, CallEvent | ReturnEvent> | ShownCall | ShownReturn;
+
+/** Each event keeps its position. */
+export function shownHistoryOf(history: readonly HistoryEvent[]): ShownEvent[] {
+  return history.map((event) => {
+    if (event.type === "call") return { kind: event.operation.op, request: operationText(event.operation), ...event };
+    return event.type === "return" ? { ...event, answer: returnText(event) } : event;
+  });
+}
+
+const eventsShownMax = 4;
+
+export function watchReplyText({ canceled, created, compactRevision, revision, events }: WatchReplyEvent): string {
+  if (canceled)
+    return `canceled at revision ${revision}${compactRevision > 0 ? `, compacted at ${compactRevision}` : ""}`;
+  if (created) return `created at revision ${revision}`;
+  if (events.length === 0) return `progress: up to revision ${revision}`;
+  const shown = events
+    .slice(0, eventsShownMax)
+    .map(({ type, kv }) =>
+      type === "put"
+        ? `put ${quoteBytes(kv.key, 32)} = ${quoteBytes(kv.value, 32)} @${kv.modRevision}`
+        : `delete ${quoteBytes(kv.key, 32)} @${kv.modRevision}`,
+    );
+  const more = events.length - shown.length;
+  return `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`;
+}

@@ -1,0 +1,145 @@
+/*
+ * Reads the directory of a run. A crash, a full disk or an interrupted download can leave its files missing or cut off.
+ * The result then has what is left, and a sentence for each loss.
+ */
+import { existsSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { messageOf, shellWord, tooDeepAt } from "../../core/text.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { isRecord } from "../../scenarios/shape.ts";
+import type { PicturedRun } from "../diagram/picture.ts";
+import { UsageError } from "../exit-code.ts";
+import type { ExplainedSummary } from "../explain/explanation.ts";
+import { countText } from "../html.ts";
+import type { StepExplanation } from "./run-directory.ts";
+import { readTextFile } from "./text-file.ts";
+
+export interface StoredRun {
+  /** Without a readable verdict.json it has no checks, and its verdict is "unknown". */
+  readonly run: PicturedRun;
+  readonly shrunk: RunResult<AnyPlan> | undefined;
+  readonly steps: StepExplanation | undefined;
+  readonly missing: readonly string[];
+}
+
+/** @throws UsageError if the directory has none of the files of a run */
+export function readRun(path: string): StoredRun {
+  if (!["verdict.json", "plan.json", "history.jsonl"].some((name) => existsSync(join(path, name)))) {
+    throw new UsageError(`${join(path, "verdict.json")} does not exist; give the directory of a run`);
+  }
+  const files = new RunFiles(path);
+  const noVerdict = `The verdict is not known; faultline check ${shellWord(path)} checks the history again.`;
+  const summary = files.json("verdict.json", isSummary, noVerdict);
+  const plan = files.json("plan.json", isPlan, "The whole run cannot be replayed.");
+  const isSmall = summary === undefined ? isStepPlan(plan) : summary.scope !== undefined;
+  const history = isSmall ? [] : files.history(summary?.operations ?? 0);
+  const steps = isSmall
+    ? files.json("explanation.json", isExplanation, "The events of the steps are lost.")
+    : undefined;
+  const wasShrunk = summary?.shrinking !== undefined || files.has("shrunk-run.json");
+  const shrunk = wasShrunk ? files.json("shrunk-run.json", isRun, "The picture shows the whole run.") : undefined;
+  const trace = files.has("trace.json") ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
+  const { tool: _tool, explanation: _told, shrinking: _shrunk, ...result } = summary ?? undecided(path, plan, history);
+  const cluster = result.cluster ?? steps?.cluster;
+  const run = { ...result, plan, history, ...(trace && { trace }), ...(cluster && { cluster }) };
+  return { run, shrunk, steps, missing: files.missing };
+}
+
+class RunFiles {
+  readonly missing: string[] = [];
+  readonly #path: string;
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  has(name: string): boolean {
+    return existsSync(join(this.#path, name));
+  }
+
+  /** @param consequence what the reader loses without the file, as a sentence */
+  json<Content>(name: string, isValid: (value: unknown) => value is Content, consequence: string): Content | undefined {
+    const text = this.#text(name, consequence);
+    const value = text === undefined ? undefined : parsed(text);
+    if (isValid(value)) return value;
+    if (text !== undefined) this.missing.push(`${name} is cut off or damaged. ${consequence}`);
+    return undefined;
+  }
+
+  /** @param callsMade the number of calls according to the verdict */
+  history(callsMade: number): HistoryEvent[] {
+    const text = this.#text("history.jsonl", "The page has no timeline.");
+    if (text === undefined) return [];
+    const history: HistoryEvent[] = [];
+    const damaged: number[] = [];
+    for (const [position, json] of text.split("\n").entries()) {
+      if (json.trim() === "") continue;
+      const event = parsed(json);
+      if (isEvent(event)) history.push(event);
+      else damaged.push(position + 1);
+    }
+    const calls = history.filter(({ type }) => type === "call").length;
+    const more = damaged.length > 1 ? ` and ${countText(damaged.length - 1)} more are` : " is";
+    if (damaged.length > 0)
+      this.missing.push(`history.jsonl: line ${damaged[0]}${more} cut off or damaged, and left out.`);
+    if (calls < callsMade)
+      this.missing.push(`history.jsonl has only ${countText(calls)} of ${countText(callsMade)} calls.`);
+    return history;
+  }
+
+  #text(name: string, consequence: string): string | undefined {
+    try {
+      return readTextFile(join(this.#path, name));
+    } catch (error) {
+      this.missing.push(
+        `${name} ${this.has(name) ? `cannot be read: ${messageOf(error)}` : "does not exist"}. ${consequence}`,
+      );
+      return undefined;
+    }
+  }
+}
+
+/** @returns undefined if the text is not JSON, or nests too deeply */
+function parsed(text: string): unknown {
+  if (tooDeepAt(text) !== undefined) return undefined;
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+/** These checks tell the files of a run from other JSON. Faultline wrote the files, so their details are trusted. */
+const hasLists = (value: unknown, ...fields: readonly string[]): boolean =>
+  isRecord(value) && fields.every((field) => Array.isArray(value[field]));
+const isSummary = (value: unknown): value is ExplainedSummary =>
+  hasLists(value, "checks") && hasText(value, "scenario");
+const isPlan = (value: unknown): value is AnyPlan =>
+  isStepPlan(value) ? hasLists(value, "steps") : hasLists(value, "faults", "clients", "watches");
+const isRun = (value: unknown): value is RunResult<AnyPlan> => hasLists(value, "checks", "history");
+const isExplanation = (value: unknown): value is StepExplanation =>
+  isRecord(value) && hasLists(value["trace"], "parts");
+const isTrace = (value: unknown): value is readonly TraceEvent[] => Array.isArray(value);
+const isEvent = (value: unknown): value is HistoryEvent => hasText(value, "type");
+const hasText = (value: unknown, field: string): boolean => isRecord(value) && typeof value[field] === "string";
+
+/** What the plan and the history tell about a run whose verdict is lost. */
+function undecided(path: string, plan: AnyPlan | undefined, history: readonly HistoryEvent[]): ExplainedSummary {
+  const meta = history.find((event) => event.type === "meta");
+  return {
+    ...(isStepPlan(plan) && { scope: plan.scope }),
+    scenario: isStepPlan(plan) ? plan.scope : (meta?.scenario ?? plan?.scenario ?? basename(resolve(path))),
+    seed: meta?.seed ?? plan?.seed ?? 0,
+    world: meta?.world ?? "sim",
+    target: meta?.target ?? "faultline",
+    checks: [],
+    verdict: "unknown",
+    wallMs: 0,
+    operations: isStepPlan(plan) ? plan.steps.length : history.filter(({ type }) => type === "call").length,
+    tool: "",
+  };
+}

@@ -1,0 +1,81 @@
+/*
+ * The last sections of a page: the figures and commands of the whole run, its plan, and the events of a small scope.
+ */
+import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { Trace } from "../../scenarios/run.ts";
+import type { PicturedRun } from "../diagram/picture.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
+import { longestWriteGap } from "../explain/summary.ts";
+import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+
+/** Of each step, the page has the last events. */
+const eventsShownMax = 200;
+
+export function aboutSection(run: PicturedRun): string {
+  const facts = factsOf(run).flatMap(([name, value]) =>
+    value === undefined ? [] : `<div><dt>${name}</dt><dd>${escapeHtml(value)}</dd></div>`,
+  );
+  const commands = commandsOf(run).map(
+    ([purpose, command]) => `<div><span class="quiet">${purpose}:</span> <code>${escapeHtml(command)}</code></div>`,
+  );
+  return [
+    '<h2 id="run">The whole run</h2>',
+    `<dl class="facts">${facts.join("")}</dl>`,
+    `<div class="repeat">${commands.join("")}</div>`,
+    planDetails(run),
+  ].join("\n");
+}
+
+function factsOf(run: PicturedRun): readonly (readonly [name: string, value: string | undefined])[] {
+  const { unavailableMs, simulatedMs, events } = run;
+  const gap = unavailableMs === undefined ? undefined : longestWriteGap(run.history);
+  const since = gap === undefined ? "" : ` (from ${durationText(gap.fromMs)})`;
+  return [
+    [run.scope === undefined ? "calls" : "steps", countText(run.operations)],
+    ["simulated time", simulatedMs === undefined ? undefined : durationText(simulatedMs)],
+    ["events", events === undefined ? undefined : countText(events)],
+    ["took", durationText(run.wallMs)],
+    ["digest", run.digest],
+    [
+      "longest time without an acknowledged write",
+      unavailableMs === undefined ? undefined : `${durationText(unavailableMs)}${since}`,
+    ],
+  ];
+}
+
+/** What the reader can run next. `plan.json` is in the directory of the page. */
+function commandsOf(run: PicturedRun): readonly (readonly [purpose: string, command: string])[] {
+  const again = ["run it again", repeatLine(run)] as const;
+  // The plans of programs and runbooks do not contain their calls.
+  const lacksCalls = run.story !== undefined || run.repeat?.startsWith("faultline runbook ") === true;
+  if (run.world === "sim" || lacksCalls) return [again];
+  const network = run.network === undefined ? "" : ` --network ${run.network}`;
+  const command = `faultline drill --plan plan.json --target ${run.target}${network}`;
+  return [again, ["run the same plan, in the directory of this page", command]];
+}
+
+function planDetails({ plan }: PicturedRun): string {
+  if (plan === undefined) return "";
+  const shown = isStepPlan(plan)
+    ? { ...plan, steps: `${plan.steps.length} steps, in plan.json` }
+    : {
+        ...plan,
+        clients: `${plan.clients.length} clients, in plan.json`,
+        watches: `${plan.watches.length} watches, in plan.json`,
+      };
+  return `<details><summary>Plan</summary><pre>${escapeHtml(JSON.stringify(shown, undefined, 2))}</pre></details>`;
+}
+
+/** The output of `faultline replay --trace`, for readers without scripts and for the browser's search. */
+export function eventSection({ parts }: Trace): string {
+  const rows = parts.map(({ title = "", events }) => {
+    const earlier = events.length - eventsShownMax;
+    const lines = earlier > 0 ? [`… ${countText(earlier)} earlier events`, ...events.slice(earlier)] : events;
+    return [escapeHtml(title), escapeHtml(lines.join("\n"))];
+  });
+  const columns = [
+    { title: "step", look: "mono" },
+    { title: "events", look: "mono" },
+  ] as const;
+  return `<details><summary>The events of each step in the picture</summary>${htmlTable(columns, rows)}</details>`;
+}

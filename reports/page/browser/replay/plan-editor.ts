@@ -1,0 +1,132 @@
+/*
+ * Lists the parts of a replayed plan, and lets the reader remove, move and add them, or save the plan.
+ */
+import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
+import { type AnyPlan, isStepPlan } from "../../../../scenarios/plan/any-plan.ts";
+import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
+import type { ReplayedRun } from "../../../../scenarios/replay.ts";
+import { countText } from "../../../html.ts";
+import { type Child, element, type Markup } from "../../../markup.ts";
+import { dataAt, elementOf, fill } from "../dom.ts";
+import { additionsOf, type PlanPart, partsOf, placeIn, withAddition } from "./plan-parts.ts";
+
+/** Of more calls or steps, only those near the current event are listed. */
+const partsShownMax = 30;
+const savedName = "edited-plan.json";
+
+export const editorControls = (): Child => [
+  element("h3", {}, "Plan", element("span", { class: "quiet" }, " every change runs it again")),
+  element("ol", { id: "parts", tabindex: -1 }),
+  element("p", { id: "parts-note", class: "quiet" }),
+  element(
+    "div",
+    { class: "tools" },
+    element("select", { id: "addition", "aria-label": "fault to add" }),
+    element("select", { id: "addition-member", "aria-label": "member for the fault" }),
+    element("button", { id: "add", type: "button" }, "Add after this event"),
+  ),
+  element(
+    "div",
+    { class: "tools" },
+    element("button", { id: "undo", type: "button" }, "Undo"),
+    element("button", { id: "save", type: "button" }, "Save the plan"),
+    element("code", { id: "saved-command" }),
+  ),
+];
+
+export class PlanEditor {
+  readonly #list = elementOf("parts", HTMLElement);
+  readonly #addition = elementOf("addition", HTMLSelectElement);
+  readonly #member = elementOf("addition-member", HTMLSelectElement);
+  #run: ReplayedRun | undefined;
+  #parts: readonly PlanPart[] = [];
+  /** The place of the current event. */
+  #at = 0;
+
+  /** The page must contain {@link editorControls}. @param onEdit receives the new plan and the place of the change */
+  constructor(onEdit: (plan: AnyPlan, at: number) => void) {
+    const edit = (number: string | undefined, at: number | undefined): void => {
+      const part = number === undefined ? undefined : this.#parts[Number(number)];
+      if (part === undefined) return;
+      this.#list.focus({ preventScroll: true });
+      onEdit(part.movedTo(at), at ?? part.at);
+    };
+    this.#list.addEventListener("click", (event) => edit(dataAt(event, "remove"), undefined));
+    this.#list.addEventListener("change", (event) => {
+      const { target } = event;
+      if (target instanceof HTMLInputElement && target.reportValidity())
+        edit(dataAt(event, "part"), target.valueAsNumber);
+    });
+    elementOf("add", HTMLElement).addEventListener("click", () => {
+      const added = { text: this.#addition.value, member: this.#member.value, at: this.#at };
+      if (this.#run !== undefined) onEdit(withAddition(this.#run.result.plan, added), this.#at + 1);
+    });
+    elementOf("save", HTMLElement).addEventListener("click", () => this.#run && save(this.#run.result.plan));
+  }
+
+  /** @param flags of `faultline replay`, each after a space */
+  open(run: ReplayedRun, members: readonly string[], flags: string): void {
+    const { plan } = run.result;
+    this.#run = run;
+    this.#parts = partsOf(plan, run.stepTexts);
+    offer(this.#addition, additionsOf(plan));
+    offer(this.#member, isStepPlan(plan) ? members : ["leader", ...members]);
+    fill(elementOf("saved-command", HTMLElement), `faultline replay ${savedName}${flags}`);
+  }
+
+  /** Where an event of the open run lies among the parts. */
+  placeOf(event: TraceEvent): number {
+    const firstStep = this.#run?.trace.find(({ planStep, atMs }) => (planStep ?? atMs) !== undefined);
+    return this.#run === undefined ? 0 : placeIn(this.#run.result.plan, event, firstStep?.position ?? 0);
+  }
+
+  showAround(event: TraceEvent): void {
+    const parts = this.#parts;
+    this.#at = this.placeOf(event);
+    const current = parts.findLastIndex(({ at }) => at <= this.#at);
+    const first = Math.max(0, Math.min(current - partsShownMax / 2, parts.length - partsShownMax));
+    const unit = isStepPlan(this.#run?.result.plan) ? "step" : "ms";
+    const items = parts.flatMap((part, number) =>
+      part.isFault || (number >= first && number < first + partsShownMax)
+        ? partItem(part, { number, unit, isCurrent: number === current })
+        : [],
+    );
+    fill(this.#list, items);
+    const shown = this.#list.querySelector(".current");
+    if (shown instanceof HTMLElement) this.#list.scrollTop = shown.offsetTop - this.#list.clientHeight / 2;
+    const left = parts.length - items.length;
+    const note = left > 0 && `${countText(left)} more parts are listed when the slider is near them.`;
+    fill(elementOf("parts-note", HTMLElement), parts.length === 0 ? "The plan has no faults and no calls." : note);
+  }
+}
+
+function partItem(
+  { text, at, isFault }: PlanPart,
+  { number, unit, isCurrent }: { number: number; unit: "step" | "ms"; isCurrent: boolean },
+): Markup {
+  const limits = { type: "number", required: "", min: unit === "step" ? 1 : 0, step: 1 };
+  return element(
+    "li",
+    { class: `${isFault ? "fault" : ""}${isCurrent ? " current" : ""}` },
+    element("input", { ...limits, value: at, "data-part": number, "aria-label": `${unit} of: ${text}` }),
+    element("span", { class: "quiet" }, unit === "ms" && unit),
+    element("span", { class: "text" }, text),
+    element("button", { type: "button", "data-remove": number, "aria-label": `remove: ${text}` }, "Remove"),
+  );
+}
+
+/** Keeps the reader's choice if it is still offered. */
+function offer(select: HTMLSelectElement, values: readonly string[]): void {
+  const chosen = select.value;
+  fill(
+    select,
+    values.map((value) => element("option", { selected: value === chosen ? "" : undefined }, value)),
+  );
+}
+
+function save(plan: AnyPlan): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(new Blob([serialisePlan(plan)], { type: "application/json" }));
+  link.download = savedName;
+  link.click();
+}

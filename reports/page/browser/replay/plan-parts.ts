@@ -1,0 +1,135 @@
+/*
+ * The parts of a plan that a reader can remove or move, and the faults that a reader can add. Each change returns a new
+ * plan, which the simulator validates.
+ */
+
+import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
+import { type AnyPlan, isStepPlan } from "../../../../scenarios/plan/any-plan.ts";
+import type { Fault } from "../../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { plannedOperationText } from "../../../../scenarios/plan/planned-text.ts";
+import type { SmallScopeName, StepPlan } from "../../../../scenarios/plan/step-plan.ts";
+
+export interface PlanPart {
+  readonly text: string;
+  readonly isFault: boolean;
+  /** Its time in milliseconds, or its number among the steps. */
+  readonly at: number;
+  /** @param at undefined: the part is removed */
+  movedTo(at: number | undefined): AnyPlan;
+}
+
+/** @returns the parts in order of {@link PlanPart.at} */
+export function partsOf(plan: AnyPlan, stepTexts: readonly string[]): PlanPart[] {
+  return isStepPlan(plan) ? stepParts(plan, stepTexts) : timedParts(plan).sort((a, b) => a.at - b.at);
+}
+
+const stepParts = (plan: StepPlan, texts: readonly string[]): PlanPart[] =>
+  plan.steps.map((step, position) => ({
+    text: texts[position] ?? JSON.stringify(step),
+    isFault: false,
+    at: position + 1,
+    movedTo: (at) => {
+      const others = plan.steps.toSpliced(position, 1);
+      return { ...plan, steps: at === undefined ? others : others.toSpliced(Math.max(0, at - 1), 0, step) };
+    },
+  }));
+
+function timedParts(plan: Plan): PlanPart[] {
+  const { faults, clients, watches } = plan;
+  return [
+    ...faults.map((planned) => ({
+      text: faultText(planned.fault),
+      isFault: true,
+      at: planned.atMs,
+      movedTo: (at?: number) => ({ ...plan, faults: moved(faults, planned, at) }),
+    })),
+    ...clients.flatMap((client, position) =>
+      client.calls.map((call) => ({
+        text: `client ${client.client}: ${plannedOperationText(call.operation)}`,
+        isFault: false,
+        at: call.atMs,
+        movedTo: (at?: number) => ({
+          ...plan,
+          clients: clients.with(position, { ...client, calls: moved(client.calls, call, at) }),
+        }),
+      })),
+    ),
+    ...watches.map((watch) => ({
+      text: `watcher ${watch.client}: watch ${JSON.stringify(watch.key)}`,
+      isFault: false,
+      at: watch.atMs,
+      movedTo: (at?: number) => ({ ...plan, watches: moved(watches, watch, at) }),
+    })),
+  ];
+}
+
+function moved<Item extends { readonly atMs: number }>(items: readonly Item[], item: Item, atMs?: number): Item[] {
+  const others = items.filter((other) => other !== item);
+  return atMs === undefined ? others : inserted(others, { ...item, atMs });
+}
+
+const inserted = <Item extends { readonly atMs: number }>(items: readonly Item[], item: Item): Item[] =>
+  [...items, item].sort((a, b) => a.atMs - b.atMs);
+
+/** "kill leader, powerLoss". */
+function faultText({ fault, ...fields }: Fault): string {
+  const words = Object.entries(fields).flatMap(([name, value]: [string, unknown]) => {
+    if (typeof value === "boolean") return value ? name : [];
+    const text = typeof value === "string" ? value : JSON.stringify(value);
+    return name === "target" ? text : `${name} ${text}`;
+  });
+  return `${fault} ${words.join(", ")}`.trim();
+}
+
+/** By the text of its choice: makes the fault or step for a member. */
+type Additions<Added> = { readonly [text: string]: (member: string) => Added };
+
+const clusterAdditions: Additions<Fault> = {
+  "cut off": (target) => ({ fault: "isolate", target }),
+  crash: (target) => ({ fault: "kill", target, powerLoss: false }),
+  "lose power": (target) => ({ fault: "kill", target, powerLoss: true }),
+  pause: (target) => ({ fault: "pause", target }),
+  "slow down the disk": (target) => ({ fault: "slowDisk", target, byMs: 200 }),
+  restart: (target) => ({ fault: "restart", target }),
+  resume: (target) => ({ fault: "resume", target }),
+  "heal all links": () => ({ fault: "healNetwork" }),
+};
+
+const stepAdditions: { readonly [Scope in SmallScopeName]: Additions<object> } = {
+  raft: {
+    "cut off": (member) => ({ step: "partition", members: [member] }),
+    "lose power": (member) => ({ step: "crash", member, seed: 0 }),
+    restart: (member) => ({ step: "start", member }),
+    "heal all links": () => ({ step: "heal" }),
+    "let ten ticks pass": () => ({ step: "run", ticks: 10 }),
+  },
+  store: {
+    "crash and restart": (member) => ({ step: "crash", member }),
+    "cut off": (member) => ({ step: "pace", member, pace: "cutOff" }),
+    reconnect: (member) => ({ step: "pace", member, pace: "fast" }),
+    "become leader": (member) => ({ step: "lead", member }),
+  },
+};
+
+export const additionsOf = (plan: AnyPlan): readonly string[] =>
+  Object.keys(isStepPlan(plan) ? stepAdditions[plan.scope] : clusterAdditions);
+
+/** Where an event lies among the parts. An event of the final checks lies behind the last step. */
+export function placeIn(plan: AnyPlan, { atMs, planStep, position }: TraceEvent, firstStepPosition: number): number {
+  if (!isStepPlan(plan)) return Math.floor(atMs ?? 0);
+  return planStep ?? (position < firstStepPosition ? 0 : plan.steps.length);
+}
+
+/** Adds a fault right after `at`. @param text one of {@link additionsOf} */
+export function withAddition(
+  plan: AnyPlan,
+  { text, member, at }: { text: string; member: string; at: number },
+): AnyPlan {
+  if (isStepPlan(plan)) {
+    const step = stepAdditions[plan.scope][text]?.(member);
+    return step === undefined ? plan : { ...plan, steps: plan.steps.toSpliced(at, 0, step) };
+  }
+  const fault = clusterAdditions[text]?.(member);
+  return fault === undefined ? plan : { ...plan, faults: inserted(plan.faults, { atMs: at + 1, fault }) };
+}

@@ -1,0 +1,60 @@
+/*
+ * Draws the timeline and the charts below it, and draws them again after each change.
+ */
+
+import type { Timeline } from "../../../explain/timeline.ts";
+import { countCalls, drawAxis, drawOverview } from "./axis.ts";
+import { readColours } from "./canvas.ts";
+import { Charts } from "./charts.ts";
+import { dataOf } from "./data.ts";
+import { showDetails } from "./details.ts";
+import { drawRows } from "./draw.ts";
+import { findElements } from "./elements.ts";
+import { followLinks } from "./links.ts";
+import { listen } from "./pointer.ts";
+import { layoutOf } from "./rows.ts";
+import { View } from "./view.ts";
+
+export function showTimeline(timeline: Timeline): void {
+  const elements = findElements();
+  const data = dataOf(timeline);
+  let isWaiting = false;
+  /** Draws before the next frame, once for all changes until then. */
+  const redraw = (): void => {
+    if (isWaiting) return;
+    isWaiting = true;
+    requestAnimationFrame(() => {
+      isWaiting = false;
+      draw();
+    });
+  };
+  const view = new View(data, redraw);
+  let colours = readColours();
+  let counts = countCalls(data, view.innerPx);
+  let layout = layoutOf(view);
+  const charts = new Charts(elements, view);
+  const draw = (): void => {
+    layout = layoutOf(view);
+    drawAxis(elements.axis, view, colours);
+    drawOverview(elements.overview, view, colours, counts);
+    drawRows(elements.lanes, view, colours, layout);
+    charts.draw(colours);
+    if (view.selected !== undefined) showDetails(elements.picked, view.selected);
+    else elements.picked.textContent = "Click a call, watch, member or fault to keep its details here.";
+  };
+  const resize = (): void => {
+    view.widthPx = Math.max(300, elements.lanes.parentElement?.clientWidth ?? 0);
+    counts = countCalls(data, view.innerPx);
+    redraw();
+  };
+
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
+    colours = readColours();
+    redraw();
+  });
+  addEventListener("resize", resize);
+  listen(elements, view, () => layout);
+  resize();
+  followLinks(elements, view);
+  draw();
+}

@@ -1,0 +1,137 @@
+/*
+ * The checks of a run, each told once: violated ones with their evidence, undecided ones grouped by their reason, and
+ * those that hold in one table.
+ */
+import { allChecks } from "../../scenarios/check/all.ts";
+import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import type { ShownEvent } from "../explain/shown-history.ts";
+import { pairShownCalls } from "../explain/timeline.ts";
+import { countText, escapeHtml, htmlTable, secondsText } from "../html.ts";
+
+/** The page says how many it leaves out. */
+const violationsShownMax = 20;
+const evidenceShownMax = 40;
+
+/** @param told the violation whose text stands at the top of the page already */
+export function checkSection(checks: readonly CheckResult[], history: readonly ShownEvent[], told?: string): string {
+  const withVerdict = (word: CheckResult["verdict"]) => checks.filter(({ verdict }) => verdict === word);
+  const isCutShort = checks.length === 1 && withVerdict("violated").length === 1 && history.length > 0;
+  return [
+    '<h2 id="verdicts">Checks</h2>',
+    checks.length === 0 ? "<p>No check has a result, so this run proves nothing.</p>" : "",
+    ...withVerdict("violated").map((check) => violatedBlock(check, history, told)),
+    isCutShort && /^(?:invariants|crashes)$/.test(checks[0]?.name ?? "")
+      ? '<p class="quiet">The run ended at this violation, so no other check ran. The timeline ends there too.</p>'
+      : "",
+    ...undecidedBlocks(withVerdict("unknown")),
+    holdingTable(withVerdict("holds")),
+  ].join("\n");
+}
+
+function violatedBlock(
+  { name, detail, violations }: CheckResult,
+  history: readonly ShownEvent[],
+  told?: string,
+): string {
+  const meaning = allChecks().find((check) => check.name === name)?.meaning;
+  const [first = `<p>${escapeHtml(detail)}</p>`, ...further] = violations
+    .slice(0, violationsShownMax)
+    .map((violation) => violationBlock(violation, history, violation.text === told));
+  const left = violations.length - violationsShownMax;
+  const more = `${countText(violations.length - 1)} more ${violations.length === 2 ? "violation" : "violations"}`;
+  return [
+    `<div class="violation"><span class="word violated">✗ ${escapeHtml(name)}</span>`,
+    meaning === undefined ? "" : `<span class="quiet">requires: ${escapeHtml(meaning)}</span>`,
+    first,
+    further.length === 0 ? "" : `<details><summary>${more}</summary>${further.join("\n")}</details>`,
+    left > 0 ? `<p class="quiet">${countText(left)} of them are only in the JSON result.</p>` : "",
+    "</div>",
+  ].join("\n");
+}
+
+const evidenceColumns = [
+  { title: "evidence", look: "name" },
+  { title: "client", look: "name" },
+  { title: "member", look: "name" },
+  { title: "called", look: "number" },
+  { title: "returned", look: "number" },
+  { title: "request", look: "mono" },
+  { title: "answer", look: "mono" },
+] as const;
+
+function violationBlock({ rule, text, calls, watches }: Violation, history: readonly ShownEvent[], isTold: boolean) {
+  const [callIds, watchIds] = [new Set(calls.slice(0, evidenceShownMax)), new Set(watches.slice(0, evidenceShownMax))];
+  const pairs = pairShownCalls(history.filter((event) => "id" in event && callIds.has(event.id)));
+  const opens = history.filter((event) => event.type === "watchOpen").filter(({ watch }) => watchIds.has(watch));
+  const rows = [
+    ...pairs.map(({ call, returned }) => [
+      linkTo(`call-${call.id}`, `call ${call.id}`),
+      ...originOf(call),
+      returned === undefined ? "–" : secondsText(returned.atMs),
+      escapeHtml(call.request),
+      escapeHtml(returned?.answer ?? returnText(undefined)),
+    ]),
+    ...opens.map((open) => [
+      linkTo(`watch-${open.watch}`, `watch ${open.watch}`),
+      ...originOf(open),
+      "",
+      escapeHtml(watchText(open)),
+      "",
+    ]),
+  ];
+  const left = Math.max(0, calls.length - evidenceShownMax) + Math.max(0, watches.length - evidenceShownMax);
+  const [sentence = "", ...details] = text.split("\n");
+  return [
+    `<p><b>${escapeHtml(rule)}</b>: ${isTold ? "see the top of this page" : escapeHtml(sentence)}</p>`,
+    details.length === 0 ? "" : `<pre>${escapeHtml(details.join("\n"))}</pre>`,
+    rows.length === 0 ? "" : htmlTable(evidenceColumns, rows),
+    pairs.length > 1 ? `<p>${linkTo(`calls-${[...callIds].join(",")}`, "Show these calls on the timeline")}</p>` : "",
+    left > 0 ? `<p class="quiet">${left} more calls and watches are in the JSON result.</p>` : "",
+  ].join("\n");
+}
+
+const originOf = ({
+  caller,
+  client,
+  member,
+  atMs,
+}: {
+  caller?: string;
+  client: number;
+  member: string;
+  atMs: number;
+}) => [escapeHtml(caller ?? `client ${client}`), escapeHtml(member), secondsText(atMs)];
+
+/** `browser/timeline/links.ts` follows it. */
+const linkTo = (hash: string, text: string): string =>
+  `<a href="#${escapeHtml(hash)}" data-follow>${escapeHtml(text)}</a>`;
+
+const namesOf = (checks: readonly CheckResult[]): string => escapeHtml(checks.map(({ name }) => name).join(", "));
+
+function undecidedBlocks(checks: readonly CheckResult[]): string[] {
+  return [...new Set(checks.map(({ detail }) => detail))].map((reason) => {
+    const names = namesOf(checks.filter(({ detail }) => detail === reason));
+    return `<div class="violation unknown"><span class="word unknown">? ${names}</span> <span class="quiet">undecided, which counts as failed</span><p>${escapeHtml(reason)}</p></div>`;
+  });
+}
+
+function holdingTable(checks: readonly CheckResult[]): string {
+  const idle = checks.filter(({ judged, meant }) => judged === 0 && meant === undefined);
+  const columns = [
+    { title: "holds", look: "name" },
+    { title: "checked", look: "number" },
+    { title: "result" },
+  ] as const;
+  const rows = checks
+    .filter((check) => !idle.includes(check))
+    .map(({ name, judged, detail }) => [
+      `<span class="word holds">✓ ${escapeHtml(name)}</span>`,
+      countText(judged),
+      escapeHtml(detail),
+    ]);
+  return [
+    rows.length === 0 ? "" : htmlTable(columns, rows),
+    idle.length === 0 ? "" : `<p class="quiet">Nothing to check, so nothing proven: ${namesOf(idle)}.</p>`,
+  ].join("\n");
+}

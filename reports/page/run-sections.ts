@@ -1,0 +1,100 @@
+/*
+ * The sections of a page about the whole run: its timeline, its latency and throughput, and its faults. Only the timeline
+ * and the charts need the page's script.
+ */
+import type { FaultEvent } from "../../scenarios/history/history.ts";
+import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
+import { figuresOf } from "../explain/summary.ts";
+import type { ShownPair, Timeline } from "../explain/timeline.ts";
+import { countText, durationText, escapeHtml, htmlTable, secondsText } from "../html.ts";
+import { dataElement, pack } from "./document.ts";
+
+/** The page says how many it leaves out. */
+const faultsShownMax = 300;
+
+/** Colours of the timeline, as named in the style sheet. */
+const legend: readonly (readonly [string, string])[] = [
+  ["ok", "accepted"],
+  ["refused", "refused, no effect"],
+  ["unknown", "unknown outcome"],
+  ["open", "no answer"],
+  ["leader", "leader"],
+  ["follower", "follower"],
+  ["candidate", "candidate"],
+  ["paused", "paused"],
+  ["down", "down"],
+  ["unseen", "state not known"],
+  ["evidence", "evidence of a violation"],
+  ["reply", "watch events"],
+  ["fault", "fault"],
+  ["shade", "fault lasts"],
+];
+
+export function timeSection(timeline: Timeline, title: string): string {
+  return [
+    `<h2 id="time">${title}</h2>`,
+    '<div class="tools"><button id="zoom-in" type="button">Zoom in</button><button id="zoom-out" type="button">Zoom out</button><button id="zoom-all" type="button">Whole run</button>',
+    '<input id="search" type="search" placeholder="find a key, value or call id" aria-label="find a key, value or call id"><span id="search-count" class="quiet"></span>',
+    '<label><input id="only-evidence" type="checkbox"> only rows with evidence</label>',
+    '<span class="hint">Drag to move; Ctrl + wheel or double-click to zoom. Keys: ← → move, + − 0 zoom, n and p select a call.</span></div>',
+    `<div class="legend">${legend.map(([name, text]) => `<span><i style="background:var(--${name})"></i>${text}</span>`).join("")}</div>`,
+    '<div class="frame"><div class="top"><canvas id="overview" height="44"></canvas><canvas id="axis" height="26"></canvas></div><canvas id="lanes" height="300" tabindex="0" aria-label="members, clients and watches over time"></canvas></div>',
+    '<div id="picked" aria-live="polite"></div><div id="tip"></div>',
+    dataElement("lanes-data", pack(timeline)),
+    timeline.omitted > 0
+      ? `<p class="quiet">The timeline leaves out ${countText(timeline.omitted)} accepted calls, evenly over the run. history.jsonl has all calls.</p>`
+      : "",
+    "<noscript><p>The timeline needs a browser with scripts. The rest of the page does not.</p></noscript>",
+  ].join("\n");
+}
+
+export function faultSection(faults: readonly FaultEvent[]): string {
+  if (faults.length === 0) return "";
+  const skipped = faults.filter(({ result }) => result === "skipped").length;
+  const columns = [
+    { title: "at", look: "number" },
+    { title: "fault", look: "name" },
+    { title: "members", look: "name" },
+    { title: "result", look: "name" },
+    { title: "detail" },
+  ] as const;
+  /** Faults explained so far: only the first of each kind has its meaning beside it. */
+  const explained = new Set<string>();
+  const rows = faults.slice(0, faultsShownMax).map(({ atMs, fault, members, result, detail }) => {
+    const meaning = isFaultName(fault) && !explained.has(fault) ? faultTable[fault].meaning : undefined;
+    explained.add(fault);
+    return [
+      secondsText(atMs),
+      escapeHtml(fault),
+      escapeHtml(members.join(", ")),
+      result,
+      `${escapeHtml(detail)}${meaning === undefined ? "" : ` <span class="quiet">${escapeHtml(meaning)}</span>`}`,
+    ];
+  });
+  return [
+    `<h2 id="faults">Faults</h2><p>${countText(faults.length - skipped)} done, ${countText(skipped)} skipped.</p>`,
+    htmlTable(columns, rows),
+    faults.length > faultsShownMax
+      ? `<p class="quiet">${countText(faults.length - faultsShownMax)} more are in history.jsonl.</p>`
+      : "",
+  ].join("\n");
+}
+
+export function operationSection(pairs: readonly ShownPair[]): string {
+  const time = (ms: number | undefined) =>
+    ms === undefined ? "–" : ms < 10 ? `${ms.toFixed(1)} ms` : durationText(ms);
+  const numbers = ["accepted", "refused", "unknown", "p50", "p99", "longest"];
+  const columns = [{ title: "operation" }, ...numbers.map((title) => ({ title, look: "number" }) as const)];
+  const rows = figuresOf(pairs).map(({ op, ok, failed, unknown, p50Ms, p99Ms, maxMs }) => [
+    escapeHtml(op),
+    ...[ok, failed, unknown].map(countText),
+    ...[p50Ms, p99Ms, maxMs].map(time),
+  ]);
+  return [
+    '<h2 id="operations">Latency and throughput</h2>',
+    '<p class="quiet">The charts follow the zoom of the timeline. Shaded: a fault lasts.</p>',
+    '<h3>Slowest accepted call of each kind</h3><div id="latency"></div>',
+    '<h3>Calls a second</h3><div id="throughput"></div>',
+    htmlTable(columns, rows),
+  ].join("\n");
+}

@@ -1,0 +1,63 @@
+/*
+ * What only a simulator can see of a run: messages between members, writes to their disks, and their state. Reports draw
+ * these events beside those of the history.
+ */
+import type { RoleEvent } from "./history.ts";
+
+/** `send`, `receive` and `lose` concern messages between members; `request` and `reply` those of clients. */
+export type TraceKind = "send" | "receive" | "lose" | "request" | "reply" | "state" | "disk" | "fault" | "note";
+
+export interface TraceEvent {
+  readonly kind: TraceKind;
+  /** The position in the run at which a replay finds the state after this event. Several events can share one. */
+  readonly position: number;
+  /** The member or client at which it happens. For a message: its sender. Empty: the whole cluster. */
+  readonly lane: string;
+  /** The receiver of a message, a request or a reply. */
+  readonly to?: string;
+  /** One line with all details. */
+  readonly text: string;
+  /** A few words for a diagram. Default: `text`. */
+  readonly label?: string;
+  /** The same in all events of one message between members. */
+  readonly message?: number;
+  /** Present if the member's role or term has changed. */
+  readonly belief?: Belief;
+  /** The member's log or store in a few short phrases, if it has changed. */
+  readonly summary?: readonly string[];
+  /** The name of a fault or repair, as in a plan, and the members that it affects. */
+  readonly fault?: { readonly name: string; readonly members: readonly string[] };
+  /** Ticks, heartbeats and the like, which seldom explain anything. */
+  readonly isRoutine?: true;
+  /** Only in a cluster: the time, and the number of history events before this event. */
+  readonly atMs?: number;
+  readonly historyLength?: number;
+  /** Only in a small scope: the step of the plan, from 1. Absent before the first step and after the last. */
+  readonly planStep?: number;
+}
+
+/** The role and term of a member in its own view. A term of 0 is unknown. */
+export type Belief = Pick<RoleEvent, "role" | "term">;
+
+/** One member at one moment of a replay. Members are named as in the plan. */
+export interface MemberSnapshot {
+  readonly name: string;
+  readonly role: RoleEvent["role"];
+  /** Pairs such as ["term", "3"] and ["vote", "n1"]. Empty while the member is down. */
+  readonly facts: readonly Fact[];
+  /** The last entries of the log in memory. */
+  readonly log: readonly EntrySnapshot[];
+  /** Keys and their values, as text. Absent: the scope has no keys. */
+  readonly keys?: readonly Fact[];
+  /** What a power loss would certainly leave. */
+  readonly durable: readonly Fact[];
+}
+
+export type Fact = readonly [name: string, value: string];
+
+export interface EntrySnapshot {
+  readonly index: number;
+  readonly term: number;
+  readonly text: string;
+  readonly progress: "appended" | "committed" | "applied";
+}
