@@ -151,7 +151,7 @@ export class EdnValues {
   /** Sorts the elements of a set, or the entries of a map, by their numbers. */
   #sort(start: number, entryLength: 1 | 2): void {
     const items = this.#stack.slice(start, this.#top);
-    const sorted = entryLength === 1 ? Int32Array.from(items).sort() : sortedEntries(items);
+    const sorted = entryLength === 1 ? Int32Array.from(items).sort((a, b) => a - b) : sortedEntries(items);
     for (let index = 0; index < sorted.length; index++) this.#stack[start + index] = sorted[index] as number;
   }
 }
