@@ -9,8 +9,8 @@ import type { Recorder } from "../../scenarios/session/recorder.ts";
 import { EtcdClient } from "../client/client.ts";
 import { Transport } from "../client/transport.ts";
 import { statusOf } from "../drill/cluster.ts";
+import { RoleObserver } from "../drill/observe/roles.ts";
 import { type PlanOutcome, PlanRunner } from "../drill/plan-runner.ts";
-import { RoleObserver } from "../drill/roles.ts";
 import type { LocalSite } from "./local-site.ts";
 
 export interface LoadOptions {

@@ -2,7 +2,7 @@
  * Records which corruption alarms are active, for the check of corruption alarms. It asks one member after the other,
  * five times a second, and records each change.
  */
-import { type MemberId, memberIdOf } from "../../core/index.ts";
+import { type MemberId, memberIdOf } from "../../../core/index.ts";
 import { Observer } from "./observer.ts";
 
 interface StandingAlarm {

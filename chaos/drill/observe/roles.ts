@@ -3,8 +3,8 @@
  * Processes that are down or paused are known without asking. A running member that does not answer is recorded as
  * unreachable, because its last role may have changed.
  */
-import type { RoleEvent } from "../../scenarios/history/history.ts";
-import type { ProcessState } from "../cluster/supervisor.ts";
+import type { RoleEvent } from "../../../scenarios/history/history.ts";
+import type { ProcessState } from "../../cluster/supervisor.ts";
 import { Observer } from "./observer.ts";
 
 const askEveryMs = 100;
