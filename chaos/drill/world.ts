@@ -17,6 +17,7 @@ import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { Cluster } from "./cluster.ts";
 import { Faults } from "./faults/faults.ts";
+import { Contenders } from "./load/contenders.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";
 import { effectChecks } from "./nodes/fault-effect.ts";
@@ -81,6 +82,7 @@ class DrillRun {
   /** Measures from the healing on. The time limits of that phase do not depend on the load before it. */
   #laterStalls: StallMeter | undefined;
   #logs: MemberLogs | undefined;
+  #serviceCheck: CheckResult | undefined;
   #faults: Faults | undefined;
   #closing = false;
   #cluster: Cluster | undefined;
@@ -198,7 +200,11 @@ class DrillRun {
     const { capabilities } = this.#options;
     this.#faults = new Faults({ cluster, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
     const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
-    return runPlan({
+    const contending = new AbortController();
+    const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
+    const { contenders } = this.#plan;
+    const contended = contenders && new Contenders(contenders, { ...world, signal: contending.signal }).run();
+    const outcome = await runPlan({
       plan: rest ?? this.#plan,
       recorder: this.#recorder,
       members: cluster.names,
@@ -210,7 +216,9 @@ class DrillRun {
       nowMs: this.#nowMs,
       makeFault,
       signal: this.#options.signal,
-    });
+    }).finally(() => contending.abort());
+    this.#serviceCheck = await contended;
+    return outcome;
   }
 
   #hasCrashed(name: string): boolean {
@@ -246,7 +254,7 @@ class DrillRun {
     const all = [
       ...planned,
       ...this.#ownChecks(outcome),
-      ...(logs === undefined ? [] : [logs.check]),
+      ...[this.#serviceCheck, logs?.check].filter((check) => check !== undefined),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
     let tooBusy: string | undefined;

@@ -60,6 +60,7 @@ export function generatePlan(
     faults,
     clients: workload.clients,
     watches: workload.watches,
+    ...(workload.contenders === undefined ? undefined : { contenders: workload.contenders }),
     phases: {
       safetyMs,
       ...(core === undefined ? undefined : { core }),

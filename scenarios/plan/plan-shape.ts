@@ -244,6 +244,7 @@ export const planShape = objectOf(
   },
   {
     meant: objectOf({ violated: name, withinSeeds: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }) }),
+    contenders: objectOf({ service: oneOfTexts(["lock", "election"]), clients: wholeNumber({ min: 1, max: 1_000 }) }),
     meets: listOf(oneOfTexts(Object.keys(situations))),
   },
 );

@@ -119,6 +119,12 @@ export interface PlannedWatch {
   readonly user?: string;
 }
 
+/** Clients that take turns through the server's own Lock or Election service. */
+export interface PlannedContenders {
+  readonly service: "lock" | "election";
+  readonly clients: number;
+}
+
 export interface Plan {
   readonly format: typeof planFormat;
   readonly version: typeof planVersion;
@@ -131,6 +137,11 @@ export interface Plan {
   readonly faults: readonly PlannedFault[];
   readonly clients: readonly PlannedClient[];
   readonly watches: readonly PlannedWatch[];
+  /**
+   * Only drills run them. The history lacks their writes, so the plan must have no check that explains every revision.
+   * Absent: none.
+   */
+  readonly contenders?: PlannedContenders;
   readonly phases: {
     /** Length of the phase with faults. */
     readonly safetyMs: number;

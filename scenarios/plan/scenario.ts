@@ -5,7 +5,7 @@
 import type { CoveragePoint, MemberConfig, Random } from "../../core/index.ts";
 import { withProbability } from "../random-values.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
-import type { ExpectedViolation, PlannedClient, PlannedWatch } from "./plan.ts";
+import type { ExpectedViolation, PlannedClient, PlannedContenders, PlannedWatch } from "./plan.ts";
 import type { Situation } from "./situations.ts";
 
 /** Where a scenario can run: "sim" is the simulator, "real" a drill with real processes. */
@@ -37,6 +37,7 @@ export interface GenerationContext {
 export interface WorkloadParts {
   readonly clients: readonly PlannedClient[];
   readonly watches: readonly PlannedWatch[];
+  readonly contenders?: PlannedContenders;
 }
 export type Workload = (context: GenerationContext) => WorkloadParts;
 

@@ -15,8 +15,7 @@ export default scenario({
   name: "users-and-roles",
   why: "A user can do only what was granted, at every member, and granted rights are not refused.",
   reaches: ["auth/committed-write-denied"],
-  worlds: ["sim"],
-  worldsWhy: "the clients of a drill do not log in",
+  worlds: ["sim", "real"],
   cluster: {
     voters: [3, 3, 5],
     config: (random) => ({ snapshotEntries: oneOf(random, [20, 60]), snapshotCatchUpEntries: oneOf(random, [0, 5]) }),

@@ -12,9 +12,10 @@ import { standardSources } from "../../generate/workload/mix.ts";
 import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
 import { fromThePast } from "../../generate/workload/watch-kinds.ts";
+import type { Scenario } from "../../plan/scenario.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import { flood, floodTimes, smallLog } from "./replication.ts";
-import type { SearchTopic } from "./search-scenario.ts";
+import { type SearchTopic, searchScenario } from "./search-scenario.ts";
 
 /** Crashes, and about half of the other classes. */
 function commonFaults(random: Random) {
@@ -82,4 +83,23 @@ export const everyOperation: SearchTopic = {
       faults: commonFaults(random),
     };
   },
+};
+
+/** The server writes keys that the history lacks, so most checks do not apply. The drill checks the turns. */
+export const lockServices: Scenario = {
+  ...searchScenario({
+    name: "lock-services",
+    why: "The server's Lock and Election services must never grant two clients their turn at once.",
+    generate: (random) => {
+      const contenders = { service: oneOf(random, ["lock", "election"]), clients: 6 };
+      return {
+        voters: oneOf(random, [1, 3, 3]),
+        workload: (context) => ({ ...grouped({ keys: 1, groups: [] })(context), watches: [], contenders }),
+        faults: commonFaults(random),
+        durationMs: 6_000,
+      };
+    },
+  }),
+  worldsWhy: "the simulated cluster has no Lock or Election service",
+  checks: ["replicas", "progress"],
 };

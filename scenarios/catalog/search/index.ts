@@ -2,7 +2,7 @@
  * The scenarios that `faultline drill --search-s` runs in turn.
  */
 import type { Scenario } from "../../plan/scenario.ts";
-import { everyOperation, kubernetesTraffic, usersAndSnapshots } from "./applications.ts";
+import { everyOperation, kubernetesTraffic, lockServices, usersAndSnapshots } from "./applications.ts";
 import {
   crashesAtEvents,
   crashesInApply,
@@ -33,4 +33,4 @@ export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
   usersAndSnapshots,
 ];
 
-export const searchScenarios: readonly Scenario[] = searchTopics.map(searchScenario);
+export const searchScenarios: readonly Scenario[] = [...searchTopics.map(searchScenario), lockServices];
