@@ -41,6 +41,8 @@ export interface RunResult<Kind = Plan> {
   readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
+  /** In the result of a shard: the directory of a drill, whose name its scenario and seed do not determine. */
+  readonly directoryName?: string;
   /** The situations that a drill met. */
   readonly situations?: SituationCounts;
   /** Longest time without an acknowledged write; drills only. */

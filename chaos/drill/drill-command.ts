@@ -112,6 +112,10 @@ Networks:
   as an ordinary user if the system allows user namespaces. It drops real packets and fills real (small) disks, and it
   changes nothing outside. A fault that the machine or the target does not support is skipped; the report says why.
 
+Search:
+  Without scenario names, --search-s takes scenarios of its own with heavy load and rapid faults, such as slow-watchers
+  and crashes-in-compaction. chaos/drill/search/README.md lists them.
+
 Examples:
   faultline drill --search-s 600 --target etcd --known known-failures
   faultline drill leader-killed --target etcd --seed 7

@@ -106,6 +106,6 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
 
 /** Finds the directory of a failed run beside the result file of its shard. */
 function runBeside(path: string, summary: ExplainedSummary): ListedRun {
-  const directory = join(dirname(path), runNameOf(summary));
+  const directory = join(dirname(path), summary.directoryName ?? runNameOf(summary));
   return { summary, directory: summary.verdict !== "holds" && existsSync(directory) ? directory : undefined };
 }

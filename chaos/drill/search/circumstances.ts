@@ -39,7 +39,9 @@ export function describeWrongWatch(
   const afterSnapshot = (situations?.snapshotInstalled ?? 0) > 0 ? " after a snapshot" : "";
   if (rule === "watch-before-start") return `events before the start revision${afterSnapshot}`;
   if (rule === "watch-repeat" || rule === "watch-order") return `repeated events${afterSnapshot}`;
-  if (rule !== "watch-gap" && rule !== "watch-incomplete") return rule;
+  // If the first of several events of a revision is missing, the others are taken for wrong ones.
+  const lacksEvent = rule === "watch-gap" || rule === "watch-incomplete" || text.includes("; expected delete");
+  if (!lacksEvent) return rule;
   const missed = Number(/revision (\d+)/.exec(text)?.[1]);
   const opened = history.findIndex((event) => event.type === "watchOpen" && watches.includes(event.watch));
   const compacted = history.findIndex(
@@ -78,8 +80,9 @@ function crashesIn(history: readonly HistoryEvent[]): Crash[] {
   for (const event of history) {
     if (event.type === "call" && event.operation.op === "compact") compaction ??= event.id;
     else if (event.type === "return" && event.id === compaction && event.outcome !== "unknown") compaction = undefined;
-    if (event.type !== "fault" || event.result !== "done") continue;
-    if (event.fault === "kill" || event.fault === "killAll") {
+    if (event.type !== "fault") continue;
+    // A defragmentation that the crash interrupts is recorded as skipped, so it counts whatever its result.
+    if (event.result === "done" && (event.fault === "kill" || event.fault === "killAll")) {
       const followsDefragment = previous?.fault === "defragment" && event.atMs - previous.atMs < afterDefragmentMs;
       crashes.push({ event, followsDefragment, interruptsCompaction: compaction !== undefined });
       compaction = undefined;

@@ -2,7 +2,7 @@
  * `faultline drill --search-s`: runs the search, prints each cause when it is found, reduces the new ones, and writes
  * the summary. Ctrl-C ends the current run and still writes the summary.
  */
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { commitOf } from "../../../reports/cli/commit.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { writeBlob } from "../../../reports/files/blob.ts";
@@ -118,7 +118,9 @@ function writeReports(
       commit: commitOf(),
       config: `drill ${scenarios.join(",")} on ${targetName(options.target)} for ${searchMs} ms`,
       shard,
-      runs: listed.map(({ summary }) => summary),
+      runs: listed.map(({ summary, directory }) =>
+        directory === undefined ? summary : { ...summary, directoryName: basename(directory) },
+      ),
     });
   }
   return writeCampaign(options.out, listed);

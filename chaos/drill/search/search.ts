@@ -2,7 +2,7 @@
  * The search on real processes: runs generated plans until its time is over, and groups their findings by cause. It
  * continues after a finding, and keeps the directories of the first runs of each cause.
  */
-import { summaryOf } from "../../../reports/files/run-directory.ts";
+import { explainedSummaryOf } from "../../../reports/files/run-directory.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../../scenarios/run.ts";
 import { type DrillOptions, drillOne } from "../drill-plan-command.ts";
@@ -109,5 +109,5 @@ function searchedRunOf(
     if (event.type === "fault" && !notFaults.test(event.fault))
       faults[event.result === "done" ? "made" : "skipped"] += 1;
   }
-  return { summary: summaryOf(run), directory, causes: findings.map(({ cause }) => cause), faults, loadMs };
+  return { summary: explainedSummaryOf(run), directory, causes: findings.map(({ cause }) => cause), faults, loadMs };
 }
