@@ -114,14 +114,15 @@ function writing<Result>(out: string, body: () => Result): Result {
 /**
  * Runs one plan in a run directory of its own.
  *
- * @param keeps false: the directory of that run is deleted
+ * @param hooks.keeps false: the directory of that run is deleted
+ * @param hooks.onFinalReads called when the load and the faults are over
  * @returns `failure` if the members could not be started or reached
  * @throws OutputError
  */
 export async function drillOne(
   plan: Plan,
   options: Omit<DrillOptions, "onRun">,
-  keeps: (run: RunResult) => boolean = () => true,
+  hooks: { readonly keeps?: (run: RunResult) => boolean; readonly onFinalReads?: () => void } = {},
 ): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
   const { target, machine, out, signal } = options;
   const name = fileNameOf(`${plan.scenario}-${plan.seed}-${targetName(target)}${networkSuffix(machine)}`);
@@ -147,13 +148,16 @@ export async function drillOne(
       target,
       ...machine,
       random: seededRandom(`${plan.seed}/world`),
-      sink: (event) => record(() => history.append(event)),
+      sink: (event) => {
+        record(() => history.append(event));
+        if (event.type === "phase" && event.phase === "final") hooks.onFinalReads?.();
+      },
       logFileOf: (member) => directory.memberLog(member),
       directory: directory.path,
       signal: AbortSignal.any([signal, failing.signal]),
     });
     if (failure !== undefined) throw failure;
-    if (!keeps(checked)) {
+    if (hooks.keeps?.(checked) === false) {
       writing(out, () => rmSync(directory.path, { recursive: true }));
       return { run: checked, directory: directory.path, failure: clusterFailure };
     }

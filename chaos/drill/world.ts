@@ -322,7 +322,7 @@ function usersOf({ clients, watches }: Plan): string[] {
  */
 async function emptyStoreRevision(cluster: Cluster): Promise<number> {
   const count = requestOf({ op: "range", key: "\0", rangeEnd: "\0", countOnly: true });
-  const result = await cluster.clients[0]?.call(count, { timeoutMs: 5_000 }).result;
+  const result = await cluster.clients[0]?.call(count, { timeoutMs: 30_000 }).result;
   if (result?.type !== "reply" || result.reply.answer.type !== "range") {
     throw new ClusterError(`${cluster.names[0]} did not answer how many keys it has`);
   }

@@ -90,7 +90,7 @@ async function reduceCause(
   process.stderr.write(`reducing ${cause}\n`);
   const untilMs = performance.now() + shareMs;
   const fails = async (attempt: Plan): Promise<boolean | undefined> => {
-    const { run } = await drillOne(attempt, options, () => false);
+    const { run } = await drillOne(attempt, options, { keeps: () => false });
     return options.signal.aborted ? undefined : findingsOf(run).some((finding) => finding.cause === cause);
   };
   const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());

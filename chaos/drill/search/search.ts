@@ -57,17 +57,19 @@ export async function search(
   let undecided = 0;
   let failedStarts = failedStartsMax - 1;
 
-  const runOne = async (plan: Plan): Promise<void> => {
+  const runOne = async (number: number, onFinalReads: () => void): Promise<void> => {
+    const plan = planOf(number);
     let findings: readonly Finding[] = [];
     let isKept = false;
-    const { run, directory, failure } = await drillOne(plan, { ...options, signal }, (checked) => {
+    const keeps = (checked: RunResult): boolean => {
       findings = findingsOf(checked);
       const isUndecided = checked.verdict === "unknown" && !signal.aborted;
       isKept = isUndecided
         ? undecided++ < keptPerCause
         : findings.some(({ cause }) => (groups.get(cause)?.runs.length ?? 0) < keptPerCause);
       return isKept;
-    });
+    };
+    const { run, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
     if (signal.aborted && findings.length === 0) return;
     failedStarts = failure === undefined ? 0 : failedStarts + 1;
     if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
@@ -84,12 +86,19 @@ export async function search(
     }
   };
 
+  /** The next cluster starts while the previous run is read and checked. Network namespaces have room for only one. */
   const work = async (): Promise<void> => {
-    try {
-      while (!signal.aborted && performance.now() - beganMs < searchMs) await runOne(planOf(next++));
-    } catch (error) {
-      failing.abort(error);
+    let previous = Promise.resolve();
+    while (!signal.aborted && performance.now() - beganMs < searchMs) {
+      let current = previous;
+      const finalReads = new Promise<void>((resolve) => {
+        current = runOne(next++, resolve).catch((error: unknown) => failing.abort(error));
+      });
+      await (options.machine.network === "proxy" ? Promise.race([finalReads, current]) : current);
+      await previous;
+      previous = current;
     }
+    await previous;
   };
   await Promise.all(Array.from({ length: jobs }, work));
   failing.signal.throwIfAborted();
