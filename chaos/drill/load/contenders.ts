@@ -11,8 +11,7 @@ import {
   ResignRequestSchema,
 } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
-import { resultOf } from "../../../scenarios/check/context.ts";
-import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import type { PlannedContenders } from "../../../scenarios/plan/plan.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import type { EtcdClient } from "../../client/client.ts";
