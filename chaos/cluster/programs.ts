@@ -29,9 +29,12 @@ export function stockEtcd(given = process.env["FAULTLINE_ETCD"] || undefined): S
   throw new OptionError(`${binary} ${problem}; install etcd-server or set FAULTLINE_ETCD to the binary`);
 }
 
-/** The command that starts a member with these flags. */
-export const etcdCommand = (program: MemberProgram, flags: readonly string[] = []): Command =>
-  program.kind === "etcd" ? { command: program.binary, args: flags } : faultlineCommand("etcd", ...flags);
+/** The command that starts a member with these flags. FAULTLINE_MEMBER names the script of another build of our member. */
+export function etcdCommand(program: MemberProgram, flags: readonly string[] = []): Command {
+  if (program.kind === "etcd") return { command: program.binary, args: flags };
+  const script = process.env["FAULTLINE_MEMBER"];
+  return script ? { command: process.execPath, args: [script, ...flags] } : faultlineCommand("etcd", ...flags);
+}
 
 export const faultlineCommand = (...args: readonly string[]): Command => ({
   command: process.execPath,

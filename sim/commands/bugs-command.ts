@@ -20,6 +20,7 @@ import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
+import { drillBugs, memberBugs } from "./drilled-bugs.ts";
 
 interface Flags {
   readonly budgetS: number;
@@ -29,7 +30,7 @@ interface Flags {
   readonly seed: number;
   readonly unguided?: true;
   readonly jobs?: number;
-  readonly by?: "seeds" | "exhaustive";
+  readonly by?: "seeds" | "exhaustive" | "drills";
   readonly withoutInvariants?: true;
   readonly out?: string;
   readonly report?: string;
@@ -70,7 +71,10 @@ export function run(argv: readonly string[]): Promise<number> {
       .option("--seed <n>", "first seed of the search", wholeNumber({ min: 0, max: 2 ** 40 }), 1)
       .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
       .addOption(
-        new Option("--by <search>", "run only one kind of search (default: both)").choices(["seeds", "exhaustive"]),
+        new Option(
+          "--by <search>",
+          "one kind of search (default: seeds and exhaustive); drills: the bugs of the real member",
+        ).choices(["seeds", "exhaustive", "drills"]),
       )
       .option(
         "--without-invariants",
@@ -79,12 +83,16 @@ export function run(argv: readonly string[]): Promise<number> {
       .option("--out <dir>", "write the results to <dir>/bugs.md")
       .option("--report <dir>", "write the page of each failure below <dir>/<name>; its replay has the bug")
       .option("--json", "print one JSON object for each bug")
-      .addHelpText("after", "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n")
+      .addHelpText(
+        "after",
+        "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n  faultline bugs --by drills --budget-s 300\n",
+      )
       .action(async (names: readonly string[], flags: Flags) => setExit(await search(names, flags, argv)));
   });
 }
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {
+  if (given.by === "drills" || memberBugs().some(({ name }) => names.includes(name))) return drillBugs(names, given);
   const waiting = [...bugsNamed(names)];
   checkCombination(waiting, given);
   const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: scenarioScope } : given;

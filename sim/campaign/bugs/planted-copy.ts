@@ -44,6 +44,11 @@ const main = 'import { run } from "./program.mjs";\nprocess.exitCode = await run
 export class PlantedCopy {
   readonly path: string;
 
+  /** The script that runs the copy. */
+  get main(): string {
+    return join(this.path, "main.mjs");
+  }
+
   private constructor() {
     mkdirSync(join(checkout, ".tsbuild"), { recursive: true });
     this.path = mkdtempSync(join(checkout, ".tsbuild", "planted-"));
@@ -62,8 +67,9 @@ export class PlantedCopy {
   ): Promise<Result> {
     const copy = new PlantedCopy();
     try {
-      await bundle(entry, join(copy.path, "program.mjs"), bug, [recordingPlugin, pageScripts(bug)]);
-      writeFileSync(join(copy.path, "main.mjs"), main);
+      const plugins = entry.startsWith("sim/") ? [recordingPlugin, pageScripts(bug)] : [];
+      await bundle(entry, join(copy.path, "program.mjs"), bug, plugins);
+      writeFileSync(copy.main, main);
       return await use(copy);
     } finally {
       rmSync(copy.path, { recursive: true, force: true });
