@@ -17,6 +17,7 @@ import { driveOperator } from "./faults/operator-driver.ts";
 import { LoadClient } from "./load/load-client.ts";
 import { MemberProcesses, type OwnClusterOptions } from "./member-processes.ts";
 import { emptyRead, Nodes } from "./nodes/nodes.ts";
+import { allServe, serverClientsOf } from "./server/server-client.ts";
 import { startLimitMs } from "./stall-meter.ts";
 import type { Target } from "./target.ts";
 
@@ -86,7 +87,11 @@ export class Cluster {
     try {
       await Promise.all(cluster.initialMembers.map((name) => processes.start(name)));
       await cluster.#ready(options);
-      return cluster;
+      const own =
+        options.target.kind === "server" ? await serverClientsOf(options.target, processes.addresses) : undefined;
+      if (own === undefined) return cluster;
+      for (const client of clients) client.close();
+      return new Cluster(processes.names, own, processes);
     } catch (error) {
       await cluster.close();
       throw error;
@@ -130,6 +135,8 @@ export class Cluster {
   /** The current leader according to the member with the highest term; undefined if no member knows a leader. */
   async leader(): Promise<string | undefined> {
     const all = await Promise.all(this.names.map((_, member) => this.status(member, 400)));
+    // Another server may name no leader. Its only process is the one that accepts writes.
+    if (this.target === "server" && this.names.length === 1) return this.names[0];
     const best = all
       .filter((status) => status !== undefined && status.leaderId !== undefined)
       .sort((a, b) => (b?.term ?? 0) - (a?.term ?? 0))[0];
@@ -181,6 +188,11 @@ export class Cluster {
       if (signal.aborted) throw new ClusterError("interrupted before the cluster was ready");
       const leaders = [...new Set(all.map((status) => status?.leaderId))].sort((a, b) => compareIds(a ?? 0n, b ?? 0n));
       if (leaders.length === 1 && leaders[0] !== undefined) return;
+      if (
+        this.target === "server" &&
+        (await allServe(this.initialMembers.map((name) => this.clients[this.names.indexOf(name)])))
+      )
+        return;
       const dead = this.initialMembers.find((name) => this.processes?.stateOf(name) === "down");
       if (dead !== undefined)
         throw new ClusterError(
@@ -190,7 +202,7 @@ export class Cluster {
       if (waitedMs > startLimitMs(planned)) {
         const silent = this.initialMembers.filter((_, member) => all[member]?.leaderId === undefined);
         throw new ClusterError(
-          `no leader that all members know within ${waitedMs} ms; without one: ${silent.join(", ")}${logOf(silent[0] ?? this.names[0] ?? "")}`,
+          `${this.target === "server" ? "no answer to a read" : "no leader that all members know"} within ${waitedMs} ms; without one: ${silent.join(", ")}${logOf(silent[0] ?? this.names[0] ?? "")}`,
         );
       }
       await pause(20);

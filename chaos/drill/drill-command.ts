@@ -4,6 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
+import { shellWord } from "../../core/text.ts";
 import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { ToldCauses } from "../../reports/explain/causes.ts";
@@ -30,6 +31,7 @@ import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machin
 import { addingMemberFlags, type MemberOptions, withMemberOptions } from "./member-options-command.ts";
 import { planOnNodes } from "./nodes/node-plan.ts";
 import { probeMachine } from "./probe-machine.ts";
+import { apiLines, plansOnServer, probeServer, searchOnServer } from "./probe-server.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "./search/choose-search.ts";
 import { runSearch } from "./search/search-command.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
@@ -58,7 +60,7 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option(
         "--target <target>",
-        "faultline, etcd (a stock binary), nodes:FILE (your own nodes, over ssh), or host:port,host:port of a running cluster",
+        "faultline, etcd (a stock binary), command:TEMPLATE (another server), nodes:FILE (your own nodes), or host:port,host:port of a running cluster",
         "faultline",
       )
       .option(
@@ -123,6 +125,7 @@ Examples:
   faultline drill leader-cut-off --tls
   faultline drill --probe --network netns --target etcd
   faultline drill leader-killed --target nodes:staging.yaml
+  faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
@@ -156,8 +159,11 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
         ? await plansOf({ names, from, runsAll }, target, seed)
         : [readPlan(flags.plan, [...names, ...from])];
     const fitted = flags.probe === true ? [] : fittedPlans(plans, target).map(withFlags);
-    work = (options) => reportDrills(fitted, options, json);
-  } else work = (options) => runSearch({ ...search, planOf: (run) => withFlags(search.planOf(run)) }, options, json);
+    work = (options) => reportDrills(plansOnServer(fitted, options.target, runsAll), options, json);
+  } else {
+    const planOf = (run: number) => withFlags(search.planOf(run));
+    work = (options) => runSearch({ ...search, planOf: searchOnServer(planOf, options.target) }, options, json);
+  }
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(work, { target, network: chosen.network, flags });
@@ -242,16 +248,24 @@ async function chooseNetwork(
 /** Probes the machine, and calls `work` unless the probe is all that was asked for. */
 async function runDrills(
   work: Work,
-  { target, network, flags }: { readonly target: Target; readonly network: NetworkKind; readonly flags: DrillFlags },
+  {
+    target: given,
+    network,
+    flags,
+  }: { readonly target: Target; readonly network: NetworkKind; readonly flags: DrillFlags },
 ): Promise<number> {
   const interruption = new Interruption();
   whenOuterEnds(interruption.interrupt);
   try {
+    const api = given.kind === "server" ? await probeServer(given, flags.out, interruption.signal) : undefined;
+    const target = given.kind === "server" && api !== undefined ? { ...given, api } : given;
     const machine = await probeMachine(target, network);
-    const lines = [`faults supported with --target ${targetName(target)} --network ${network}:`];
-    const text = [...lines, ...capabilityLines(machine.capabilities)].join("\n");
+    const lines = [`faults supported with --target ${shellWord(targetName(target))} --network ${network}:`];
+    const text = [...lines, ...capabilityLines(machine.capabilities), ...(api === undefined ? [] : apiLines(api))].join(
+      "\n",
+    );
     if (flags.probe === true) {
-      process.stdout.write(`${flags.json === true ? JSON.stringify(machine) : text}\n`);
+      process.stdout.write(`${flags.json === true ? JSON.stringify({ ...machine, api }) : text}\n`);
       return exitCodes.passed;
     }
     process.stderr.write(`${text}\n`);

@@ -103,7 +103,7 @@ export class OutputError extends Error {
 }
 
 /** @throws OutputError when `body` fails to write */
-function writing<Result>(out: string, body: () => Result): Result {
+export function writing<Result>(out: string, body: () => Result): Result {
   try {
     return body();
   } catch (error) {
@@ -125,7 +125,9 @@ export async function drillOne(
   hooks: { readonly keeps?: (run: RunResult) => boolean; readonly onFinalReads?: () => void } = {},
 ): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
   const { target, machine, out, signal } = options;
-  const name = fileNameOf(`${plan.scenario}-${plan.seed}-${targetName(target)}${networkSuffix(machine)}`);
+  const name = fileNameOf(
+    `${plan.scenario}-${plan.seed}-${target.kind === "server" ? "command" : targetName(target)}${networkSuffix(machine)}`,
+  );
   const { directory, history } = writing(out, () => {
     const made = RunDirectory.create(pathBesideFailures(join(out, name)), plan);
     return { directory: made, history: made.openHistory() };

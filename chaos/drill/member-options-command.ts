@@ -20,6 +20,7 @@ export function addingMemberFlags(flags: readonly string[], target: Target): (pl
   if (flags.length === 0) return (plan) => plan;
   if (target.kind === "endpoints")
     throw new UsageError("--member-flag cannot change a cluster that is already running");
+  if (target.kind === "server") throw new UsageError("--member-flag: write the flags into the command of --target");
   for (const flag of flags) {
     const issue = memberFlag(flag, "--member-flag");
     if (issue !== undefined) throw new UsageError(issueText(issue));

@@ -8,6 +8,7 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
+import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { type ClusterCertificates, makeCertificates } from "../cluster/certificates.ts";
 import { tailOf } from "../cluster/crash-reason.ts";
 import { freePorts } from "../cluster/link/free-ports.ts";
@@ -16,7 +17,7 @@ import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import type { MemberAddresses } from "../cluster/member-flags.ts";
 import { type MemberProgram, memberEnvironment } from "../cluster/programs.ts";
 import { failpointVariable, type Release, releasesOf } from "../cluster/releases.ts";
-import { settingsOf } from "../cluster/settings.ts";
+import { type MemberSettings, settingsOf } from "../cluster/settings.ts";
 import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import type { Disks } from "./disk/disks.ts";
@@ -27,6 +28,7 @@ import { NamespaceLinks } from "./link/namespace-links.ts";
 import type { Ability } from "./machine/abilities.ts";
 import { whyNot } from "./machine/capabilities.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
+import type { ServerTarget } from "./server/template.ts";
 import { commandOf, type Target } from "./target.ts";
 
 /** Exit code of Faultline's own member when its disk fails. */
@@ -35,6 +37,8 @@ const diskExitCode = 74;
 const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
 /** etcd waits seven seconds for open watches, which would delay the next faults. */
 const shutdownMsMax = 2_000;
+
+type Program = MemberProgram | ServerTarget;
 
 export type OwnClusterOptions = ClusterOptions & { readonly target: Exclude<Target, { kind: "endpoints" }> };
 
@@ -87,7 +91,7 @@ export class MemberProcesses {
   /** The length of each member's log when its process started. */
   readonly #logOffsets = new Map<string, number>();
   /** Members that have changed to another release. */
-  readonly #programs = new Map<string, MemberProgram>();
+  readonly #programs = new Map<string, Program>();
   /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
   readonly #turns = new Map<string, Promise<unknown>>();
   readonly #wiped = new Set<string>();
@@ -188,8 +192,13 @@ export class MemberProcesses {
 
   /** The planned settings that the members' program does not have, as phrases. */
   async lackingSettings(): Promise<readonly string[]> {
-    const all = await Promise.all(this.#options.planned.map((member) => settingsOf(this.#options.target, member)));
+    const all = await Promise.all(this.#options.planned.map((member) => this.#settingsOf(member)));
     return [...new Set(all.flatMap(({ lacking }) => lacking))];
+  }
+
+  /** Another server has only the flags of its template. */
+  async #settingsOf(member: PlannedMember, program: Program = this.#options.target): Promise<MemberSettings> {
+    return program.kind === "server" ? { flags: [], lacking: [] } : settingsOf(program, member);
   }
 
   /** How the member's last process ended, for example "exit code 1" or "SIGKILL". */
@@ -197,7 +206,7 @@ export class MemberProcesses {
     return this.#supervisor.lastEndOf(name)?.how ?? "it was never started";
   }
 
-  get target(): "faultline" | "etcd" {
+  get target(): OwnClusterOptions["target"]["kind"] {
     return this.#options.target.kind;
   }
 
@@ -276,7 +285,7 @@ export class MemberProcesses {
 
   logFileOf = (name: string): string => this.#options.logFileOf(name);
   failpointUrlOf = (name: string): string => `http://${this.#failpointAddresses.get(name)}/`;
-  programOf = (name: string): MemberProgram => this.#programs.get(name) ?? this.#options.target;
+  programOf = (name: string): Program => this.#programs.get(name) ?? this.#options.target;
 
   /** The binaries that members can change to. */
   async releases(): Promise<readonly Release[]> {
@@ -292,7 +301,7 @@ export class MemberProcesses {
     });
   }
 
-  async #start(name: string, program: MemberProgram): Promise<void> {
+  async #start(name: string, program: Program): Promise<void> {
     if (!this.#brokenDisks.has(name)) this.#failingDisks.delete(name);
     const member = this.addressOf(name);
     const planned = this.#options.planned.find((candidate) => candidate.name === name);
@@ -305,7 +314,7 @@ export class MemberProcesses {
       members: (among ?? this.initialMembers).map((other) => this.addressOf(other)),
       state: among === undefined ? "new" : "existing",
       token: `drill-${this.#root.split("-").at(-1) ?? ""}`,
-      settings: (await settingsOf(program, planned)).flags,
+      settings: (await this.#settingsOf(planned, program)).flags,
       certificates: this.certificates,
     });
     const logFile = this.logFileOf(name);

@@ -27,6 +27,8 @@ export interface PlanRunnerOptions {
   readonly observers?: readonly EtcdClient[];
   /** Whether the final reads include the member at that position. */
   readonly servesClients: (member: number) => boolean;
+  /** The server cannot hash its keys. */
+  readonly withoutHashes?: boolean;
   readonly nowMs: () => number;
   /** Resolves when the result of the fault is in the history. */
   readonly makeFault: (fault: Fault) => Promise<void>;
@@ -200,9 +202,9 @@ export class PlanRunner {
 
   #beginFinal(): void {
     if (this.#options.signal.aborted) return;
-    const { members, recorder, nowMs, servesClients: isAsked } = this.#options;
+    const { members, recorder, nowMs, servesClients: isAsked, withoutHashes } = this.#options;
     const driver = new CallDriver(
-      new FinalSession({ members, recorder, isAsked }),
+      new FinalSession({ members, recorder, isAsked, withoutHashes }),
       this.#observerOptions,
       (missing) => {
         this.#missing = missing;

@@ -1,16 +1,19 @@
 /*
- * The target of a drill: Faultline's own member, a stock etcd binary, or a cluster that is already running. The first
- * two take the same flags, so a drill treats both as black boxes. The third gets faults only if a file describes its nodes.
+ * The target of a drill: Faultline's own member, a stock etcd binary, another server that a command starts, or a
+ * cluster that is already running. The last gets faults only if a file describes its nodes.
  */
+import { addressOfEndpoint, endpointsOf } from "../client/endpoints.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { type InitialCluster, jsonLogFlags, type MemberAddresses, memberFlags } from "../cluster/member-flags.ts";
 import { etcdCommand, type MemberProgram, stockEtcd } from "../cluster/programs.ts";
 import type { FileSystemKind } from "./disk/fuse/file-tree.ts";
 import { type NodesFile, readNodesFile } from "./nodes/nodes-file.ts";
+import { type ServerTarget, serverCommand, serverTarget } from "./server/template.ts";
 
 export type Target =
   | (MemberProgram & { readonly tls?: boolean; readonly fileSystem?: FileSystemKind })
+  | ServerTarget
   /** `host:port` of each member. */
   | { readonly kind: "endpoints"; readonly endpoints: readonly string[]; readonly nodes?: NodesFile };
 
@@ -21,7 +24,11 @@ export function parseTarget(text: string): Target | { readonly problem: string }
     return "problem" in plain ? plain : overTls(plain);
   }
   if (text === "faultline") return { kind: "faultline" };
-  // "nodes:2379" is an endpoint.
+  // "command:2379" and "nodes:2379" are endpoints.
+  if (/^command:(?!\d+(,|$))/.test(text)) {
+    const server = serverTarget(text.slice("command:".length));
+    return "problem" in server ? { problem: `--target command: ${server.problem}` } : server;
+  }
   if (text === "etcd" || /^nodes:(?!\d+(,|$))/.test(text)) {
     try {
       if (text === "etcd") return stockEtcd();
@@ -32,11 +39,11 @@ export function parseTarget(text: string): Target | { readonly problem: string }
       throw error;
     }
   }
-  const endpoints = text.split(",").map((endpoint) => endpoint.trim().replace(/^http:\/\//, ""));
-  const bad = endpoints.find((endpoint) => !/^[^\s:/]+:\d{1,5}$/.test(endpoint));
+  const endpoints = endpointsOf(text).map((it) => (/^https:/i.test(it) ? it : (addressOfEndpoint(it) ?? it)));
+  const bad = endpoints.length === 0 ? text : endpoints.find((endpoint) => addressOfEndpoint(endpoint) !== endpoint);
   if (bad !== undefined) {
     return {
-      problem: `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, nodes:FILE or host:port,host:port,…`,
+      problem: `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, command:TEMPLATE, nodes:FILE or host:port,host:port,…`,
     };
   }
   return { kind: "endpoints", endpoints };
@@ -44,6 +51,7 @@ export function parseTarget(text: string): Target | { readonly problem: string }
 
 /** The name of the target in histories and reports. */
 export function targetName(target: Target): string {
+  if (target.kind === "server") return `command:${target.template}`;
   if (target.kind !== "endpoints") return `${target.kind}${target.tls === true ? "-tls" : ""}`;
   return target.nodes === undefined ? target.endpoints.join(",") : `nodes:${target.nodes.path}`;
 }
@@ -52,17 +60,18 @@ export function targetName(target: Target): string {
  * Returns the same target with TLS on every port. A running cluster has its own certificates, so that is a `problem`.
  */
 export function overTls(target: Target): Target | { readonly problem: string } {
-  if (target.kind !== "endpoints") return { ...target, tls: true };
+  if (target.kind === "faultline" || target.kind === "etcd") return { ...target, tls: true };
   return {
-    problem: "--tls works with --target faultline or etcd only: a running cluster has its own certificates",
+    problem: "--tls works with --target faultline or etcd only: other servers have their own certificates",
   };
 }
 
 /** Returns the command line of one member. */
 export function commandOf(
-  program: MemberProgram,
+  program: MemberProgram | ServerTarget,
   member: MemberAddresses,
   cluster: InitialCluster & { readonly settings: readonly string[] },
 ): Command {
+  if (program.kind === "server") return serverCommand(program, member, cluster);
   return etcdCommand(program, [...memberFlags(member, cluster), ...jsonLogFlags, ...cluster.settings]);
 }

@@ -196,6 +196,7 @@ class DrillRun {
       this.#alarms = new AlarmObserver({ cluster, nowMs: this.#nowMs, record });
       this.#alarms.begin();
     }
+    const { target } = this.#options;
     const makeFault = (fault: Fault) => this.#makeFault(fault, cluster);
     const { capabilities } = this.#options;
     this.#faults = new Faults({ cluster, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
@@ -213,6 +214,7 @@ class DrillRun {
       clientsOf: (user) => cluster.clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
       servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),
+      withoutHashes: target.kind === "server" && target.api?.lacking.hashes !== undefined,
       nowMs: this.#nowMs,
       makeFault,
       signal: this.#options.signal,

@@ -73,12 +73,14 @@ export class FinalSession {
    * @param options.isAsked whether the member at that position takes part; absent: all do. Evaluated before each
    * attempt, because a membership change may complete in the meantime: removed members and learners need not answer
    * @param options.user the user of the requests, authenticated by a certificate; undefined: none
+   * @param options.withoutHashes for a server that has no such call
    */
   constructor(options: {
     readonly members: readonly string[];
     readonly recorder: Recorder;
     readonly isAsked?: (member: number) => boolean;
     readonly user?: string | undefined;
+    readonly withoutHashes?: boolean | undefined;
   }) {
     this.#user = options.user;
     this.#members = options.members;
@@ -88,7 +90,7 @@ export class FinalSession {
     const members = [...options.members.keys()];
     const reads = members.map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
-    this.#steps = [...reads, ...hashes];
+    this.#steps = options.withoutHashes === true ? reads : [...reads, ...hashes];
   }
 
   /** `stop` abandons all remaining steps. */

@@ -9,6 +9,7 @@ import {
   type StreamRequest,
   unreachable,
   type WatchCreateRequest,
+  type WatchId,
   type WatchReply,
   watchIdOf,
 } from "../../core/index.ts";
@@ -64,6 +65,8 @@ interface OpenWatch {
   readonly waiting: WatchReply[];
   /** Time at which the client cancels the watch. */
   cancelAtMs: number;
+  /** The id that the member gave the watch. */
+  watchId?: WatchId;
 }
 
 export class WatchSession {
@@ -229,6 +232,7 @@ export class WatchSession {
   #handleReply(open: OpenWatch, reply: WatchReply, nowMs: number): void {
     if (open.waiting.length === 0) this.#takeAtMs = Math.max(nowMs + this.#slowByMs, this.#stalledUntilMs);
     if (reply.created) this.#stalledUntilMs = nowMs + this.#stallMs;
+    if (reply.created) open.watchId = reply.watchId;
     open.waiting.push(reply);
   }
 
@@ -274,12 +278,12 @@ export class WatchSession {
     outputs.push({ type: "request", watch, member, request: { type: "watchProgress" } });
   }
 
-  /** The member numbers the watches of a stream from 0, and there is only one. */
+  /** etcd numbers the watches of a stream from 0, so a cancellation need not wait for the id. */
   #maybeCancel(outputs: WatchOutput[], nowMs: number): void {
     if (this.#open === undefined || nowMs < this.#open.cancelAtMs) return;
-    const { watch, member } = this.#open;
+    const { watch, member, watchId = watchIdOf(0n) } = this.#open;
     this.#open.cancelAtMs = Number.POSITIVE_INFINITY;
-    outputs.push({ type: "request", watch, member, request: { type: "watchCancel", watchId: watchIdOf(0n) } });
+    outputs.push({ type: "request", watch, member, request: { type: "watchCancel", watchId } });
   }
 
   // ---- ending --------------------------------------------------------------------------------------------------

@@ -23,7 +23,7 @@ export type NetworkKind = "proxy" | "netns";
  * @param scratch an empty directory that the drill created
  */
 export async function probeCapabilities(options: {
-  readonly target: MemberProgram;
+  readonly target: MemberProgram | { readonly kind: "server" };
   readonly network: NetworkKind;
   readonly scratch: string;
   /** Whether the drill can serve the members' disks. */
@@ -42,7 +42,10 @@ export async function probeCapabilities(options: {
     delay: () => links.delay,
     clog: () => links.clog,
     slowLinks: () => (network === "proxy" && whyNot(links.clog) !== undefined ? links.clog : links.delay),
-    clockJump: () => probeWallClock(target, scratch),
+    clockJump: () =>
+      target.kind === "server"
+        ? { whyNot: "the drill cannot test libfaketime on this server" }
+        : probeWallClock(target, scratch),
     clockDrift: () => faultPoint,
     powerLoss: () => (isOurs && lacksFuse !== undefined ? trusting : servedDisks),
     oldDisk: () => ({ how: "the data directory is replaced while the member is down" }),
@@ -56,7 +59,8 @@ export async function probeCapabilities(options: {
     logDamage: () => ({ how: "a bit of its log file is flipped while the member is down" }),
     valueFlip: () => ({ how: "the drill writes to the member's backend" }),
     manyChanges: () => ({ how: "an API call that only Faultline has" }),
-    otherRelease: () => probeReleases(target),
+    otherRelease: () =>
+      target.kind === "server" ? { whyNot: "the command starts only one release" } : probeReleases(target),
     failpoints: async () =>
       target.kind === "etcd" && (await hasFailpoints(target))
         ? { how: "gofail's HTTP interface" }

@@ -96,8 +96,8 @@ export class KeyScope {
   watchReply(reply: WatchReply): WatchReply {
     const events = reply.events.map(({ type, keyValue, prevKv }) => ({
       type,
-      keyValue: this.#keyValue(keyValue),
-      prevKv: prevKv && this.#keyValue(prevKv),
+      keyValue: this.keyValue(keyValue),
+      prevKv: prevKv && this.keyValue(prevKv),
     }));
     return {
       ...reply,
@@ -173,11 +173,11 @@ export class KeyScope {
   #kvAnswer(answer: KvAnswer): KvAnswer {
     switch (answer.type) {
       case "range":
-        return { ...answer, keyValues: answer.keyValues.map(this.#keyValue) };
+        return { ...answer, keyValues: answer.keyValues.map(this.keyValue, this) };
       case "put":
-        return { ...answer, prevKv: answer.prevKv && this.#keyValue(answer.prevKv) };
+        return { ...answer, prevKv: answer.prevKv && this.keyValue(answer.prevKv) };
       case "deleteRange":
-        return { ...answer, prevKvs: answer.prevKvs.map(this.#keyValue) };
+        return { ...answer, prevKvs: answer.prevKvs.map(this.keyValue, this) };
       case "txn": {
         const responses = answer.responses.map((it) => ({
           revision: this.#ownRevision(it.revision),
@@ -190,12 +190,14 @@ export class KeyScope {
     }
   }
 
-  readonly #keyValue = ({ key, value, version, createRevision, modRevision, lease }: KeyValue): KeyValue => ({
-    key: this.#ownKey(key),
-    value,
-    version,
-    createRevision: this.#ownRevision(createRevision),
-    modRevision: this.#ownRevision(modRevision),
-    lease: this.#ownLease(lease),
-  });
+  protected keyValue({ key, value, version, createRevision, modRevision, lease }: KeyValue): KeyValue {
+    return {
+      key: this.#ownKey(key),
+      value,
+      version,
+      createRevision: this.#ownRevision(createRevision),
+      modRevision: this.#ownRevision(modRevision),
+      lease: this.#ownLease(lease),
+    };
+  }
 }

@@ -1,0 +1,65 @@
+/*
+ * The command line of a server that is neither Faultline nor etcd, with placeholders for what a drill chooses.
+ */
+import { shellWord } from "../../../core/text.ts";
+import { didYouMean } from "../../../scenarios/similar-names.ts";
+import type { Command } from "../../cluster/link/links.ts";
+import { type InitialCluster, type MemberAddresses, memberFlags } from "../../cluster/member-flags.ts";
+import type { FileSystemKind } from "../disk/fuse/file-tree.ts";
+import type { ServerApi } from "./features.ts";
+
+export interface ServerTarget {
+  readonly kind: "server";
+  readonly template: string;
+  /** Absent until the server was probed. */
+  readonly api?: ServerApi;
+  readonly tls?: never;
+  readonly fileSystem?: FileSystemKind;
+}
+
+type Fill = (member: MemberAddresses, cluster: InitialCluster) => readonly string[];
+
+const placeholders: ReadonlyMap<string, Fill> = new Map<string, Fill>([
+  ["name", ({ name }) => [name]],
+  ["data-dir", ({ dataDir }) => [dataDir]],
+  ["client-url", ({ clientUrl }) => [clientUrl]],
+  ["client-address", ({ clientUrl }) => [new URL(clientUrl).host]],
+  ["client-port", ({ clientUrl }) => [new URL(clientUrl).port]],
+  ["listen-peer-url", ({ peerListenUrl }) => [peerListenUrl]],
+  ["peer-url", ({ peerUrl }) => [peerUrl]],
+  ["initial-cluster", (_member, { members }) => [members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")]],
+  ["initial-cluster-state", (_member, { state }) => [state]],
+  ["etcd-flags", memberFlags],
+]);
+
+/** `${NAME}` is a variable of the shell. */
+const placeholder = /(?<!\$)\{([a-z][a-z-]*)\}/g;
+const namesIn = (template: string): string[] => [...template.matchAll(placeholder)].map(([, name = ""]) => name);
+
+/** @returns `problem` names the error and the remedy */
+export function serverTarget(template: string): ServerTarget | { readonly problem: string } {
+  const used = namesIn(template);
+  const known = [...placeholders.keys()];
+  const unknown = used.find((name) => !placeholders.has(name));
+  if (unknown !== undefined) {
+    return { problem: `{${unknown}} is no placeholder; ${didYouMean(unknown, known, `use ${known.join(", ")}`)}` };
+  }
+  if (!used.some((name) => /^(?:client-|etcd-flags)/.test(name))) {
+    return { problem: "the command must tell the server where to listen; add {client-address} or {client-url}" };
+  }
+  if (!used.includes("data-dir") && !used.includes("etcd-flags")) {
+    return { problem: "each run needs an empty store; add {data-dir} to the command" };
+  }
+  return { kind: "server", template };
+}
+
+/** Whether several processes of the server form a cluster. Otherwise each run has one process. */
+export const formsCluster = ({ template }: ServerTarget): boolean =>
+  namesIn(template).some((name) => name === "initial-cluster" || name === "etcd-flags");
+
+/** The shell only splits the words. The server replaces it, so that the drill's signals reach the server. */
+export function serverCommand({ template }: ServerTarget, member: MemberAddresses, cluster: InitialCluster): Command {
+  const fill = (_all: string, name: string): string =>
+    (placeholders.get(name)?.(member, cluster) ?? []).map(shellWord).join(" ");
+  return { command: "/bin/sh", args: ["-c", `exec env ${template.replace(placeholder, fill)}`] };
+}

@@ -1,0 +1,77 @@
+/*
+ * Drills on a server that a command template starts.
+ */
+import { expect, test } from "vitest";
+import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
+import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
+import { probeServer } from "../../../chaos/drill/probe-server.ts";
+import { has, needsOf, type ServerApi } from "../../../chaos/drill/server/features.ts";
+import { planOnServer } from "../../../chaos/drill/server/server-plan.ts";
+import type { ServerTarget } from "../../../chaos/drill/server/template.ts";
+import { parseTarget } from "../../../chaos/drill/target.ts";
+import { runDrill } from "../../../chaos/drill/world.ts";
+import { seededRandom } from "../../../chaos/member/random.ts";
+import { shellWord } from "../../../core/text.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { drillPlanOf } from "./drill-plan.ts";
+
+const { signal } = new AbortController();
+const { command, args } = faultlineCommand("etcd");
+const urls =
+  "--listen-client-urls {client-url} --advertise-client-urls {client-url} --listen-peer-urls {listen-peer-url}";
+const member = (more = ""): ServerTarget => ({
+  kind: "server",
+  template: `${[command, ...args].map(shellWord).join(" ")} --data-dir {data-dir} ${urls} ${more}`,
+});
+
+test.each([
+  ["command:server --data {data-dir}", "where to listen"],
+  ["command:server {client-url}", "add {data-dir}"],
+  ["command:server {client-url} {datadir}", "{datadir} is no placeholder"],
+])("the target %s is refused", (text, problem) => {
+  expect(parseTarget(text)).toEqual({ problem: expect.stringContaining(problem) });
+});
+
+test("the probe finds exactly the feature that a server refuses", async () => {
+  expect(await probeServer(member("--max-txn-ops=1"), temporaryFolder(), signal)).toEqual({
+    lacking: { txn: expect.stringContaining("too many operations") },
+    hasOwnKeys: false,
+  });
+});
+
+test("a command that ends at once is reported with its output", async () => {
+  const target: ServerTarget = { kind: "server", template: "echo broken {client-url} {data-dir}" };
+  await expect(probeServer(target, temporaryFolder(), signal)).rejects.toThrow(
+    /ended while the cluster started.*broken/s,
+  );
+});
+
+test("a correct server holds with the few calls and fields of a server like kine", async () => {
+  const lacking = {
+    delete: "",
+    txn: "",
+    versions: "",
+    leases: "",
+    hashes: "",
+    guardedDeleteOfNew: "",
+    plainEvents: "",
+  };
+  const api: ServerApi = { lacking, hasOwnKeys: true };
+  const target = { ...member(), api };
+  const faults = [
+    { atMs: 300, fault: { fault: "isolate", target: "n2" } },
+    { atMs: 900, fault: { fault: "kill", target: "n3", powerLoss: false } },
+  ] as const;
+  expect(planOnServer(drillPlanOf(faults.slice(0, 1), 1_000), target, api)).toHaveProperty("problem");
+  const plan = planOnServer(drillPlanOf(faults, 1_000), target, api);
+  if ("problem" in plan) throw new Error(plan.problem);
+  expect(plan.faults).toMatchObject([{ fault: { fault: "kill", target: "n1" } }]);
+  const operations = plan.clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
+  expect(operations.filter((operation) => !has(api, ...needsOf(operation)))).toEqual([]);
+  const folder = temporaryFolder();
+  const rest = { random: seededRandom("server"), sink() {}, logFileOf: () => `${folder}/log`, signal };
+  const { checks } = await runDrill({ plan, target, ...(await probeMachine(target, "proxy")), ...rest });
+  expect(checks.filter(({ verdict }) => verdict === "violated")).toEqual([]);
+  expect(checks).toContainEqual(expect.objectContaining({ name: "linearizable", verdict: "holds" }));
+  expect(checks.map(({ name }) => name)).not.toContain("replicas");
+});
