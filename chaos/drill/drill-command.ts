@@ -31,9 +31,9 @@ import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machin
 import { addingMemberFlags, type MemberOptions, withMemberOptions } from "./member-options-command.ts";
 import { planOnNodes } from "./nodes/node-plan.ts";
 import { probeMachine } from "./probe-machine.ts";
-import { apiLines, plansOnServer, probeServer, searchOnServer } from "./probe-server.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "./search/choose-search.ts";
 import { runSearch } from "./search/search-command.ts";
+import { apiLines, plansOnServer, probeServer, searchOnServer } from "./server-command.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
 
 interface DrillFlags extends SearchFlags, MemberOptions {

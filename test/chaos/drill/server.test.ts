@@ -4,10 +4,10 @@
 import { expect, test } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
 import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
-import { probeServer } from "../../../chaos/drill/probe-server.ts";
 import { has, needsOf, type ServerApi } from "../../../chaos/drill/server/features.ts";
 import { planOnServer } from "../../../chaos/drill/server/server-plan.ts";
 import type { ServerTarget } from "../../../chaos/drill/server/template.ts";
+import { probeServer } from "../../../chaos/drill/server-command.ts";
 import { parseTarget } from "../../../chaos/drill/target.ts";
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
