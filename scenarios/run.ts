@@ -3,6 +3,7 @@
  */
 
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
+import type { FaultCounts, Latency } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { TraceEvent } from "./history/trace.ts";
 import type { Plan } from "./plan/plan.ts";
@@ -45,6 +46,10 @@ export interface RunResult<Kind = Plan> {
   readonly directoryName?: string;
   /** The situations that a drill met. */
   readonly situations?: SituationCounts;
+  /** Only in a summary, or beside a history that was left out. */
+  readonly faultCounts?: FaultCounts;
+  /** Only in the summary of a drill. */
+  readonly latency?: Latency;
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */

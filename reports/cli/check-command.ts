@@ -1,13 +1,16 @@
 /*
  * faultline check: checks one history, and prints its format, the verdicts, and what the history lacks.
  */
+import { writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { UsageError } from "../exit-code.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
-import { formatOf, readHistory, workloadOf } from "../files/history/read-history.ts";
+import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
+import { requireWritableDirectory } from "../files/text-file.ts";
 import { runVerb, wholeNumber } from "./command.ts";
 
 /**
@@ -34,6 +37,7 @@ interface Options {
   readonly workload?: string;
   readonly initialValue?: string;
   readonly budgetS?: number;
+  readonly report?: string;
   readonly json?: boolean;
 }
 
@@ -58,6 +62,7 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
         `stop an undecided check after this much work, ${stepsPerSecond} steps a second (default: ${runBudget.steps / stepsPerSecond}, the budget of every run; ${otherFormatsSteps / stepsPerSecond} for other formats)`,
         wholeNumber({ min: 1, max: 1_000_000 }),
       )
+      .option("--report <FILE>", "also write a page with the picture and the timeline of the history")
       .option("--json", "print one JSON object")
       .addHelpText("after", examples)
       .action(async (path: string, options: Options) => {
@@ -70,9 +75,22 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
         const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
         const verdict = checkHistory(history, { steps, initialValue: options.initialValue });
         process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict));
+        if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
         setExit(exitCodeOfVerdict(verdict.verdict));
       });
   });
+}
+
+async function writePage(
+  path: string,
+  history: History,
+  verdict: HistoryVerdict,
+  argv: readonly string[],
+): Promise<void> {
+  const { pageOfHistory } = await import("../files/history/history-page.ts");
+  requireWritableDirectory("--report", dirname(path));
+  writeFileSync(path, pageOfHistory(history, verdict, argv));
+  process.stderr.write(`  report   ${path}\n`);
 }
 
 function textOf(verdict: HistoryVerdict): string {

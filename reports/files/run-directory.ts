@@ -6,6 +6,7 @@
 
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -124,8 +125,10 @@ export class HistoryWriter {
 
 /** The result without plan, history and trace, which have their own files. */
 export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unknown }): RunSummary {
-  const { plan: _plan, history: _history, trace: _trace, ...rest } = run;
-  return { ...rest, tool: toolVersion };
+  const { plan: _plan, history, trace: _trace, ...rest } = run;
+  const latency = run.world === "real" ? latencyOf(history) : undefined;
+  const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
+  return { ...rest, ...figures, tool: toolVersion };
 }
 
 /** The content of verdict.json. @param shrunk the run of the shrunk plan, which is then the one explained */

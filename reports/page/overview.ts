@@ -1,20 +1,31 @@
 /*
- * Many runs as one HTML page: how many hold, a table of scenarios, and a table of runs with the failed ones first. Like
- * the page of one run, it loads nothing. Runs that were kept have a link to their own page.
+ * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first. A run that
+ * was kept has a link to its own page. Any other simulated run is replayed in the browser from its seed.
  */
+
+import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "../explain/coverage.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "../explain/totals.ts";
-import { findingOf, worstFirst } from "../explain/verdict.ts";
+import { worstFirst } from "../explain/verdict.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
-import { style } from "./style.ts";
+import { documentOf } from "./document.ts";
+import { causeSection, type PicturedCause } from "./overview-causes.ts";
+import { testedSection, testedStyle } from "./overview-tested.ts";
+import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
 
 export interface OverviewRow {
   readonly summary: RunSummary;
   /** Relative address of the run's page. Undefined if the run was not kept. */
   readonly link: string | undefined;
+}
+
+export interface OverviewExtras extends OtherRuns {
+  readonly causes?: readonly PicturedCause[];
+  /** The result of `simulatorScript()`. Absent: the page replays no run. */
+  readonly simulator?: string | undefined;
 }
 
 /** Runs that the second table lists. The page says how many it leaves out. */
@@ -26,8 +37,8 @@ const order = { violated: 0, unknown: 1, holds: 2 } as const;
  * "unknown"
  * @returns a complete HTML document
  */
-export function overviewOf(rows: readonly OverviewRow[], requested?: number, others: OtherRuns = {}): string {
-  const { unlisted = [], missingShards, coverage } = others;
+export function overviewOf(rows: readonly OverviewRow[], requested?: number, others: OverviewExtras = {}): string {
+  const { unlisted = [], missingShards, coverage, causes = [], simulator } = others;
   const missed = coverage === undefined ? [] : missedPoints(coverage);
   const done = rows.length + runsIn(unlisted);
   const planned = requested ?? done;
@@ -47,22 +58,46 @@ export function overviewOf(rows: readonly OverviewRow[], requested?: number, oth
     ...missed.map(() => "violated" as const),
     ...(missing > 0 || missingShards !== undefined ? ["unknown" as const] : []),
   ]);
-  return [
-    "<!doctype html>",
-    '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">',
-    `<title>Faultline: ${holding} of ${planned} runs hold</title><style>${style}</style></head><body><main>`,
+  const replays = simulator !== undefined;
+  const body = [
     `<div class="head"><h1>${countText(holding)} of ${countText(planned)} runs hold</h1><span class="badge ${worst}">${worst}</span></div>`,
     missing > 0 ? `<p>${countText(missing)} runs did not take place, because the command ended early.</p>` : "",
     missingShards === undefined
       ? ""
       : `<p>Incomplete: ${missingShards}. A missing shard has neither passed nor failed.</p>`,
     ...missed.map((text) => `<p class="finding">${escapeHtml(text)}</p>`),
-    scenarioTable(rows, unlisted),
+    causeSection(causes),
+    causes.length === 0 && replays ? invitation(sorted) : "",
+    replays ? replaySection() : "",
+    testedSection(
+      rows.map(({ summary }) => summary),
+      others,
+    ),
     coverage === undefined ? "" : coverageSection(coverage),
-    runTable(sorted, done),
-    "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main></body></html>",
-    "",
+    scenarioTable(rows, unlisted),
+    runTable(sorted, done, replays),
   ].join("\n");
+  return documentOf({ title: `Faultline: ${holding} of ${planned} runs hold`, body, style: testedStyle, simulator });
+}
+
+/** Offers a first run to a reader who has no failure to look at. */
+function invitation(rows: readonly OverviewRow[]): string {
+  const offered = rows.filter(({ summary }) => isReplayable(summary));
+  const { summary } = offered.find((row) => row.summary.scenario === "leader-killed") ?? offered[0] ?? {};
+  if (summary === undefined) return "";
+  const button = buttonOf(summary, `Open ${summary.scenario}, seed ${summary.seed}`);
+  return `<p>${button} This page runs the simulator itself: step through an election, look into each member, and add a fault.</p>`;
+}
+
+/** Whether the seed alone gives the plan. The browser knows only the built-in scenarios. */
+export const isReplayable = ({ world, scope, scenario, varied, known, repeat = "" }: RunSummary): boolean =>
+  world === "sim" &&
+  varied === undefined &&
+  known === undefined &&
+  (scope !== undefined || (scenarioNamed(scenario) !== undefined && !repeat.includes("--from")));
+
+function buttonOf({ scope, scenario, seed, digest, checks }: RunSummary, label: string): string {
+  return replayButton({ label, source: { scope: scope ?? "cluster", scenario, seed }, digest, ...modeOfChecks(checks) });
 }
 
 function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotals[]): string {
@@ -108,7 +143,7 @@ function coverageSection(coverage: Coverage): string {
   ].join("\n");
 }
 
-function runTable(sorted: readonly OverviewRow[], done: number): string {
+function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean): string {
   if (sorted.length === 0) return "";
   const columns = [
     { title: "verdict" },
@@ -120,17 +155,14 @@ function runTable(sorted: readonly OverviewRow[], done: number): string {
   ] as const;
   const cells = sorted.slice(0, rowsShownMax).map(({ summary, link }) => {
     const name = escapeHtml(summary.scenario);
-    const failed = worstFirst(summary.checks)
-      .filter(({ verdict }) => verdict !== "holds")
-      .map((check) => `<b>${escapeHtml(check.name)}</b>: ${escapeHtml(check.detail)}`);
-    const finding = findingOf(summary);
-    if (finding !== undefined) failed.unshift(`<b>A finding about the target</b>: ${escapeHtml(finding)}`);
+    const unkept = replays && isReplayable(summary) ? buttonOf(summary, summary.scenario) : name;
+    const failed = worstFirst(summary.checks).filter(({ verdict }) => verdict !== "holds");
     return [
       `<span class="word ${summary.verdict}">${summary.verdict}</span>`,
-      link === undefined ? name : `<a href="${escapeHtml(link)}">${name}</a>`,
+      link === undefined ? unkept : `<a href="${escapeHtml(link)}">${name}</a>`,
       String(summary.seed),
       escapeHtml(summary.target),
-      failed.join("<br>"),
+      escapeHtml(failed.map((check) => check.name).join(", ")),
       `<code>${escapeHtml(repeatLine(summary))}</code>`,
     ];
   });

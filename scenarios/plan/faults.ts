@@ -393,6 +393,9 @@ export function repairOf(fault: Fault): Fault | undefined {
 export const isRepair = (fault: Fault): boolean =>
   faultTable[fault.fault].isRepair === true || (fault.fault === "slowDisk" && fault.byMs === 0);
 
+/** As {@link isRepair}, for the name in a history. */
+export const isRepairName = (name: string): boolean => isFaultName(name) && faultTable[name].isRepair === true;
+
 /** Whether the fault may end a process. Faults that make a member lose state do not count. */
 export function mayStopMember(fault: Fault): boolean {
   const made = fault.fault === "interrupt" ? fault.by : fault.fault;

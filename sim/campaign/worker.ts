@@ -6,6 +6,7 @@ import { shellWord } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
+import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
@@ -76,7 +77,8 @@ function forTask<Result>({ scenario, seed }: RunTask, work: () => Result): Resul
 
 function resultToSend(task: RunTask, mode: RunMode, run: RunResult<AnyPlan>): TaskOutcome["result"] {
   const isKept = task.keep === true || run.verdict !== "holds";
-  return Object.assign(run, originOf(task, mode), isKept ? {} : { plan: undefined, history: [] });
+  const figures = run.history.length === 0 ? {} : { faultCounts: faultCountsOf(run.history) };
+  return Object.assign(run, originOf(task, mode), isKept ? {} : { plan: undefined, history: [], ...figures });
 }
 
 function planOfTask(task: RunTask, { verify }: RunMode): object {

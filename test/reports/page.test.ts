@@ -1,5 +1,6 @@
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
+import { causesOf } from "../../reports/explain/causes.ts";
 import { memberLanes } from "../../reports/explain/members.ts";
 import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
@@ -51,7 +52,12 @@ describe("the page of a run", () => {
       expect(page.includes(said), target).toBe(isFinding);
       if (isFinding) expect(page).toContain(`this is how ${target} itself behaves under these faults`);
       const rows = [{ summary: { ...summary, world, target }, link: undefined }];
-      expect(overviewOf(rows).includes(said), target).toBe(isFinding);
+      const causes = causesOf(rows.map(({ summary }) => ({ summary, directory: undefined }))).map((cause) => ({
+        ...cause,
+        pictured: undefined,
+        link: undefined,
+      }));
+      expect(overviewOf(rows, 1, { causes }).includes(said), target).toBe(isFinding);
     }
     expect(pageOf({ ...run, world: "real", target: "etcd", verdict: "holds" })).not.toContain(said);
   });

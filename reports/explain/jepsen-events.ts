@@ -1,0 +1,41 @@
+/*
+ * The calls of a Jepsen history as the events that a page shows. All calls go to one lane, because such a history does not
+ * say which member answered.
+ */
+import type { DescribedCall, JepsenCalls } from "../../scenarios/check/jepsen/calls.ts";
+import type { ShownEvent } from "./shown-history.ts";
+
+const store = "store";
+const outcomes = { ok: "ok", fail: "failed", info: "unknown" } as const;
+
+/** A history without times gets one millisecond for each event. */
+export function shownEventsOfJepsen(calls: JepsenCalls): ShownEvent[] {
+  const clients = new Map<string, number>();
+  const placed = calls.nemesis.map(({ position, atMs = position, text }): Placed => {
+    return [position, { type: "fault", atMs, fault: "nemesis", members: [], result: "done", detail: text }];
+  });
+  for (let index = 0; index < calls.length; index++) {
+    const call = calls.at(index);
+    const client = clients.get(call.process) ?? clients.size + 1;
+    clients.set(call.process, client);
+    placed.push(...eventsOf(call, client));
+  }
+  return placed.sort(([a], [b]) => a - b).map(([, event]) => event);
+}
+
+type Placed = readonly [position: number, event: ShownEvent];
+
+function eventsOf(
+  { id, process, f, request, answer, outcome, call, ret, callMs, retMs }: DescribedCall,
+  client: number,
+): Placed[] {
+  const caller = `process ${process}`;
+  const text = request === "nil" ? f : `${f} ${request}`;
+  const called: Placed = [
+    call,
+    { type: "call", id, client, caller, member: store, atMs: callMs ?? call, kind: f, request: text },
+  ];
+  if (ret === undefined || outcome === "open") return [called];
+  const shown = outcomes[outcome];
+  return [called, [ret, { type: "return", id, atMs: retMs ?? ret, outcome: shown, answer: answer ?? shown }]];
+}

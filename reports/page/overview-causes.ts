@@ -1,0 +1,42 @@
+/*
+ * The first part of an overview: each cause of failure once, with the picture of its smallest example.
+ */
+import { headlineOf, type PicturedRun, pictureOf } from "../diagram/picture.ts";
+import { type Cause, seedsText } from "../explain/causes.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
+import { findingOf } from "../explain/verdict.ts";
+import { countText, escapeHtml } from "../html.ts";
+import { markupText } from "../markup.ts";
+
+export interface PicturedCause extends Cause {
+  /** The example with its history. Without its files, the picture has only the steps. */
+  readonly pictured: PicturedRun | undefined;
+  /** Relative address of the example's page. */
+  readonly link: string | undefined;
+}
+
+/** Further causes have only their sentence. */
+export const picturesMax = 12;
+
+export function causeSection(causes: readonly PicturedCause[]): string {
+  if (causes.length === 0) return "";
+  const title = causes.length === 1 ? "One cause of failure" : `${countText(causes.length)} causes of failure`;
+  return [`<h2 id="causes">${title}</h2>`, ...causes.map(causeOf)].join("\n");
+}
+
+function causeOf({ example: { summary }, runs, pictured, link }: PicturedCause, position: number): string {
+  const shown = pictured ?? { ...summary, history: [] };
+  const finding = findingOf(summary);
+  const hasPicture = summary.verdict === "violated" && position < picturesMax && (pictured ?? summary.explanation);
+  const count = runs.length === 1 ? "1 run" : `${countText(runs.length)} runs`;
+  const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}">open its report</a>`;
+  return [
+    '<section class="cause">',
+    markupText(headlineOf(shown, "h3")),
+    finding === undefined ? "" : `<p class="finding"><b>A finding about the target:</b> ${escapeHtml(finding)}.</p>`,
+    `<p class="quiet">${count}: ${escapeHtml(seedsText(runs))}${report}</p>`,
+    `<div class="repeat"><span class="quiet">repeat:</span> <code>${escapeHtml(summary.explanation?.repeat ?? repeatLine(summary))}</code></div>`,
+    hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",
+    "</section>",
+  ].join("\n");
+}
