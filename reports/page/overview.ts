@@ -97,7 +97,12 @@ export const isReplayable = ({ world, scope, scenario, varied, known, repeat = "
   (scope !== undefined || (scenarioNamed(scenario) !== undefined && !repeat.includes("--from")));
 
 function buttonOf({ scope, scenario, seed, digest, checks }: RunSummary, label: string): string {
-  return replayButton({ label, source: { scope: scope ?? "cluster", scenario, seed }, digest, ...modeOfChecks(checks) });
+  return replayButton({
+    label,
+    source: { scope: scope ?? "cluster", scenario, seed },
+    digest,
+    ...modeOfChecks(checks),
+  });
 }
 
 function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotals[]): string {

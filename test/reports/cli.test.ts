@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { writeBlob } from "../../reports/files/blob.ts";
 import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
+import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { catchOutput, type Printed } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
@@ -24,7 +25,7 @@ test("report writes the same page again and exits with the verdict of the run", 
   const synthetic = syntheticRun();
   const written = RunDirectory.create(join(directory, "run"), synthetic.plan);
   written.writeHistory(synthetic.history);
-  written.writeVerdict(synthetic);
+  written.writeVerdict(synthetic, { simulator: simulatorScript() });
   const page = readFileSync(join(directory, "run", "report.html"), "utf8");
   cpSync(join(directory, "run"), join(directory, "again"), { recursive: true });
   rmSync(join(directory, "again", "report.html"));

@@ -45,7 +45,7 @@ test.skipIf(hasNoBrowser)(
   async () => {
     const page = await openPage(pageOf(syntheticRun()), "#call-314");
     expect(page).toContain('data-ready="true"');
-    const details = /<div id="picked">(.*?)<\/div><\/div>/s.exec(page)?.[1] ?? "";
+    const details = /<div id="picked"[^>]*>(.*?)<\/div><\/div>/s.exec(page)?.[1] ?? "";
     expect(details).toContain("<b>call 314: ");
     expect(page).toMatch(/<canvas id="lanes" [^>]*style="height: \d+px;"/);
   },

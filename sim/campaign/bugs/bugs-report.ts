@@ -79,7 +79,7 @@ const secondsOf = (ms: number | null = null): string => (ms === null ? "–" : (
 
 function rowOfBug(report: BugReport): string {
   const { bug, isHeldOut, scope, check, rule, seeds, cpuMs, planSize } = report;
-  const failure = scope !== null && scopes[scope].isSmall ? rule : `${check}: ${rule}`;
+  const failure = scope === null || scopes[scope].isSmall ? rule : `${check}: ${rule}`;
   return rowOf([
     `\`${bug}\`${isHeldOut ? " \\*" : ""}`,
     scope,

@@ -1,7 +1,9 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { loadBundled } from "../../../reports/cli/bundles.ts";
+import { simulatorOfPage } from "../../../reports/page/document.ts";
+import { simulatorScript } from "../../../reports/page/scripts.ts";
 import { smallScopeNames } from "../../../scenarios/plan/step-plan.ts";
 import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
@@ -91,7 +93,9 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
     const page = read("report.html");
     expect(page).toContain('href="cluster/report.html"');
     expect(page).toContain("with similar faults, a cluster fails the check ");
-    rmSync(join(directory, "report.html"));
+    // The page keeps the simulator with the bug.
+    expect(simulatorOfPage(page)).not.toBe(simulatorScript());
+    writeFileSync(join(directory, "report.html"), page.replace("<main>", "<main>old"));
     await printedBy(() => run(["report", directory]));
     expect(read("report.html")).toBe(page);
     const repaired = await faultline(`sim --scope store --seed 1 --json --known ${known}`);
