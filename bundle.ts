@@ -89,6 +89,33 @@ async function writeLibrary(): Promise<readonly string[]> {
   return Object.keys(metafile.inputs);
 }
 
+/**
+ * Writes the entry points again as CommonJS, for Jest, whose `require` cannot load ES modules. One file holds all three, so
+ * that each class exists once, and evaluates each on demand. Node's own `require` gets the ES modules.
+ */
+async function writeCommonJsLibrary(): Promise<void> {
+  const contents = entryPoints.map((name) => `exports.${name} = () => require("./${name}.js");`).join("\n");
+  await build({
+    stdin: { contents, resolveDir: dist },
+    outfile: join(bundlesFolder, "library.cjs"),
+    bundle: true,
+    minifyWhitespace: true,
+    lineLimit: 120,
+    platform: "node",
+    format: "cjs",
+    target: "node20.19",
+    supported: { "dynamic-import": false },
+    logOverride: { "empty-import-meta": "error" },
+    plugins: [projectRules(/^@bufbuild\/protobuf/, "__dirname")],
+  });
+  for (const name of entryPoints) {
+    writeFileSync(join(bundlesFolder, `${name}.cjs`), `module.exports = require("./library.cjs").${name}();\n`);
+  }
+  const types = join(bundlesFolder, "types-cjs");
+  copyDeclarations(entryPoints, { from: dist, to: types });
+  writeFileSync(join(types, "package.json"), '{ "type": "commonjs" }\n');
+}
+
 /** @returns the files in the bundle */
 async function writeBundle(name: string, module: string): Promise<readonly string[]> {
   const { metafile } = await build({
@@ -167,6 +194,7 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   mkdirSync(bundlesFolder);
   await writePageScripts();
   const library = await writeLibrary();
+  await writeCommonJsLibrary();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
   const packages = await Promise.all(packedPackages.map(writePackage));
   copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });

@@ -24,14 +24,21 @@ export function currentTest(): CurrentTest {
     const { testPath, currentTestName } = state;
     if (typeof testPath !== "string") continue;
     const words = [...command, relative("", testPath)];
-    if (typeof currentTestName !== "string") return { name: basename(testPath), command: lineOf(words) };
+    if (typeof currentTestName !== "string") return { name: basename(testPath), command: testLineOf(words) };
     // Vitest writes " > " between a suite and its test, but matches the pattern against names joined by a space.
     const pattern = currentTestName.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&").replaceAll(" > ", ".+");
-    return { name: currentTestName, command: lineOf([...words, "-t", pattern]) };
+    return { name: currentTestName, command: testLineOf([...words, "-t", pattern]) };
   }
   const [, script, ...parameters] = process.argv;
   const words = ["node", ...process.execArgv, ...(script === undefined ? [] : [relative("", script)]), ...parameters];
   return { name: basename(script ?? "program"), command: lineOf(words) };
+}
+
+/** Jest loads ES modules only with this flag, which a project sets in the variable or in its script. */
+function testLineOf(words: readonly string[]): string {
+  const flag = "--experimental-vm-modules";
+  const needsFlag = words.includes("jest") && [process.env["NODE_OPTIONS"], ...process.execArgv].join().includes(flag);
+  return `${needsFlag ? `NODE_OPTIONS=${flag} ` : ""}${lineOf(words)}`;
 }
 
 const lineOf = (words: readonly string[]): string => words.map(shellWord).join(" ");

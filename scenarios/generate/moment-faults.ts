@@ -70,8 +70,8 @@ function faultsAt(random: Random, action: MomentAction, kind: MessageMoment, unt
     const boundMs = oneOf(random, actionTable[action].boundsMs);
     const leftMs = untilMs - atMs;
     const forMs = Math.min(between(random, { min: boundMs >> 1, max: boundMs }), Math.floor(leftMs * 0.75));
-    const count = oneOf(random, [1, 1, 2, between(random, { min: 1, max: 5 })]);
-    return forMs < 1 ? [] : [{ atMs, fault, forMs, when: { ...when, count, withinMs: leftMs - forMs } }];
+    const count = oneOf(random, [1, 1, 1, between(random, { min: 2, max: 5 })]);
+    return forMs < 1 ? [] : [{ atMs, fault, forMs, when: { ...when, count, withinMs: leftMs - forMs, alone: true } }];
   };
   return [
     ...Array.from({ length: usesMax }, (_none, use) => planned(0, { ...kind, use })).flat(),

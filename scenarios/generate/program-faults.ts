@@ -133,6 +133,9 @@ function partitionOf(random: Random, members: readonly string[]): Fault {
   return oneOf<Fault>(random, [isolate, isolate, { fault: "partition", groups }, { fault: "cutOneWay", from, to }]);
 }
 
+/** So often a seed has only faults that wait for a message: other faults can keep a program from a rare step. */
+const calmEvery = 3;
+
 interface Generation {
   readonly seed: number;
   readonly kinds: readonly ProgramFaultKind[];
@@ -141,6 +144,8 @@ interface Generation {
   readonly untilMs: number;
   /** The user's own faults. */
   readonly planned?: readonly ProgramFault[];
+  /** True: a calm seed also has its timed faults. The positions in `FAULTLINE_SEED` refer to this list. */
+  readonly isComplete?: boolean;
 }
 
 /** Returns the plan of a seed: the user's faults and those of the basic kinds in the order of time, then the others. */
@@ -154,12 +159,15 @@ export function generateProgramFaults(random: Random, generation: Generation): P
   const [basic, further] = [wanted.filter(isBasic), wanted.filter((track) => !isBasic(track))];
   const [usedBasic, usedFurther] = [basic.filter(isUsed), further.filter(isUsed)];
   const actions = kinds.flatMap((kind) => momentActions[kind] ?? []);
+  const atMoments = generateMomentFaults(random.fork("moments"), { seed, actions, untilMs });
+  const isCalm = actions.length > 0 && seed % calmEvery === 0 && generation.isComplete !== true;
+  if (isCalm) return [...planned, ...atMoments];
   // A seed must have some faults. If its subset is empty, it uses all tracks.
   const needsAll = basic.length === 0 && usedFurther.length === 0 && actions.length === 0;
   return [
     ...[...planned, ...faultsOf(usedBasic.length > 0 ? usedBasic : basic)].sort((a, b) => a.atMs - b.atMs),
     ...faultsOf(needsAll ? further : usedFurther),
-    ...generateMomentFaults(random.fork("moments"), { seed, actions, untilMs }),
+    ...atMoments,
   ];
 }
 

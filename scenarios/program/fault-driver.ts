@@ -37,6 +37,7 @@ export class FaultDriver {
   #epoch = 0;
   #armedEpoch = 0;
   #isHealed = false;
+  #aloneUntilMs = 0;
 
   constructor(targets: FaultTargets) {
     this.#targets = targets;
@@ -83,8 +84,13 @@ export class FaultDriver {
     const { atMs, when } = planned;
     const { moments, cluster, spared } = this.#targets;
     if (when !== undefined) {
-      const fire = (message: Message): boolean =>
-        (when.client !== undefined || !spared.has(message.client)) && this.#makeAtMessage(planned, message);
+      const fire = (message: Message): boolean => {
+        if (when.client === undefined && spared.has(message.client)) return false;
+        if (when.alone === true && cluster.nowMs() < this.#aloneUntilMs) return false;
+        if (!this.#makeAtMessage(planned, message)) return false;
+        if (when.alone === true) this.#aloneUntilMs = cluster.nowMs() + (planned.forMs ?? 0);
+        return true;
+      };
       moments.wait({ when, fromMs: cluster.nowMs() + atMs, fire });
     } else if (atMs > 0) this.#after(atMs, () => this.#make(planned));
     else this.#make(planned);

@@ -83,6 +83,8 @@ export type MessageMoment = (
   readonly count?: number;
   /** The fault is not made if the message comes later than this time after `atMs`. Default: no limit. */
   readonly withinMs?: number;
+  /** The fault goes on waiting while another fault with this field lasts, so that the other clients can act. */
+  readonly alone?: boolean;
   /**
    * Selects one of the program's uses of `call` without naming a key: 0 is the first use in the run, 1 the second. Two
    * requests are the same use if their operations and the directories of their keys are equal. Default: any use.

@@ -3,7 +3,17 @@
  */
 import { faultShapes } from "../../scenarios/plan/faults.ts";
 import { mayHaveDuration, messageKinds, momentCalls, type ProgramFault } from "../../scenarios/program/faults.ts";
-import { byTag, either, isRecord, name, objectOf, oneOfTexts, type Shape, wholeNumber } from "../../scenarios/shape.ts";
+import {
+  byTag,
+  either,
+  isRecord,
+  name,
+  objectOf,
+  oneOfTexts,
+  type Shape,
+  trueOrFalse,
+  wholeNumber,
+} from "../../scenarios/shape.ts";
 
 export const dayMs = 86_400_000;
 export const natural = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -55,6 +65,7 @@ const filters = {
   count: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }),
   withinMs: natural,
   use: natural,
+  alone: trueOrFalse,
 };
 const edge = either(
   {

@@ -164,10 +164,10 @@ const memberFaultsOf = (faults: readonly ProgramFault[]): Plan["faults"] =>
   faults.flatMap(({ atMs, fault }) => (isMemberFault(fault) ? [{ atMs, fault }] : [])).sort((a, b) => a.atMs - b.atMs);
 
 /** Returns all faults of the seed. They are the same for all targets. */
-export function faultsOf(settings: Settings, seed: number): readonly ProgramFault[] {
+export function faultsOf(settings: Settings, seed: number, { isComplete = false } = {}): readonly ProgramFault[] {
   const { kinds, planned, faultsForMs: untilMs } = settings;
   const random = new SimRandom(seed).fork("program/faults");
-  return generateProgramFaults(random, { seed, kinds, members: namesOf(settings), untilMs, planned });
+  return generateProgramFaults(random, { seed, kinds, members: namesOf(settings), untilMs, planned, isComplete });
 }
 
 /** Links lose nothing, so only the listed faults can explain a failure. */

@@ -102,7 +102,9 @@ async function runSeeds<Result>(
   const { withServices, release } = environment;
   const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);
   const faultsOfSeed = (seed: number) =>
-    faultsOf(settings, seed).filter((_fault, at) => selected?.includes(at) ?? true);
+    faultsOf(settings, seed, { isComplete: selected !== undefined }).filter(
+      (_fault, at) => selected?.includes(at) ?? true,
+    );
   const runTrial = async (seed: number, faults: readonly ProgramFault[] = faultsOfSeed(seed)) => {
     signal?.throwIfAborted();
     const trial = { ...code, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
@@ -147,7 +149,8 @@ async function errorOf(environment: Environment, settings: Settings, first: Fail
   const laterSeeds = seeds.slice(seeds.indexOf(first.run.seed) + 1);
   const shrunk = shrinks ? await shrinkFailure(first, laterSeeds, rerun) : undefined;
   const { run, text, faults, made, endedMs, cause } = shrunk?.failure ?? first;
-  const positions = shrunk === undefined ? selected : positionsOf(faults, faultsOf(settings, run.seed));
+  const positions =
+    shrunk === undefined ? selected : positionsOf(faults, faultsOf(settings, run.seed, { isComplete: true }));
   const selection = positions === undefined ? `${run.seed}` : `${run.seed}:${positions.join(",") || "none"}`;
   const shrinking = !shrinks ? "off" : shrunk === undefined ? "unrepeatable" : "done";
   const faultsBefore = shrunk?.faultsBefore ?? faults.length;

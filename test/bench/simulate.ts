@@ -29,6 +29,25 @@ const seeds = () =>
   });
 await measure("200 seeds of 50 successful calls of etcd3, with faults: first test", 5000, 1, seeds);
 await measure("200 seeds of 50 successful calls of etcd3, with faults: further test", 5000, 1, seeds);
+const workers = (start) => () =>
+  simulate({ seeds: 40, progress: false }, (simulation) =>
+    Promise.all(["a", "b", "c"].map((name) => start(simulation, name, async () => {
+      const etcd = new Etcd3(simulation.connect(name));
+      for (let call = 0; call < 50; call++) {
+        await (call % 2 === 0 ? etcd.put(name).value(call) : etcd.get(name));
+        await simulation.sleep(20);
+      }
+    }))),
+  );
+const plain = workers((_simulation, _name, main) => main());
+const spawned = workers(({ spawn }, name, main) => spawn(name, main).result);
+// The plain program runs first, because the first process makes V8 give up some shortcuts for all promises.
+await plain();
+const before = performance.now();
+await plain();
+const plainMs = performance.now() - before;
+await spawned();
+await measure("40 seeds of three processes; the goal is 1.3 times the same program without them", 1.3 * plainMs, 1, spawned);
 await measure("a cluster of three members: start, final reads and checks", 5, 200, () =>
   simulate({ seeds: 200 }, () => {}),
 );

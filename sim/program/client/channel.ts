@@ -62,8 +62,9 @@ const redirected = new WeakSet<object>();
 export function redirectGrpcChannels(): void {
   for (const [path, module] of Object.entries(createRequire(import.meta.url).cache)) {
     if (!/grpc-js[\\/]build[\\/]src[\\/]channel\.js$/.test(path)) continue;
-    if (module === undefined || redirected.has(module)) continue;
-    const channelClass: unknown = module.exports.ChannelImplementation;
+    if (!module || redirected.has(module)) continue;
+    // Jest also lists modules without exports.
+    const channelClass: unknown = module.exports?.ChannelImplementation;
     if (typeof channelClass !== "function") continue;
     redirected.add(module);
     module.exports.ChannelImplementation = new Proxy(channelClass, {

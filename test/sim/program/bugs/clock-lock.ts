@@ -12,7 +12,12 @@ async function takeByClock(etcd: Etcd3): Promise<boolean> {
   const [held] = (await etcd.get("lock").exec()).kvs;
   if (held !== undefined && Number(held.value) > Date.now()) return false;
   const put = etcd.put("lock").value(Date.now() + holdSeconds * 1_000);
-  return (await etcd.if("lock", "Mod", "==", held?.mod_revision ?? 0).then(put).commit()).succeeded;
+  return (
+    await etcd
+      .if("lock", "Mod", "==", held?.mod_revision ?? 0)
+      .then(put)
+      .commit()
+  ).succeeded;
 }
 
 async function takeByLease(etcd: Etcd3): Promise<boolean> {

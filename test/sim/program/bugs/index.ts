@@ -9,4 +9,12 @@ import { missedEvent } from "./missed-event.ts";
 import { pausedWorker } from "./paused-worker.ts";
 import { staleRegistration } from "./stale-registration.ts";
 
-export const examples = { pausedWorker, lostJob, missedEvent, halfTransfer, clockLock, listThenWatch, staleRegistration };
+export const examples = {
+  pausedWorker,
+  lostJob,
+  missedEvent,
+  halfTransfer,
+  clockLock,
+  listThenWatch,
+  staleRegistration,
+};

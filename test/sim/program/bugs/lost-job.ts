@@ -24,11 +24,17 @@ async function claimAndWork(etcd: Etcd3, name: string, { sleep }: Simulation): P
   const lease = etcd.lease(3).on("lost", () => {});
   try {
     for (const job of await etcd.getAll().prefix("todo/").keys()) {
-      const claim = etcd.put(`claim/${job}`).value(name).lease(await lease.grant());
+      const claim = etcd
+        .put(`claim/${job}`)
+        .value(name)
+        .lease(await lease.grant());
       const claimed = await etcd.if(`claim/${job}`, "Create", "==", 0).and(job, "Create", ">", 0).then(claim).commit();
       if (!claimed.succeeded) continue;
       await sleep(300);
-      await etcd.if(job, "Create", ">", 0).then(etcd.delete().key(job), etcd.put(`done/${job}`).value(name)).commit();
+      await etcd
+        .if(job, "Create", ">", 0)
+        .then(etcd.delete().key(job), etcd.put(`done/${job}`).value(name))
+        .commit();
     }
   } finally {
     lease.release();

@@ -12,7 +12,9 @@ async function follow(etcd: Etcd3, cache: Map<string, string>, isRepaired: boole
   let next = Number(header.revision) + 1;
   for (let isCompacted = false; !isCompacted; await new Promise((resolve) => setTimeout(resolve, 500))) {
     const stream = await etcd.watchClient.watch();
-    stream.write({ create_request: { key: Buffer.from("pod/"), range_end: Buffer.from("pod0"), start_revision: next } });
+    stream.write({
+      create_request: { key: Buffer.from("pod/"), range_end: Buffer.from("pod0"), start_revision: next },
+    });
     stream.on("data", (reply) => {
       isCompacted ||= reply.canceled;
       if (isCompacted) return stream.cancel();
