@@ -136,7 +136,10 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     banner: { js: '(function (module, require, __dirname) { "use strict";' },
     footer: { js: "return module.exports; })" },
     external,
-    plugins: [...(module.startsWith("sim/") ? [recordingPlugin] : []), projectRules(bundledPackages, "__dirname")],
+    plugins: [
+      ...(module.startsWith("sim/") || name === "real" ? [recordingPlugin] : []),
+      projectRules(bundledPackages, "__dirname"),
+    ],
     metafile: true,
   });
   writeFileSync(bytecodePath(name), bytecodeOf(bundlePath(name)));

@@ -23,6 +23,7 @@ import { simulatedScenarios } from "./scenarios/catalog/index.ts";
 import { tourScenarios } from "./scenarios/catalog/search/tour.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
+import { CoverageCounter } from "./sim/campaign/coverage-counter.ts";
 import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";
@@ -78,15 +79,16 @@ async function mainJob(flags: Flags): Promise<number> {
   const { signal } = interruption;
   const rows: ListedRun[] = [];
   const planned = flags.seeds + tourScenarios.length;
+  const counter = new CoverageCounter([]);
   let errorCode: number | undefined;
   try {
-    await simulate({ ...flags, limits }, signal, rows);
+    await simulate({ ...flags, limits, counter }, signal, rows);
     if (!signal.aborted) await drill(flags, signal, rows);
   } catch (error) {
     errorCode = exitCodeOfDrillError(error, signal);
   } finally {
     interruption.close();
-    const page = writeCampaign(flags.out, rows, { planned, page: "index.html" });
+    const page = writeCampaign(flags.out, rows, { planned, coverage: counter.coverage, page: "index.html" });
     process.stdout.write(`${tableOf(rows)}\n\nreport   ${page}\n`);
     if (rows.length < planned) process.stderr.write(`ended after ${rows.length} of ${planned} runs\n`);
   }
@@ -99,7 +101,7 @@ async function mainJob(flags: Flags): Promise<number> {
 }
 
 async function simulate(
-  flags: Flags & { readonly limits: ShrinkLimits },
+  flags: Flags & { readonly limits: ShrinkLimits; readonly counter: CoverageCounter },
   signal: AbortSignal,
   rows: ListedRun[],
 ): Promise<void> {
@@ -117,7 +119,9 @@ async function simulate(
   const pool = new Pool({ jobs, mode: defaultMode, signal, plannedRuns: tasks.length });
   const failed = new FailedRuns({ out: flags.out, mode: defaultMode, progress });
   try {
-    for await (const { result } of pool.run(tasks.map((task) => [task]))) {
+    for await (const finished of pool.run(tasks.map((task) => [task]))) {
+      flags.counter.add(finished);
+      const { result } = finished;
       const { plan } = result;
       if (plan === undefined) rows.push({ summary: summaryOf(result), directory: undefined });
       else failed.add({ ...result, plan }, false);

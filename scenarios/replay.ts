@@ -13,6 +13,7 @@ export type ReplaySource =
   | { readonly plan: AnyPlan }
   | { readonly scope: ScopeName; readonly scenario: string; readonly seed: number };
 
+/** Asks the simulator of a page for one run. */
 export interface ReplayOrder {
   readonly source: ReplaySource;
   /** False if the run was made with `--without-invariants`. */

@@ -10,6 +10,7 @@ import type { Plan } from "./plan/plan.ts";
 import type { SituationCounts } from "./plan/situations.ts";
 import type { SmallScopeName } from "./plan/step-plan.ts";
 
+/** One finished run: its plan, its history, and the verdict of each check. */
 export interface RunResult<Kind = Plan> {
   /** Absent: a whole cluster. The run of a small scope has no history, and its operations are its steps. */
   readonly scope?: SmallScopeName;

@@ -26,6 +26,7 @@ import { didYouMean } from "../similar-names.ts";
 import type { FaultGenerator } from "./fault-kinds.ts";
 import { workload } from "./workload.ts";
 
+/** The argument of `scenario()`. Only the name is required. */
 export interface ScenarioOptions extends Partial<Omit<Scenario, "name" | "faults" | "durationMs">> {
   /** Names the scenario in results and run directories. */
   readonly name: string;

@@ -21,7 +21,9 @@ const faultKinds = {
   leaderTransfers: [swarm.transfers],
 } as const;
 
+/** A class of faults that `faults()` repeats at random times, each with its repair. */
 export type FaultKind = keyof typeof faultKinds;
+/** Plans the faults of one seed. It takes its random numbers from the context. */
 export type FaultGenerator = (context: GenerationContext) => readonly PlannedFault[];
 
 /** @throws TypeError for an unknown kind or an empty list */

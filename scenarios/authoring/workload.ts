@@ -27,6 +27,7 @@ const sourceOfKind = {
   lock: (weight: number) => locks({ weight, ttlSeconds: 2 }),
 };
 
+/** The argument of `workload()`: the clients, their rate, and the mix of their calls. */
 export interface WorkloadOptions {
   /** Default: 5. */
   readonly clients?: number;

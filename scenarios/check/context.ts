@@ -68,6 +68,7 @@ function compactionsOf(history: CompactHistory): Compaction[] {
   return found;
 }
 
+/** What the checks of one history share. Each part is computed once, when a check first needs it. */
 export class CheckContext {
   readonly events: readonly HistoryEvent[];
   readonly options: Required<CheckOptions>;

@@ -10,6 +10,7 @@ import type { FaultName } from "../plan/faults.ts";
 import type { CheckContext } from "./context.ts";
 import type { RevisionLog } from "./revision-log.ts";
 
+/** The calls of a history that concern one lease. */
 export interface LeaseOperations {
   readonly lease: string;
   readonly grants: Op[];

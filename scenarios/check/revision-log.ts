@@ -16,6 +16,7 @@ import {
 import { ReplayStore } from "./order/replay-store.ts";
 import type { Order } from "./order/verify-order.ts";
 
+/** What one revision did to one key. */
 export interface LogChange {
   readonly key: string;
   /** undefined: deleted. Unknown numbers are {@link unreported}. */
@@ -23,6 +24,7 @@ export interface LogChange {
   /** The key-value before the change. Valid only in an exact log. */
   readonly before: HistoryKeyValue | undefined;
 }
+/** The changes of one revision. */
 export interface LogEntry {
   readonly revision: number;
   /** In the order in which they were made. */
@@ -33,6 +35,7 @@ export interface LogEntry {
   /** The lease that ended at this revision, by revoke or expiry. */
   readonly endedLease: string | undefined;
 }
+/** The changes of the store by revision, as far as a history determines them. */
 export interface RevisionLog {
   /** By revision; undefined: unknown. */
   readonly entries: readonly (LogEntry | undefined)[];

@@ -10,6 +10,7 @@ import type { ReplayStore } from "./order/replay-store.ts";
 import type { RevisionLog } from "./revision-log.ts";
 import type { Violation } from "./verdict.ts";
 
+/** The answered serializable reads. Unlike other reads, they may show an old revision. */
 export const staleReadsOf = ({ ops }: CompactHistory): Op[] =>
   ops.filter((op) => op.role === "read" && op.outcome === "ok" && op.revision > 0);
 

@@ -4,6 +4,7 @@
  */
 import type { HistoryEvent } from "../history/history.ts";
 
+/** Only "holds" passes. "unknown": a limit was reached, or the history shows too little. */
 export type VerdictWord = "holds" | "violated" | "unknown";
 
 /** A rule that a run broke: a rule of a check, or one about the internal state of members. */
@@ -43,6 +44,7 @@ export interface LongestOrder {
 
 export const orderShownMax = 8;
 
+/** The verdict of one check on one history, with its evidence. */
 export interface CheckResult {
   readonly name: string;
   readonly verdict: VerdictWord;
@@ -65,6 +67,7 @@ export interface CheckBudget {
   readonly steps: number;
 }
 
+/** Decides from a history alone whether one guarantee held. */
 export interface Check {
   readonly name: string;
   /** The guarantee that it checks, in one sentence. */

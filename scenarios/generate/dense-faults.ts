@@ -11,6 +11,7 @@ import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import { type FaultClass, optionalClasses, plainClasses, transfers } from "./swarm.ts";
 
+/** The shortest election timeout of the cluster. */
 export const electionMsOf = ({ config }: Pick<GenerationContext, "config">): number =>
   config.tickMs * config.electionTicks;
 

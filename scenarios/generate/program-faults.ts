@@ -23,6 +23,7 @@ export const programFaultKinds = [
   "slowClients",
   "slowDisks",
 ] as const;
+/** A class of faults that `simulate` and `faultline run` generate from the seed. */
 export type ProgramFaultKind = (typeof programFaultKinds)[number];
 
 /** A sequence of faults that do not overlap. Faults of different tracks do. */

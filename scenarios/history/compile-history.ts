@@ -31,6 +31,7 @@ import {
   unreported,
   type Watch,
 } from "./operations.ts";
+/** Pairs calls with their returns and numbers the keys, which is the form that the checks read. */
 export function compileHistory(events: readonly HistoryEvent[]): CompactHistory {
   const keys = sortedKeys(events);
   const keyNumbers = new Map<string, number>();

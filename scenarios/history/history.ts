@@ -7,6 +7,7 @@
  */
 import type { Retention } from "../../core/index.ts";
 
+/** The first event of a history: its format and the run that it comes from. */
 export interface HistoryMeta {
   readonly type: "meta";
   readonly format: 1;
@@ -20,6 +21,7 @@ export interface HistoryMeta {
   readonly startRevision: number;
 }
 
+/** A stored key as an answer or an event reports it. */
 export interface HistoryKeyValue {
   readonly key: string;
   readonly value: string;
@@ -74,6 +76,7 @@ export interface TxnOperation {
   readonly success: readonly KvOperation[];
   readonly failure: readonly KvOperation[];
 }
+/** A request to the key space, alone or inside a transaction. */
 export type KvOperation = RangeOperation | PutOperation | DeleteRangeOperation | TxnOperation;
 /** Enables authentication, or changes users or roles. */
 export type AuthOperation = { readonly op: "auth" } & (
@@ -100,6 +103,7 @@ export interface LoginOperation {
   readonly user: string;
   readonly password: string;
 }
+/** Any request that a history records. */
 export type Operation =
   | KvOperation
   /** The reply comes only after the old revisions are removed from the backend. */
@@ -159,6 +163,7 @@ export interface CallEvent {
   /** The name of the client in a program under test. One such client uses several client numbers. */
   readonly caller?: string;
 }
+/** The end of a call: answered, refused without an effect, or with an unknown outcome. */
 export type ReturnEvent = {
   readonly type: "return";
   readonly id: number;
@@ -207,6 +212,7 @@ export interface WatchOpenEvent {
   /** As for a call. */
   readonly caller?: string;
 }
+/** One response to a watch: its creation, events, a progress notification, or its cancellation. */
 export interface WatchReplyEvent {
   readonly type: "watchReply";
   readonly watch: number;
@@ -277,6 +283,7 @@ export interface IncarnationEvent {
   readonly event: "started" | "ended";
   readonly detail: string;
 }
+/** The start of a phase of the run. */
 export interface PhaseEvent {
   readonly type: "phase";
   readonly atMs: number;
@@ -311,6 +318,7 @@ export interface AlarmsEvent {
   readonly alarms: readonly { readonly member: string; readonly alarm: "noSpace" | "corrupt" }[];
 }
 
+/** One line of a history. A list of them is in the order in which they happened. */
 export type HistoryEvent =
   | HistoryMeta
   | CallEvent

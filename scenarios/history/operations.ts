@@ -56,6 +56,7 @@ export interface Step {
  */
 export type Role = "ordered" | "read" | "observation";
 
+/** One call with its outcome, in the form that the checks read. */
 export interface Op {
   /** Position in {@link CompactHistory.ops}, which is sorted by call. */
   readonly index: number;
@@ -88,6 +89,7 @@ export interface WatchReplyAt {
   readonly at: number;
   readonly reply: WatchReplyEvent;
 }
+/** One watch with all of its replies. */
 export interface Watch {
   readonly open: WatchOpenEvent;
   readonly at: number;
@@ -133,6 +135,7 @@ export interface ClusterEvent {
   >;
 }
 
+/** The result of `compileHistory`. */
 export interface CompactHistory {
   readonly events: readonly HistoryEvent[];
   /** In order. They are few, so checks search these instead of all events. */

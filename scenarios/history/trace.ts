@@ -7,6 +7,7 @@ import type { RoleEvent } from "./history.ts";
 /** `send`, `receive` and `lose` concern messages between members; `request` and `reply` those of clients. */
 export type TraceKind = "send" | "receive" | "lose" | "request" | "reply" | "state" | "disk" | "fault" | "note";
 
+/** Something that the simulator saw and no client can, such as a message between members. */
 export interface TraceEvent {
   readonly kind: TraceKind;
   /** The position in the run at which a replay finds the state after this event. Several events can share one. */
@@ -53,6 +54,7 @@ export interface MemberSnapshot {
   readonly durable: readonly Fact[];
 }
 
+/** One line in the description of a member's state. */
 export type Fact = readonly [name: string, value: string];
 
 export interface EntrySnapshot {

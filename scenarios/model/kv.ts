@@ -22,6 +22,7 @@ export interface KvChange {
   /** undefined: deleted. */
   readonly kv: HistoryKeyValue | undefined;
 }
+/** The state of the model of the key space. Each operation returns a new one. */
 export interface KvState {
   readonly revision: number;
   readonly compactRevision: number;

@@ -54,6 +54,7 @@ const rows = {
   },
 } as const satisfies { readonly [name: string]: AbilityRow };
 
+/** Something that a drill needs from its machine and its target to make a fault. */
 export type Ability = keyof typeof rows;
 export const abilities: { readonly [Name in Ability]: AbilityRow } = rows;
 export const abilityNames = Object.keys(rows) as readonly Ability[];

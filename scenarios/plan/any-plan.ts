@@ -8,6 +8,7 @@ import type { Plan } from "./plan.ts";
 import { checkPlan, type PlanReading, parseJson } from "./plan-format.ts";
 import { type StepPlan, smallScopeNames, stepPlanFormat, stepPlanVersion } from "./step-plan.ts";
 
+/** The plan of any scope: a timeline for a cluster, or steps for a small scope. */
 export type AnyPlan = Plan | StepPlan;
 
 export const isStepPlan = (plan: unknown): plan is StepPlan => isRecord(plan) && plan["format"] === stepPlanFormat;

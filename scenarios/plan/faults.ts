@@ -352,9 +352,12 @@ export type FaultName = keyof typeof rows;
 export type FaultOf<Names extends FaultName> = {
   [Name in Names]: ValuesOf<{ fault: Shape<Name> } & (typeof rows)[Name]["fields"]>;
 }[Names];
+/** One fault as plain data. `fault` names it, and `faultline list faults` explains it. */
 export type Fault = FaultOf<FaultName>;
+/** A fault that waits for a critical moment at a member, and repairs itself. */
 export type Interrupt = FaultOf<"interrupt">;
 
+/** A fault with its time from the start of the run. */
 export interface PlannedFault {
   readonly atMs: number;
   readonly fault: Fault;

@@ -12,6 +12,7 @@ import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
 
+/** A valid plan, or an error that names the place and the remedy. */
 export type PlanReading<Kind = Plan> =
   | { readonly ok: true; readonly plan: Kind }
   /** One sentence: place, problem, remedy. */

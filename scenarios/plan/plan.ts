@@ -56,6 +56,7 @@ export interface PlannedCompact {
   readonly ofAnyClient?: true;
 }
 export type PlannedKvOperation = RangeOperation | PlannedPastRange | PutOperation | DeleteRangeOperation | PlannedTxn;
+/** A request of a plan. It may refer to what its client has seen, which only the run determines. */
 export type PlannedOperation =
   | PlannedKvOperation
   | PlannedCompact
@@ -125,6 +126,7 @@ export interface PlannedContenders {
   readonly clients: number;
 }
 
+/** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */
 export interface Plan {
   readonly format: typeof planFormat;
   readonly version: typeof planVersion;

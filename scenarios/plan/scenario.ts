@@ -39,8 +39,10 @@ export interface WorkloadParts {
   readonly watches: readonly PlannedWatch[];
   readonly contenders?: PlannedContenders;
 }
+/** Plans the calls and watches of one seed. */
 export type Workload = (context: GenerationContext) => WorkloadParts;
 
+/** A cluster, a workload, faults, and the checks that must hold. With a seed it gives a plan. */
 export interface Scenario {
   /** Kebab case; also the file's name. */
   readonly name: string;
@@ -111,6 +113,7 @@ export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "w
   readonly safetyMs: number;
 }
 
+/** The parts of a scenario that one seed replaces. */
 export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs">>;
 
 /** Short runs of this length in 19 of 20 seeds. */

@@ -13,6 +13,7 @@ export const situations = {
   watchCompacted: "a compaction cancelled a watch",
 } as const;
 
+/** Something that a drill must observe to show that it tested what its scenario is for. */
 export type Situation = keyof typeof situations;
 
 /** How often a run met each situation. Absent: the drill could not observe it. */

@@ -27,6 +27,7 @@ export interface Message {
   readonly use: number;
 }
 
+/** A fault that waits for its message. */
 export interface Waiter {
   readonly when: MessageMoment;
   readonly fromMs: number;

@@ -6,6 +6,7 @@ import type { Plan, PlannedClient } from "../plan/plan.ts";
 import type { Recorder } from "../session/recorder.ts";
 import type { Transport } from "./transport.ts";
 
+/** The members that a program under test runs against, simulated or real. */
 export interface ProgramCluster {
   readonly members: readonly string[];
   readonly recorder: Recorder;

@@ -23,6 +23,7 @@ interface RecordingOptions {
   readonly random: Random;
 }
 
+/** Returns a transport that writes each call to the history and passes it on. */
 export function recording(transport: Transport, { cluster, caller, random }: RecordingOptions): Transport {
   const history = new CallHistory(cluster, caller);
   return (head, listener) => {

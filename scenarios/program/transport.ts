@@ -5,11 +5,13 @@
  */
 import { type RefusalName, refusals, rpcCodeNumbers } from "../../core/index.ts";
 
+/** The gRPC status with which a call ends. */
 export interface Status {
   readonly code: number;
   readonly text: string;
 }
 
+/** The destination and the metadata of a call. */
 export interface CallHead {
   /** Position of the member in the plan. */
   readonly member: number;
@@ -25,6 +27,7 @@ export interface CallListener {
   end(status: Status): void;
 }
 
+/** The client's side of a call in progress. */
 export interface OpenCall {
   send(bytes: Uint8Array): void;
   halfClose(): void;

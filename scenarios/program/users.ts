@@ -9,4 +9,5 @@ export interface User {
   readonly write?: readonly string[];
   readonly readWrite?: readonly string[];
 }
+/** The users of a cluster by name. Authentication needs root. */
 export type Users = { readonly root: User; readonly [name: string]: User };

@@ -61,6 +61,7 @@ export type ClientOutput =
 /** The possible results of a call. */
 export type CallResult = Extract<ClientInput, { callId: number }>;
 
+/** How a call ended for its client. */
 export type Outcome =
   | { readonly kind: "ok"; readonly revision: number; readonly raftTerm: number; readonly answer: OperationAnswer }
   /** `moveOn`: this member could not serve the call, but another one might. */

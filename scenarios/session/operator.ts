@@ -242,6 +242,7 @@ export class OperatorSession {
 /** The id in requests for "none" or "the cluster chooses". */
 const noMember: MemberId = memberIdOf(0n);
 
+/** The members that the change adds, as voters or as learners. */
 export const joiningOf = ({ add, addLearners }: MemberChange): readonly string[] => [...add, ...addLearners];
 
 /** All members that the change names, each once. */

@@ -30,7 +30,9 @@ export function pageOfHistory({ contents }: History, checked: HistoryVerdict, ar
   const extras = { origin: `${name} · ${format}`, missing };
   if (contents.type === "events") return pageOf({ ...run, history: contents.events }, extras);
   const shownHistory = shownEventsOfJepsen(contents.calls);
-  return pageOf({ ...run, history: [], shownHistory, story: evidenceSteps(shownHistory, checks) }, extras);
+  const untimed = contents.calls.at(0).callMs === undefined ? ["times: each event counts as one millisecond"] : [];
+  const story = evidenceSteps(shownHistory, checks);
+  return pageOf({ ...run, history: [], shownHistory, story }, { ...extras, missing: [...missing, ...untimed] });
 }
 
 function evidenceSteps(history: readonly ShownEvent[], checks: readonly CheckResult[]): StoryStep[] {

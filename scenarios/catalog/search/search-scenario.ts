@@ -20,6 +20,7 @@ export interface SearchRun {
   readonly durationMs?: number;
 }
 
+/** One part of a server that a search on real processes stresses. */
 export interface SearchTopic {
   readonly name: string;
   readonly why: string;

@@ -30,6 +30,7 @@ export interface SmallBudgets {
   readonly transfers: number;
 }
 
+/** A cluster with so few calls and faults that all of its interleavings can be explored. */
 export interface SmallScenario {
   /** Kebab case; also the file's name. */
   readonly name: string;

@@ -19,6 +19,7 @@ export interface CallContext {
   readonly random: Random;
 }
 
+/** Generates the calls of one kind for each client. A workload mixes sources by their weights. */
 export interface OperationSource {
   readonly name: string;
   /** Frequency relative to the other sources. */
