@@ -26,6 +26,7 @@ import {
   generateDrill,
   writeOverview,
 } from "./drill-plan-command.ts";
+import { isPromised } from "./faults/unpromised.ts";
 import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
 import { addingMemberFlags, type MemberOptions, withMemberOptions } from "./member-options-command.ts";
@@ -187,7 +188,7 @@ async function plansOf(
     if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
   }
   return [
-    ...builtIn.map((scenario) => generateDrill(scenario, seed)),
+    ...builtIn.map((scenario) => generateDrill(scenario, seed)).filter((plan) => !runsAll || isPromised(plan, target)),
     ...files.map(({ compiled }) => verifiedPlanOfFile(compiled, seed, generateDrill)),
   ];
 }

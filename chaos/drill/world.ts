@@ -17,6 +17,7 @@ import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { Cluster } from "./cluster.ts";
 import { Faults } from "./faults/faults.ts";
+import { withoutUnpromised } from "./faults/unpromised.ts";
 import { Contenders } from "./load/contenders.ts";
 import type { Ability, Capabilities } from "./machine/abilities.ts";
 import type { NetworkKind } from "./machine/capabilities.ts";
@@ -260,7 +261,7 @@ class DrillRun {
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
     let tooBusy: string | undefined;
-    const checks = all.map((check) => {
+    const checks = withoutUnpromised(all, history, this.#options.target).map((check) => {
       const busy = check.name === "progress" || check.name === "final-reads" ? laterProblem : problem;
       const [judged = check] = busy === undefined ? [] : withoutMissedLimits([check], busy);
       if (judged.verdict === "unknown") tooBusy ??= busy;

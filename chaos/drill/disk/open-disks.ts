@@ -33,7 +33,7 @@ export async function openDisks(options: DiskOptions): Promise<Disks> {
   const withoutPoints: readonly Ability[] = ["slowSync", "failingSync", "fullDisk"];
   const served: readonly Ability[] = ["fileCalls", "powerLoss", ...(isOurs ? [] : withoutPoints)];
   if (whyNot(capabilities.fileCalls) === undefined && served.some((ability) => needs.has(ability))) {
-    // etcd does not sync the directory after it renames a snapshot or its backend, and so relies on a journal.
+    // etcd never syncs its data directory, so without a journal one power loss would remove all its files.
     return ServedDisks.open(names, fileSystem ?? (isOurs ? "posix" : "ext4"));
   }
   return new PlainDisks({ directory, points, areSmall: hasSmallDisks && needs.has("fullDisk") });

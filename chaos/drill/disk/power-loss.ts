@@ -1,6 +1,6 @@
 /*
  * Simulates a power loss on the files of a killed member: removes the bytes that no sync had covered, up to a random
- * position. A kill alone loses nothing, because the system's page cache keeps all written bytes.
+ * position. A drill uses this where it cannot serve the disks itself. A kill alone loses nothing, because the system's page cache keeps all written bytes.
  *
  * Log: a prefix of the unsynced bytes survives. It ends between two records or inside one; the rest is missing or zero.
  * Segments whose directory entries were not synced are missing or empty.

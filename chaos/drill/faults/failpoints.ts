@@ -74,9 +74,11 @@ async function untilSleep({ url, ended, signal }: Wait): Promise<boolean> {
     if (((await countAt(url)) ?? 0) > 0) return true;
     await pause(askEveryMs);
   }
+  if (hasEnded) return false;
+  const isReached = ((await countAt(url)) ?? 0) > 0;
   // If the member does not answer, it sleeps at most once more.
-  if (!hasEnded) await request(url, "DELETE");
-  return false;
+  await request(url, "DELETE");
+  return isReached;
 }
 
 /** How often the member has reached the failpoint; undefined if it does not answer. */

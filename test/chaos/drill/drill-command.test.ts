@@ -25,6 +25,7 @@ import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
+import { whyNoFuse } from "./disk/why.ts";
 import { atMachineSpeed, type Drilled, drillPlanOf, failedChecks, hasNewLeader, leadersOf } from "./drill-plan.ts";
 import { unshared, whyNoNamespaces } from "./namespaces/why.ts";
 
@@ -110,6 +111,9 @@ describe("a drill refuses wrong arguments with an error that names them", () => 
       ["steady", "--network", "netns", "--target", "127.0.0.1:1"],
       "--network netns does not work with a running cluster",
     ],
+    [["--member-flag=--data-dir=/x"], '--member-flag: "--data-dir=/x" is a flag that the drill sets itself'],
+    [["--release", "/bin/sh"], "--release works with --target etcd only"],
+    [["--file-system", "zfs"], '--file-system "zfs" is unknown; use posix or ext4'],
     [["nonsense"], 'no scenario is named "nonsense"; faultline list scenarios shows all'],
     [["leader-kiled"], 'no scenario is named "leader-kiled"; did you mean leader-killed?'],
     [["auto-compaction"], "scenario auto-compaction runs only in the simulator: "],
@@ -150,8 +154,25 @@ test("Ctrl-C ends the run in order: the report is written, and nothing is left b
   nothingIsLeft();
 });
 
+test.skipIf(whyNoFuse !== undefined).each(["SIGINT", "SIGKILL"] as const)(
+  `%s while a member waits for its disk leaves no process and no mount ${whyNoFuse ?? ""}`,
+  async (signal) => {
+    const out = join(directory, "out");
+    const stall = { fault: "interrupt", after: "logSyncStarted", by: "stallDisk", target: "self" } as const;
+    const plan = drillPlanOf([{ atMs: 0, fault: { ...stall, count: 1, delayMs: 0, forMs: 200_000 } }], 240_000, 1);
+    const { child, ended } = begin(drillCommand("--plan", planFile(plan), "--out", out));
+    await waitUntil(() => isRecorded(join(out, "steady-11-faultline"), '"slowFile"'), "the stalled disk");
+    expect(readFileSync("/proc/mounts", "utf8")).toContain(temporary);
+    child.kill(signal);
+    // The server of the disks shares the drill's standard error, so this also waits for its end.
+    await ended;
+    await waitUntil(() => processesOfOurs().length + readdirSync(temporary).length === 0, "the removal");
+    nothingIsLeft();
+  },
+);
+
 test.skipIf(whyNoStockEtcd !== undefined)(
-  "a stock etcd that panics on an old copy of its disk is reported as a finding about etcd, with exit code 1",
+  "a stock etcd that panics on an old copy of its disk breaks no promise: the run is undecided",
   async () => {
     const out = join(directory, "out");
     // The leader remembers the follower's log and tells it to commit entries that the copy lacks.
@@ -171,19 +192,15 @@ test.skipIf(whyNoStockEtcd !== undefined)(
       const printed = await ended;
       return { ...printed, ...runIn(join(out, "steady-11-etcd")) };
     };
-    const { code, stdout } = await atMachineSpeed(drillPlanOf(faults, 5_000), onEtcd, (run) =>
+    const { stdout } = await atMachineSpeed(drillPlanOf(faults, 5_000), onEtcd, (run) =>
       run.stdout.includes("by itself"),
     );
     const panic =
       /n\d ended by itself at \d+ ms \(exit code 2\); last log message: panic: tocommit\(\d+\) is out of range/;
-    expect(stdout).toMatch(new RegExp(`violated members-stay-up: ${panic.source}`));
-    expect(stdout).toContain(
-      "finding  this is how etcd itself behaves under these faults; no Faultline member took part",
+    expect(stdout).toMatch(
+      new RegExp(`unknown members-stay-up: etcd does not promise to survive an old copy of a disk: ${panic.source}`),
     );
-    expect(code).toBe(1);
-    const page = readFileSync(join(out, "steady-11-etcd", "report.html"), "utf8");
-    expect(page).toContain("<b>A finding about the target:</b> this is how etcd itself behaves");
-    expect(page).toMatch(new RegExp(`members-stay-up</td><td class="number">3</td><td>${panic.source}`));
+    expect(stdout).not.toContain("violated");
     nothingIsLeft();
   },
 );

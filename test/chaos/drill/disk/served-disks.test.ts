@@ -1,0 +1,79 @@
+import { closeSync, existsSync, readFileSync, readlinkSync } from "node:fs";
+import { mkdir, open, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { programNamed } from "../../../../chaos/cluster/programs.ts";
+import { mountFuse } from "../../../../chaos/drill/disk/fuse/mount.ts";
+import { ServedDisks } from "../../../../chaos/drill/disk/served-disks.ts";
+import { whyNoFuse } from "./why.ts";
+
+describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () => {
+  let disks: ServedDisks;
+  let data: string;
+  beforeEach(async () => {
+    disks = await ServedDisks.open(["n1"], "posix");
+    data = await disks.create("n1");
+    await disks.access("n1", () => mkdir(data));
+    await disks.beforeStart("n1");
+  });
+  afterEach(() => disks.close());
+
+  async function sync(path: string): Promise<void> {
+    const file = await open(path);
+    await file.sync().finally(() => file.close());
+  }
+
+  test("keeps what was synced in a power loss, and the kernel's cache hides no loss", async () => {
+    await writeFile(join(data, "kept"), "synced");
+    await sync(join(data, "kept"));
+    await sync(data);
+    // A power loss may keep a part of the unsynced changes.
+    do {
+      await writeFile(join(data, "kept"), " and more", { flag: "a" });
+      await writeFile(join(data, "new"), "");
+      await readFile(join(data, "kept"));
+    } while ((await disks.losePower("n1")).startsWith("0 "));
+    expect(await readFile(join(data, "kept"), "utf8")).toMatch(/^synced( and more)*$/);
+    await writeFile(join(data, "kept"), "!", { flag: "a" });
+    const hasLost = !(await disks.losePower("n1")).startsWith("0 ");
+    expect((await readFile(join(data, "kept"), "utf8")).endsWith("!")).toBe(!hasLost);
+  });
+
+  test("fails one sync, and refuses to grow a file while it is full", async () => {
+    await disks.failSyncs("n1", { persistent: false });
+    await expect(sync(data)).rejects.toThrow("EIO");
+    await sync(data);
+    await disks.fill("n1");
+    await expect(writeFile(join(data, "file"), "x")).rejects.toThrow("ENOSPC");
+    await disks.repair("n1");
+    await writeFile(join(data, "file"), "x");
+  });
+
+  test("holds the second rename, which has no effect if its process is killed then", async () => {
+    await writeFile(join(data, "a"), "");
+    await disks.setTrap(
+      { when: "before", calls: ["rename"], file: "any", count: 2 },
+      (name) => void disks.afterKill(name),
+    );
+    await rename(join(data, "a"), join(data, "b"));
+    await expect(rename(join(data, "b"), join(data, "c"))).rejects.toThrow("EIO");
+    expect(await readdir(data)).toEqual(["b"]);
+  });
+});
+
+const whyNoHelper = whyNoFuse ?? (programNamed("fusermount3") === undefined ? "fuse3 is not installed" : undefined);
+
+test.skipIf(whyNoHelper !== undefined)(
+  `a user other than root mounts with fusermount3 ${whyNoHelper ?? ""}`,
+  async () => {
+    const mount = await mountFuse(false);
+    try {
+      expect(readFileSync("/proc/mounts", "utf8")).toContain(mount.directory);
+      expect(readlinkSync(`/proc/self/fd/${mount.device}`)).toBe("/dev/fuse");
+    } finally {
+      closeSync(mount.device);
+      await mount.unmount();
+    }
+    expect(existsSync(mount.directory)).toBe(false);
+  },
+);
