@@ -248,11 +248,17 @@ class DrillRun {
   }
 
   #resultOf(outcome: PlanOutcome): RunResult {
+    const others = this.#cluster?.nodes?.otherWrites;
+    if (others !== undefined && others.revisions.length > 0) {
+      // The checks take the time of the last event as the end of the run.
+      const atMs = this.#recorder.history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
+      this.#recorder.record({ type: "otherWrites", atMs, revisions: others.revisions });
+    }
     const { history } = this.#recorder;
     const [problem, laterProblem] = [this.#stalls.problem, this.#laterStalls?.problem];
     const logs = this.#logs?.read();
     const situations = situationsOf(history, logs?.snapshots);
-    const planned = withoutOtherWriters(checkRun(history, this.#plan), this.#cluster?.nodes?.otherWriter);
+    const planned = withoutOtherWriters(checkRun(history, this.#plan), others?.problem);
     const { meets } = this.#plan;
     const all = [
       ...planned,

@@ -102,6 +102,7 @@ class HistoryDescriber {
           event.kind === "log" || event.kind === "output" ? event.text : `${event.kind} ${event.text}`.trim();
         return { kind: "note", lane: event.caller, text };
       }
+      case "otherWrites":
       case "meta":
         return undefined;
       default:

@@ -7,6 +7,7 @@ import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
 import { checkCorruption } from "./corruption.ts";
 import { checkDurable } from "./durable.ts";
+import { requireEvidence } from "./evidence.ts";
 import { checkLeases } from "./leases.ts";
 import { checkLocks } from "./locks.ts";
 import { checkProgress } from "./progress.ts";
@@ -14,7 +15,7 @@ import { checkReplicas } from "./replicas.ts";
 import { checkRetention } from "./retention.ts";
 import { checkRights } from "./rights.ts";
 import { checkSerializable } from "./serializable.ts";
-import { type Check, type CheckBudget, type CheckResult, noAnswerText, unknownResult } from "./verdict.ts";
+import type { Check, CheckBudget, CheckResult } from "./verdict.ts";
 import { checkWatches } from "./watch.ts";
 
 export type { CheckOptions } from "./context.ts";
@@ -26,10 +27,6 @@ interface CheckDefinition {
 
 function checkLinearizable(context: CheckContext): CheckResult {
   const { verdict, detail, violations, method, judged } = context.decision;
-  const { ops } = context.history;
-  if (verdict === "holds" && !ops.some(({ outcome }) => outcome === "ok")) {
-    return unknownResult("linearizable", 0, noAnswerText(ops.length));
-  }
   return { name: "linearizable", verdict, detail, violations, method, judged };
 }
 
@@ -114,7 +111,10 @@ export function checksByNames(names: readonly string[], options: CheckOptions = 
     checks.push({
       name,
       meaning: definition.meaning,
-      check: (history, budget) => definition.run(contextOf(history, budget)),
+      check: (history, budget) => {
+        const context = contextOf(history, budget);
+        return requireEvidence(definition.run(context), context.history);
+      },
     });
   }
   return checks;

@@ -111,7 +111,7 @@ class LeaseCheck {
       if (entry === undefined) continue;
       const had = attached.size;
       for (const change of entry.changes) {
-        if (change.before?.lease === operations.lease) attached.delete(change.key);
+        attached.delete(change.key);
         if (change.kv?.lease === operations.lease) attached.add(change.key);
       }
       if (had === 0 && attached.size > 0) since = revision;

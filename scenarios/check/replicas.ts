@@ -49,7 +49,10 @@ export function checkReplicas(context: CheckContext): CheckResult {
   const ends = [...finals].sort(([a], [b]) => compareText(a, b));
   const expected = Math.max(...ends.map(([, revision]) => revision));
   for (const [member, revision] of ends) {
-    if (revision === expected) continue;
+    // Other clients go on writing while the members are asked.
+    let reached = revision;
+    while (reached < expected && context.history.otherRevisions.has(reached + 1)) reached++;
+    if (reached === expected) continue;
     violations.push({
       rule: "replica-behind",
       text: `${member} ended at revision ${revision}; expected ${expected}, which other members reached`,

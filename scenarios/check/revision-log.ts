@@ -68,18 +68,26 @@ function fromOrder(history: CompactHistory, order: Order): RevisionLog {
     // The answer of a transaction is verified already. Comparing it again could need past revisions.
     else store.run(op.step, op.step.kind === "txn" ? undefined : op.answer);
     if (store.revision === before) continue;
-    const changes: LogChange[] = [];
-    // A transaction can change a key twice. The store then shows only the last change, so the entry is not complete.
-    const keys = op?.step.kind === "txn" ? new Set(store.changed) : store.changed;
-    for (const key of keys) {
-      const kv = store.record(key);
-      changes.push({ key: history.keys[key] as string, kv, before: last[key] });
-      last[key] = kv;
-    }
-    const complete = changes.length === store.changed.length;
-    entries[store.revision] = { revision: store.revision, changes, complete, op, endedLease: lease };
+    const changes = changesOf(store, history.keys, (key) => last[key]);
+    for (const key of store.changed) last[key] = store.record(key);
+    entries[store.revision] = { revision: store.revision, changes, complete: true, op, endedLease: lease };
   }
   return { entries, exact: true, maxRevision: store.revision, past: keepPast ? store : undefined };
+}
+
+/**
+ * Returns the changes of the revision that the store has just written. If a transaction changes a key twice, etcd gives
+ * both events the value from before the transaction, except that a put which creates its key has no previous value.
+ */
+export function changesOf(
+  { changed, changedTo }: ReplayStore,
+  keys: readonly string[],
+  recordBefore: (key: number) => HistoryKeyValue | undefined,
+): LogChange[] {
+  return changed.map((key, position) => {
+    const kv = changedTo[position];
+    return { key: keys[key] as string, kv, before: kv?.version === 1 ? undefined : recordBefore(key) };
+  });
 }
 
 /** Without a verified order, each answered write still tells its own changes. */

@@ -70,6 +70,10 @@ export const mustDeliver = (
   { key, kv }: LogChange,
 ): boolean => isInside(key, request) && !(kv === undefined ? request.noDelete : request.noPut);
 
+/** Returns true if the event claims that its key existed, although the change created it. */
+export const hidesCreation = (event: HistoryWatchEvent, { kv }: LogChange): boolean =>
+  event.isUpdate === true && kv?.version === 1;
+
 class WatchReader {
   readonly violations: Violation[] = [];
   events = 0;
@@ -285,13 +289,8 @@ class WatchReader {
       return;
     }
     if (revision > this.#log.exactUpTo) return;
-    if (event.isUpdate === true && change.before === undefined) {
-      const key = JSON.stringify(change.key);
-      this.#wrong(
-        "watch-content",
-        `received an update of ${key} at revision ${revision}, which creates that key`,
-        entry,
-      );
+    if (hidesCreation(event, change)) {
+      this.#wrong("watch-content", `received ${kvText(event.kv)} as an update, but that put created the key`, entry);
     }
     if (!this.#request.prevKv) {
       if (event.prevKv !== undefined)

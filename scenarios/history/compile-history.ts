@@ -42,6 +42,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
   const watches: Watch[] = [];
   const watchByNumber = new Map<number, Watch>();
   const clusterEvents: ClusterEvent[] = [];
+  const otherRevisions = new Set<number>();
   let meta: HistoryMeta | undefined;
   let malformed: string | undefined;
   let revisioned = true;
@@ -96,6 +97,9 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
         if (event.reason === closedByClient) watch.closedMs = event.atMs;
         break;
       }
+      case "otherWrites":
+        for (const revision of event.revisions) otherRevisions.add(revision);
+        break;
       case "meta":
         meta ??= event;
         break;
@@ -129,8 +133,9 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
     watches,
     columns,
     lateHeaders,
+    otherRevisions,
     orderedCount,
-    writesMax,
+    writesMax: writesMax + otherRevisions.size,
     readsPast,
     revisioned,
     malformed,

@@ -318,8 +318,16 @@ export interface AlarmsEvent {
   readonly alarms: readonly { readonly member: string; readonly alarm: "noSpace" | "corrupt" }[];
 }
 
+/** Revisions in which other clients changed only keys that the run does not use. A drill finds them at its end. */
+export interface OtherWritesEvent {
+  readonly type: "otherWrites";
+  readonly atMs: number;
+  readonly revisions: readonly number[];
+}
+
 /** One line of a history. A list of them is in the order in which they happened. */
 export type HistoryEvent =
+  | OtherWritesEvent
   | HistoryMeta
   | CallEvent
   | ReturnEvent

@@ -151,6 +151,8 @@ export interface CompactHistory {
   readonly columns: Columns;
   /** Headers of compactions that are newer than their effect. Each shows that its revision existed at that position. */
   readonly lateHeaders: readonly Sighting[];
+  /** Revisions of other clients. They change no key of this history. */
+  readonly otherRevisions: ReadonlySet<number>;
   /** Number of ordered operations that did not fail. */
   readonly orderedCount: number;
   /** Upper limit for the number of revisions: each write counts once, and each lease can end once. */

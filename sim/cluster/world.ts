@@ -471,6 +471,7 @@ export class World implements HostWorld<MemberHost> {
         digest.addText(event.fault);
         digest.addText(event.result);
         return;
+      case "otherWrites":
       case "program":
       case "role":
       case "meta":

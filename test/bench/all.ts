@@ -127,6 +127,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   shrinking: versusGoals("shrinking.ts"),
   "programs in virtual time": programs,
   checking,
+  "history files": versusGoals("history-files.ts"),
 };
 
 function run(name: string, { file, args, reference, rowsOf }: Benchmark): void {

@@ -15,7 +15,7 @@ import { LoggedInClient } from "./logged-in-client.ts";
 import { checkLogins } from "./node-commands.ts";
 import { NodeControl } from "./node-control.ts";
 import type { NodesFile } from "./nodes-file.ts";
-import { findOtherWriter } from "./other-writers.ts";
+import { findOtherWrites, type OtherWrites } from "./other-writers.ts";
 import { ScopedClient } from "./scoped-client.ts";
 
 /** A linearizable read that touches no key of the operator. */
@@ -29,7 +29,7 @@ export class Nodes {
   /** One for each node. The caller closes them. */
   readonly clients: readonly EtcdClient[];
   /** Set by `close`: why the checks cannot explain every revision. */
-  otherWriter: string | undefined;
+  otherWrites: OtherWrites | undefined;
   /** A sentence for each fault whose command succeeded without an effect. */
   readonly faultsWithoutEffect: string[] = [];
   readonly #admin: AdminClient;
@@ -97,7 +97,7 @@ export class Nodes {
       this.#admin.clientOptionsOf(retrying.endpoints[0] ?? ""),
       this.file.credentials.user,
     );
-    this.otherWriter = await findOtherWriter(client, this.#scope, header.revision).finally(() => client.close());
+    this.otherWrites = await findOtherWrites(client, this.#scope, header.revision).finally(() => client.close());
   }
 }
 

@@ -1,6 +1,6 @@
 /*
- * Finds out whether another client changed the store during a drill. The checks explain every revision by a call of the
- * drill, so they would report such a change as a violation.
+ * Finds the revisions that other clients wrote during a drill. The checks explain every revision, so without this list
+ * they would report such a change as a violation.
  */
 import { watchIdOf } from "../../../core/index.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
@@ -10,27 +10,37 @@ import type { KeyScope } from "./key-scope.ts";
 const replayMs = 60_000;
 const everything = Uint8Array.of(0);
 
-/** Replays all events up to that revision. @returns what happened; undefined if only the drill wrote */
-export function findOtherWriter(
-  client: EtcdClient,
-  scope: KeyScope,
-  lastRevision: number,
-): Promise<string | undefined> {
-  if (lastRevision === scope.startRevision) return Promise.resolve(undefined);
+export interface OtherWrites {
+  /** Revisions that changed no key of the drill. As in its history, the drill begins at revision 1. */
+  readonly revisions: readonly number[];
+  /** Why the list may be incomplete. */
+  readonly problem: string | undefined;
+}
+
+/** Replays all events up to that revision. */
+export function findOtherWrites(client: EtcdClient, scope: KeyScope, lastRevision: number): Promise<OtherWrites> {
+  if (lastRevision === scope.startRevision) return Promise.resolve({ revisions: [], problem: undefined });
   return new Promise((resolve) => {
-    const finish = (finding: string | undefined): void => {
+    const [own, others] = [new Set<number>(), new Set<number>()];
+    const finish = (problem: string | undefined): void => {
       stream.close();
-      resolve(finding);
+      const mixed = [...others].find((revision) => own.has(revision));
+      const intrusion = mixed && `another client changed keys of the drill at revision ${mixed}`;
+      resolve({
+        revisions: [...others].filter((revision) => !own.has(revision)),
+        problem: problem ?? (intrusion || undefined),
+      });
     };
     const unknown = (reason: string) => finish(`the drill cannot tell whether another client wrote (${reason})`);
     const stream = client.watch(
       {
         ended: unknown,
         reply({ events, canceled, cancelReason, compactRevision }) {
-          const keys = events.map(({ keyValue }) => Buffer.from(keyValue.key).toString());
-          const foreign = keys.find((key) => !key.startsWith(scope.prefix));
-          if (foreign !== undefined) finish(`another client changed ${JSON.stringify(foreign)} during the drill`);
-          else if (compactRevision > 0) finish("the store was compacted during the drill");
+          for (const { keyValue } of events) {
+            const isOwn = Buffer.from(keyValue.key).toString().startsWith(scope.prefix);
+            (isOwn ? own : others).add(keyValue.modRevision - scope.startRevision + 1);
+          }
+          if (compactRevision > 0) finish("the store was compacted during the drill");
           else if (canceled) unknown(cancelReason);
           else if (events.some(({ keyValue }) => keyValue.modRevision >= lastRevision)) finish(undefined);
           else stream.taken();
@@ -47,13 +57,14 @@ export function findOtherWriter(
 /** Checks that do not depend on who made a revision. */
 const independentChecks: ReadonlySet<string> = new Set(["progress", "replicas"]);
 
+/** Makes the verdicts "unknown" that an unknown write of another client can explain. */
 export function withoutOtherWriters(
   checks: readonly CheckResult[],
   finding: string | undefined,
 ): readonly CheckResult[] {
   return checks.map((check) => {
     if (finding === undefined || check.verdict === "holds" || independentChecks.has(check.name)) return check;
-    const detail = `${finding}; this check needs the drill to be the only writer; ${check.detail}`;
+    const detail = `${finding}; this check needs to know all writes; ${check.detail}`;
     return { ...check, verdict: "unknown", detail };
   });
 }

@@ -4,10 +4,11 @@
  */
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
+import { endsEarly } from "../../../scenarios/check/evidence.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
-import { type CheckResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, unknownResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
@@ -59,7 +60,8 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
   const history = historyOfInput(input);
   const { contents } = history;
   requireHeap(history.name, heapBytesFor(contents));
-  const checks = resultsOf(history, options);
+  const isCut = contents.type === "events" && endsEarly(contents.events);
+  const checks = [...resultsOf(history, options), ...(isCut ? [withoutFinalReads] : [])];
   const verdict = worstVerdict(checks.map((result) => result.verdict));
   const first = checks.find((result) => result.verdict === verdict);
   const name = first === undefined || first.name === "linearizable" ? "" : `${first.name}: `;
@@ -76,6 +78,12 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
     ...(contents.type === "jepsen" ? { workload: contents.workload, otherLines: contents.otherLines } : {}),
   };
 }
+
+const withoutFinalReads = unknownResult(
+  "final-reads",
+  0,
+  "the history ends before the final reads of its run, so a lost write would stay undetected",
+);
 
 export const isHistory = (value: unknown): value is History => isRecord(value) && isRecord(value["contents"]);
 

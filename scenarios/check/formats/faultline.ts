@@ -20,6 +20,7 @@ const eventShapes: { readonly [Type in HistoryEvent["type"]]: Shape } = {
   return: { ...at, id: "number", client: "number", outcome: "string" },
   watchOpen: { ...at, watch: "number", ...keys, member: "string", "startRevision?": "whole number" },
   watchReply: { ...at, watch: "number", revision: "whole number", events: "array" },
+  otherWrites: { ...at, revisions: "array" },
   watchAsk: { ...at, watch: "number" },
   watchEnd: { ...at, watch: "number" },
   fault: { ...at, fault: "string", result: "string", "members?": "array" },

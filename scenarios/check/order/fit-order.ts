@@ -7,7 +7,7 @@
  * one by one, each up to its first wrong revision. One wrong watch then does not discredit the others.
  */
 import { type CompactHistory, never, type Op, type Watch } from "../../history/operations.ts";
-import { buildLog, type RevisionLog } from "../revision-log.ts";
+import { buildLog, changesOf, type RevisionLog } from "../revision-log.ts";
 import { checkReads, mayDependOnOrder, showsState, staleReadsOf, stateOf } from "../stale-reads.ts";
 import type { Violation } from "../verdict.ts";
 import { readWatches, type WatchContext, type WatchFindings } from "../watch-reader.ts";
@@ -145,11 +145,9 @@ class Fitter {
   }
 
   #compareWatches(store: ReplayStore, op: Op | undefined): Agreement {
-    const { revision, changed } = store;
-    const changes = [...new Set(changed)].map((key) => {
-      return { key: this.#history.keys[key] ?? "", kv: store.record(key), before: store.recordAt(key, revision - 1) };
-    });
-    const entry = { revision, changes, complete: changes.length === changed.length, op };
+    const { revision } = store;
+    const changes = changesOf(store, this.#history.keys, (key) => store.recordAt(key, revision - 1));
+    const entry = { revision, changes, complete: true, op };
     let result: Agreement = "agrees";
     for (const { observation, upTo } of this.#watches.values()) {
       const agreement = revision <= upTo ? observation.compare(entry) : "agrees";

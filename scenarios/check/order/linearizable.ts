@@ -11,9 +11,10 @@
  */
 
 import { unreachable } from "../../../core/index.ts";
-import { opText } from "../../history/operation-text.ts";
+import { operationText, opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
-import type { VerdictWord, Violation } from "../verdict.ts";
+import type { CallText, LongestOrder, VerdictWord, Violation } from "../verdict.ts";
+import { otherClient } from "./replay-store.ts";
 import { type ClaimFault, collectClaims, isClaimFault, type RevisionClaims } from "./revisions/revision-claims.ts";
 import { type Contradiction, orderByRevision } from "./revisions/revision-order.ts";
 import { sortByRevision } from "./revisions/sort-by-revision.ts";
@@ -52,7 +53,7 @@ export function decideLinearizable(history: CompactHistory, stepsMax: number): D
   }
   const claims = collectClaims(history);
   if (isClaimFault(claims)) return decided(classified(history, claimViolation(claims), stepsMax), "witness");
-  if (claims.unclaimed === 0 && claims.revokes.length === 0) {
+  if (claims.unclaimed === 0 && claims.revokes.length === 0 && history.otherRevisions.size === 0) {
     const order = sortByRevision(history, claims);
     if (verifyOrder(history, order, claims.seenAt) === undefined) {
       const detail = holdsText(judged, "revisions");
@@ -88,7 +89,7 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
     }
     const fault = verifyOrder(history, placed.order, claims.seenAt);
     if (fault === undefined) {
-      const judged = placed.order.entries.length;
+      const judged = placed.order.entries.length - placed.order.expiries.filter((name) => name === otherClient).length;
       return { verdict: "holds", detail: holdsText(judged, "revisions"), violations: [], steps, order: placed.order };
     }
     const detail = `the order that was found failed its verification (${faultText(fault)}); this is a bug of the check`;
@@ -148,7 +149,7 @@ function claimViolation(fault: ClaimFault): Violation {
     case "claimed-twice":
       return {
         rule: "revision-claimed-twice",
-        text: `${opText(other)} and ${opText(op)} both report that they wrote revision ${revision}, but a revision has only one write`,
+        text: `${other === undefined ? otherClient : opText(other)} and ${opText(op)} both report that they wrote revision ${revision}, but a revision has only one write`,
         calls,
         watches: [],
       };
@@ -175,7 +176,9 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
   const { op, other, revision, expected, actual } = found;
   const calls = idsOf([other, op]);
   const tried = found.choices > 0 ? ", whatever the writes without a reply did" : "";
-  const violation = (text: string): Violation => ({ rule: found.rule, text: text + tried, calls, watches: [] });
+  const violation = (text: string): Violation => {
+    return { rule: found.rule, text: text + tried, calls, watches: [], order: longestOrder(history, found, text) };
+  };
   switch (found.rule) {
     case "real-time":
       return violation(
@@ -197,6 +200,20 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
     default:
       return unreachable(found.rule);
   }
+}
+
+function longestOrder({ ops }: CompactHistory, found: Contradiction, reason: string): LongestOrder {
+  const { op, placed, revision, expected, rule } = found;
+  const described = (one: Op | undefined): CallText =>
+    one === undefined
+      ? { call: 0, text: "a revision without a call" }
+      : { call: one.id, text: operationText(one.step.source) };
+  return {
+    length: placed.length,
+    last: placed.last.map((entry) => described(ops[entry])),
+    state: rule === "wrong-answer" ? `at revision ${revision}: ${expected}` : `revision ${revision} is next`,
+    rejected: op === undefined ? [] : [{ ...described(op), reason }],
+  };
 }
 
 function withoutWriter(history: CompactHistory, revision: number): string {

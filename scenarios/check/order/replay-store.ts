@@ -44,15 +44,21 @@ export interface StoreOptions {
   readonly keepTrail: boolean;
 }
 
+/** Stands in an order in the place of a lease that expires: another client writes the next revision. */
+export const otherClient = "another client";
+
 export class ReplayStore {
   revision: number;
   compactRevision = 0;
   /** Numbers of the keys that the last step changed, in order of change. */
   changed: number[] = [];
+  /** For each position in `changed`, the new record. A transaction can change a key twice. */
+  readonly changedTo: (HistoryKeyValue | undefined)[] = [];
   /** The correct and the recorded answer of the last step that failed. Set only while `explaining`. */
   mismatch: { readonly expected: string; readonly actual: string } | undefined;
   explaining = false;
   readonly #keys: readonly string[];
+  readonly #otherRevisions: ReadonlySet<number>;
   readonly #records: (HistoryKeyValue | undefined)[];
   /** One bit for each key: it exists. */
   readonly #present: Uint32Array;
@@ -62,8 +68,9 @@ export class ReplayStore {
   /** Revision of the changes of the current step. */
   #writing = 0;
 
-  constructor(history: Pick<CompactHistory, "keys" | "startRevision">, options: StoreOptions) {
+  constructor(history: Pick<CompactHistory, "keys" | "startRevision" | "otherRevisions">, options: StoreOptions) {
     this.#keys = history.keys;
+    this.#otherRevisions = history.otherRevisions;
     this.revision = history.startRevision;
     this.#records = new Array<HistoryKeyValue | undefined>(history.keys.length).fill(undefined);
     this.#present = new Uint32Array((history.keys.length + 31) >>> 5);
@@ -87,6 +94,10 @@ export class ReplayStore {
 
   /** Ends a lease that has keys, as the server does on expiry. All its keys are deleted in one revision. */
   expire(lease: string): boolean {
+    if (lease === otherClient) {
+      this.changed = [];
+      return this.#otherRevisions.has(++this.revision);
+    }
     const state = this.#leases.get(lease);
     if (state === undefined || !state.alive || state.keys.size === 0) return false;
     this.changed = [];
@@ -393,7 +404,7 @@ export class ReplayStore {
   }
 
   #write(key: number, record: HistoryKeyValue | undefined): void {
-    this.changed.push(key);
+    this.changedTo[this.changed.push(key) - 1] = record;
     this.#trail?.push({ key, record: this.#records[key], lease: "", alive: false });
     if (this.#past !== undefined) {
       this.#past[key]?.push(record ?? tombstone(this.#keys[key] as string, this.#writing));

@@ -136,18 +136,16 @@ describe("three nodes with the operator's data", () => {
     expect(await content()).toEqual(before);
   });
 
-  test("a write of another client makes checks undecided, not violated", async () => {
+  test("a write of another client is given to the checks, which hold", async () => {
     const prologue = (plan: Plan) => async () => {
       await client.put("other").value("1");
       return plan;
     };
-    const run = await atMachineSpeed(
-      planOf([], 200),
-      (plan) => drill(plan, targetOf({}), { prologue: prologue(plan) }),
-      ({ verdict }) => verdict !== "holds",
+    const run = await atMachineSpeed(planOf([], 200), (plan) =>
+      drill(plan, targetOf({}), { prologue: prologue(plan) }),
     );
-    expect(run.verdict).toBe("unknown");
-    expect(failedChecks(run)[0]?.detail).toContain('another client changed "other" during the drill');
+    expect(failedChecks(run)).toEqual([]);
+    expect(run.history.at(-1)).toMatchObject({ type: "otherWrites", revisions: [2] });
   });
 
   test.each(["SIGINT", "SIGKILL"] as const)("%s to the drill repairs the nodes", async (signal) => {

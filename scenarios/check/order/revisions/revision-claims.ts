@@ -38,7 +38,7 @@ export interface Scope {
 export interface RevisionClaims {
   /** The highest revision that was observed. */
   readonly maxRevision: number;
-  /** Position of the operation that claims to have written the revision, or −1. */
+  /** Position of the operation that claims to have written the revision; −1: none; −2: another client. */
   readonly writers: Int32Array;
   /** Answered revokes. Only the state tells whether they wrote. */
   readonly revokes: readonly Op[];
@@ -65,6 +65,8 @@ export interface Trust {
 }
 const fullTrust: Trust = { readsUpTo: never, watchUpTo: () => never };
 
+const otherWriter = -2;
+
 export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFault {
   const { ops, startRevision } = history;
   const { effect, ret, revision: revisions } = history.columns;
@@ -90,6 +92,11 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
   const deadline = buffer.take(Int32Array).fill(never);
   const revokes: Op[] = [];
   let claimed = startRevision;
+  for (const revision of history.otherRevisions) {
+    if (!(revision > startRevision && revision <= maxRevision)) continue;
+    writers[revision] = otherWriter;
+    claimed++;
+  }
   for (let index = 0; index < effect.length; index++) {
     const kind = effect[index] as number;
     if (kind < effects.unchanged) continue;
@@ -104,7 +111,7 @@ export function collectClaims(history: CompactHistory): RevisionClaims | ClaimFa
     if (kind === effects.revoked) revokes.push(ops[index] as Op);
     else if (kind === effects.wrote) {
       const other = writers[revision] as number;
-      if (other >= 0) return claimFault("claimed-twice", ops[index], ops[other], startRevision);
+      if (other !== -1) return claimFault("claimed-twice", ops[index], ops[other], startRevision);
       if (revision === startRevision) {
         return claimFault("revision-before-start", ops[index], undefined, startRevision + 1);
       }

@@ -5,7 +5,7 @@
 import type { HistoryWatchEvent } from "../../../history/history.ts";
 import type { Watch } from "../../../history/operations.ts";
 import type { LogChange, LogEntry, RevisionLog } from "../../revision-log.ts";
-import { dueMsOf, mayBeCompacted, mustDeliver, type WatchContext } from "../../watch-reader.ts";
+import { dueMsOf, hidesCreation, mayBeCompacted, mustDeliver, type WatchContext } from "../../watch-reader.ts";
 import { sameKv, sameOptional } from "../key-values.ts";
 
 /** "differs in every order" refers to the orders that agree with the earlier events of the watch. */
@@ -55,7 +55,6 @@ export class WatchObservation {
     if (this.#start === 0 || revision < this.#start || (revision > this.#covered && !isDue)) return "agrees";
     const wanted = entry.changes.filter((change) => mustDeliver(this.#open, change));
     const { events, at } = this.#deliveries.get(revision) ?? { events: [], at: 0 };
-    if (!entry.complete) return wanted.length <= events.length ? "agrees" : "differs";
     if (wanted.length !== events.length || wanted.some(({ key }, position) => key !== events[position]?.kv.key)) {
       return isAnswered && op.step.kind === "put" ? "differs in every order" : "differs";
     }
@@ -77,7 +76,7 @@ export class WatchObservation {
   }
 
   #shows(event: HistoryWatchEvent | undefined, change: LogChange, where: { revision: number; at: number }): boolean {
-    if (event === undefined) return false;
+    if (event === undefined || hidesCreation(event, change)) return false;
     const same =
       change.kv === undefined ? event.type === "delete" : event.type === "put" && sameKv(event.kv, change.kv);
     if (!same || !this.#open.prevKv) return same;
