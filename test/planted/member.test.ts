@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { applyCodeChange } from "../../sim/campaign/bugs/code-change.ts";
 import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
-import { productFolders, root, sourceFiles } from "../tidy/sources.ts";
+import { productFolders, root } from "../tidy/sources.ts";
 
 const bugs = readBugs(join(bugsFolder, "member"));
 const readSource = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -26,7 +26,8 @@ test("the files of all planted bugs of the member compile", () => {
   mkdirSync(join(root, ".tsbuild"), { recursive: true });
   const copy = mkdtempSync(join(root, ".tsbuild", "planted-types-"));
   onTestFinished(() => rmSync(copy, { recursive: true }));
-  for (const { path } of sourceFiles(productFolders)) cpSync(join(root, path), join(copy, path));
+  const options = { recursive: true, filter: (path: string) => path !== join(root, "reports", "out") };
+  for (const folder of productFolders) cpSync(join(root, folder), join(copy, folder), options);
   // Each changed file lies beside its original, so one run of the compiler checks all bugs.
   const files = bugs.flatMap(({ name, change }) =>
     [...applyCodeChange(change, readSource)].map(([path, content]) => {
