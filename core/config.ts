@@ -7,6 +7,7 @@ export interface MemberConfig {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly soleVoterAtOnce: boolean;
+  readonly distrustDisk: boolean;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   readonly leaseReads: boolean;
@@ -112,6 +113,12 @@ export const memberConfigFields = {
     default: true,
     meaning:
       "A sole voter campaigns as soon as it may vote, without waiting for an election timeout (etcd: initial-election-tick-advance).",
+  },
+  distrustDisk: {
+    kind: "switch",
+    default: false,
+    meaning:
+      "Every start treats the disk as a possibly old copy: the member counts towards a quorum only after enough other voters have answered. Of three members, both others must be up.",
   },
   preVote: {
     kind: "switch",

@@ -111,6 +111,11 @@ export class Digest implements FieldVisitor {
     }
   }
 
+  round(round: number, flag: string | undefined): void {
+    this.add(round);
+    if (flag !== undefined) this.add(1);
+  }
+
   knownMatch(match: KnownMatch | undefined): void {
     this.#mix(match === undefined ? 0 : 1);
     if (match === undefined) return;

@@ -53,6 +53,7 @@ const spellings: { readonly [field: string]: Spell | undefined } = {
   leaseCheckpoints: feature("LeaseCheckpoint", "enable-lease-checkpoint"),
   leaseCheckpointMs: flag("lease-checkpoint-interval", "ms"),
   leaseReads: flag("lease-reads"),
+  distrustDisk: flag("distrust-data-dir"),
   leaseAllowanceTicks: flag("lease-allowance-ticks"),
   promoteLearners: flag("promote-learners"),
 } satisfies { readonly [Field in keyof MemberConfig]?: Spell };

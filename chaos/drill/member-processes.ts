@@ -19,6 +19,7 @@ import { type MemberProgram, memberEnvironment } from "../cluster/programs.ts";
 import { failpointVariable, type Release, releasesOf } from "../cluster/releases.ts";
 import { type MemberSettings, settingsOf } from "../cluster/settings.ts";
 import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
+import { disguiseAsOriginal } from "../member/bootstrap/original-mark.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import type { Disks } from "./disk/disks.ts";
 import { FaultPointFiles } from "./disk/fault-point-files.ts";
@@ -408,13 +409,16 @@ export class MemberProcesses {
   /**
    * Kills the owner of the copy and replaces its disk by the copy. Returns the owner, or undefined if there is no such
    * copy.
+   *
+   * @param how `wholeDisk`: the member cannot tell from its files that they are a copy
    */
-  async restoreDisk(label: string): Promise<string | undefined> {
+  async restoreDisk(label: string, how: { readonly wholeDisk: boolean }): Promise<string | undefined> {
     const copy = this.#copies.get(label);
     if (copy === undefined) return undefined;
     await this.changeFiles(copy.owner, { kills: true }, async (dataDir) => {
       rmSync(dataDir, { recursive: true, force: true });
       await cp(copy.path, dataDir, { recursive: true });
+      if (how.wholeDisk) await disguiseAsOriginal(join(dataDir, "member", "wal"));
       this.disks.replaced(copy.owner);
     });
     return copy.owner;

@@ -10,6 +10,7 @@ import { watchHeap } from "./backend/heap-limit.ts";
 import { type StartedCore, startCore } from "./bootstrap/core-start.ts";
 import type { OpenedDirectory } from "./bootstrap/data-directory.ts";
 import { addedMemberId, writeIdentity } from "./bootstrap/identity.ts";
+import { MarkRenewal } from "./bootstrap/original-mark.ts";
 import { advanceTicks } from "./bootstrap/tick-advance.ts";
 import { CallBridge } from "./calls/call-bridge.ts";
 import { Passwords } from "./calls/passwords.ts";
@@ -74,6 +75,7 @@ export class MemberProcess {
   readonly #grpc: GrpcTransport;
   readonly #listeners: Listeners;
   readonly #routes: OptionalRoutes;
+  #markRenewal: MarkRenewal | undefined;
   #end: (exitCode: number | "again") => void = () => {};
   #ending = false;
   #isServing = false;
@@ -99,6 +101,12 @@ export class MemberProcess {
     start.directory.reserve.watch({
       onChange: (isFull) => process.#loop.step({ type: "diskSpace", isFull }),
       onCheck: () => process.#loop.retryCommit(),
+    });
+    process.#markRenewal = new MarkRenewal({
+      walDirectory: start.directory.walDirectory,
+      raft: core.member.raft,
+      onFailure: (error) =>
+        start.log.warn("cannot mark the data directory as the original", { error: messageOf(error) }),
     });
     process.#stopHeapWatch = watchHeap((isFull) => process.#loop.step({ type: "memorySpace", isFull }));
     return process;
@@ -438,6 +446,7 @@ export class MemberProcess {
     this.#loop.stop();
     this.#callBridge.abandon();
     await this.#disk.close();
+    await this.#markRenewal?.finish();
     let exitCode: number = exitCodes.asked;
     try {
       directory.backend.commit();
@@ -467,6 +476,7 @@ export class MemberProcess {
   #closeRest(): void {
     this.#stopTickAdvance();
     this.#stopHeapWatch();
+    this.#markRenewal?.stop();
     this.#start.directory.reserve.stop();
     this.#passwords.stop();
     this.#listeners.destroyClients();

@@ -60,6 +60,10 @@ export class Membership {
     return { voters, outgoing: this.#joint?.outgoing ?? [], learners };
   }
 
+  get hasRemovedMembers(): boolean {
+    return this.#removed.size > 0;
+  }
+
   /** True when the member was removed. It can never be added again. */
   isRemoved(memberId: MemberId): boolean {
     return this.#removed.has(memberId);

@@ -7,6 +7,7 @@ import type { MemberConfig } from "../config.ts";
 import type { Backend, Random } from "../ports.ts";
 import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
+import type { DiskEvidence } from "../raft/recovery/recovery-state.ts";
 import { Applier } from "../server/applier.ts";
 import { AttributePublisher } from "../server/attribute-publisher.ts";
 import { ForwardedProposals } from "../server/forwarded-proposals.ts";
@@ -39,6 +40,8 @@ export interface MemberOptions {
   readonly random: Random;
   /** Number of this incarnation, from {@link nextIncarnation}. Higher than that of every earlier start. */
   readonly incarnation: number;
+  /** Whether the disk is the one that the previous incarnation wrote. Default: `unknown`. */
+  readonly disk?: DiskEvidence;
   readonly nowMs: number;
   /** Called after each applied operation on keys, leases, alarms or users, so that the world can measure it. */
   readonly onApplied?: (operation: string, ok: boolean) => void;
@@ -68,6 +71,8 @@ export function createModules(
     incarnation,
     recoveryStatus: "checking",
     stateLoss: log.isDamaged ? "damaged entries" : undefined,
+    disk: start.disk,
+    hasRemovedMembers: machine.membership.hasRemovedMembers,
     leaveJoint: () =>
       encodeCommand({ id: { origin: memberId, incarnation, sequence: 0 }, request: { type: "leaveJoint" } }),
     wasVoter: (id) => machine.membership.get(id)?.wasVoter === true || machine.membership.isRemoved(id),

@@ -13,7 +13,7 @@ import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import type { MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import type { RaftMessage } from "../raft/message.ts";
-import { visitFields } from "./fields.ts";
+import { type RoundFlag, roundFlags, visitFields } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
 import {
   readAppliedConfiguration,
@@ -274,7 +274,9 @@ function readRaftMessage(
       return { type, from, to, term, incarnation: reader.varint() };
     case "register": {
       const incarnation = reader.varint();
-      return { type, from, to, term, incarnation, round: reader.varint() };
+      const round = reader.varint();
+      const isInDoubt = hasFlag(round, "in-doubt");
+      return { type, from, to, term, incarnation, round: round % roundFlags.recovering, isInDoubt };
     }
     case "registerReply": {
       const incarnation = reader.varint();
@@ -288,7 +290,8 @@ function readRaftMessage(
         to,
         term,
         incarnation,
-        round,
+        round: round % roundFlags.recovering,
+        isRecovering: hasFlag(round, "recovering"),
         lastIndex,
         lastTerm,
         applied,
@@ -359,3 +362,5 @@ function readCall(
       return unreachable(type);
   }
 }
+
+const hasFlag = (round: number, flag: RoundFlag): boolean => Math.floor(round / roundFlags[flag]) % 2 === 1;

@@ -6,7 +6,7 @@ import { hexOf, type LogIndex, type Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import { describeConfiguration, describeData, describeEntry } from "../raft/describe.ts";
 import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";
-import { type FieldVisitor, visitFields } from "./fields.ts";
+import { type FieldVisitor, type RoundFlag, visitFields } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
 
 /** `1→2 append term=1 prev=1/3 commit=3 to-incarnation=1 entries=[1/4 "put"]`. */
@@ -60,6 +60,11 @@ class FieldPrinter implements FieldVisitor {
   registrations(registrations: readonly Registration[]): void {
     if (registrations.length === 0) return;
     this.#print("registered", `(${registrations.map((one) => `${hexOf(one.memberId)}:${one.incarnation}`).join(" ")})`);
+  }
+
+  round(round: number, flag: RoundFlag | undefined): void {
+    this.count("round", round);
+    if (flag !== undefined) this.fields.push(flag);
   }
 
   knownMatch(match: KnownMatch | undefined): void {

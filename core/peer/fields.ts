@@ -16,6 +16,13 @@ import type {
 } from "../raft/message.ts";
 import type { PeerMessage } from "./message.ts";
 
+/**
+ * Flags of `register` and `registerReply`, encoded as high bits of the round. Earlier releases do not know them, and
+ * return the whole number in their replies, so they can still register a member in doubt.
+ */
+export const roundFlags = { recovering: 2 ** 32, "in-doubt": 2 ** 33 } as const;
+export type RoundFlag = keyof typeof roundFlags;
+
 /** Receives each field of a message. The name is for printing only. */
 export interface FieldVisitor {
   /** 0 ≤ value < 2^53. */
@@ -30,6 +37,7 @@ export interface FieldVisitor {
   entries(entries: readonly Entry[]): void;
   configuration(name: string, configuration: Configuration): void;
   registrations(registrations: readonly Registration[]): void;
+  round(round: number, flag: RoundFlag | undefined): void;
   knownMatch(match: KnownMatch | undefined): void;
   /** Keys or commands. */
   byteStrings(name: string, values: readonly Uint8Array[]): void;
@@ -155,12 +163,12 @@ export function visitFields(visitor: FieldVisitor, message: PeerMessage): void {
     case "register":
       visitor.count("term", message.term);
       visitor.count("incarnation", message.incarnation);
-      visitor.count("round", message.round);
+      visitor.round(message.round, message.isInDoubt ? "in-doubt" : undefined);
       return;
     case "registerReply":
       visitor.count("term", message.term);
       visitor.count("incarnation", message.incarnation);
-      visitor.count("round", message.round);
+      visitor.round(message.round, message.isRecovering ? "recovering" : undefined);
       visitor.position("last", message.lastIndex, message.lastTerm);
       visitApplied(visitor, message.applied);
       visitor.registrations(message.registrations);

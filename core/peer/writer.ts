@@ -5,7 +5,7 @@ import { ByteWriter } from "../bytes/byte-io.ts";
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
 import type { Configuration, Entry, KnownMatch, Registration } from "../raft/message.ts";
-import type { FieldVisitor } from "./fields.ts";
+import { type FieldVisitor, type RoundFlag, roundFlags } from "./fields.ts";
 
 export class MessageWriter implements FieldVisitor {
   readonly #bytes: ByteWriter;
@@ -80,6 +80,10 @@ export class MessageWriter implements FieldVisitor {
       this.#bytes.id(memberId);
       this.#bytes.varint(incarnation);
     }
+  }
+
+  round(round: number, flag: RoundFlag | undefined): void {
+    this.#bytes.varint(flag === undefined ? round : round + roundFlags[flag]);
   }
 
   knownMatch(match: KnownMatch | undefined): void {

@@ -232,12 +232,16 @@ export interface Register extends Addressed {
   readonly incarnation: number;
   /** The member asks in several rounds, and counts only replies to the present one. */
   readonly round: number;
+  /** The sender knows of no loss, but its disk may be an old copy. */
+  readonly isInDoubt: boolean;
 }
 /** The registration is durable. `term` is the highest term in which the sender may have voted before. */
 export interface RegisterReply extends Addressed {
   readonly type: "registerReply";
   readonly incarnation: number;
   readonly round: number;
+  /** The sender recovers itself. Only a member in doubt gets such a reply. */
+  readonly isRecovering: boolean;
   /** End of the sender's log. It includes all entries that the sender acknowledged before it registered the receiver. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;

@@ -4,7 +4,7 @@
  */
 import type { LogIndex, MemberId, Term } from "../ids.ts";
 import type { Configuration, Entry, HardState, ImmediateMessage, RaftMessage } from "./message.ts";
-import type { Divergence, RecoveryStatus, StateLoss } from "./recovery/recovery-state.ts";
+import type { Divergence, Doubt, RecoveryStatus, StateLoss } from "./recovery/recovery-state.ts";
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
@@ -48,12 +48,16 @@ export interface ReadState {
 export interface RecoveryView {
   /** Undefined while no loss is known. */
   readonly stateLoss: StateLoss | undefined;
+  /** Why the disk may be an old copy, whether or not a loss is known. */
+  readonly doubt: Doubt | undefined;
   /** How many more of `silent` must answer; 0: only entries are missing. */
   readonly missing: number;
   /** Other voters that have not answered, in id order. */
   readonly silent: readonly MemberId[];
   /** Those of them that are known to have lost state too. */
   readonly alsoRecovering: readonly MemberId[];
+  /** Those of them that recover only because their disk may be an old copy. */
+  readonly inDoubt: readonly MemberId[];
 }
 
 /** Read-only view of a member's Raft state, for invariants, status and reports. */

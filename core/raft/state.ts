@@ -24,7 +24,7 @@ import { ProposalForwarding } from "./proposal-forwarding.ts";
 import { promiseMsOf } from "./read-lease.ts";
 import type { ReadState, Role } from "./ready.ts";
 import { Recovery } from "./recovery/recovery.ts";
-import type { StateLoss } from "./recovery/recovery-state.ts";
+import type { DiskEvidence, StateLoss } from "./recovery/recovery-state.ts";
 
 export interface RaftOptions {
   readonly id: MemberId;
@@ -45,6 +45,10 @@ export interface RaftOptions {
   readonly recoveryStatus: "normal" | "checking";
   /** What was lost, if the hard state says that this member is recovering. */
   readonly stateLoss?: StateLoss | undefined;
+  /** Default: `unknown`. */
+  readonly disk?: DiskEvidence | undefined;
+  /** Whether a member was ever removed, according to the applied state. */
+  readonly hasRemovedMembers?: boolean;
   /** Whether that member has started before, according to the applied state. */
   readonly hasServed: (id: MemberId) => boolean;
   /** Whether that learner or removed member voted before, according to the applied state. */

@@ -1,21 +1,25 @@
 /*
- * Texts for operators: about a member that lost state it had acknowledged (in its status and log), and about a member whose
- * history differs from its cluster's (in its log when it stops).
+ * Texts for operators: about a member that lost state it had acknowledged, or may have (in its status and log), and about a
+ * member whose history differs from its cluster's (in its log when it stops).
  */
 import { unreachable } from "../assert.ts";
 import { hexOf, type MemberId } from "../ids.ts";
-import type { RaftView } from "../raft/ready.ts";
-import type { Divergence, StateLoss } from "../raft/recovery/recovery-state.ts";
+import type { RaftView, RecoveryView } from "../raft/ready.ts";
+import type { Divergence, Doubt, StateLoss } from "../raft/recovery/recovery-state.ts";
 import type { MemberRecord } from "../request.ts";
 
-/** States what was lost and what must happen next; undefined while no loss is known. */
+/** States what was lost and what must happen next; undefined unless the member is recovering. */
 export function recoveryStatusText(raft: RaftView, members: readonly MemberRecord[]): string | undefined {
   const { recovery } = raft;
-  if (recovery?.stateLoss === undefined) return undefined;
+  if (recovery === undefined || raft.recoveryStatus !== "recovering") return undefined;
+  if (recovery.stateLoss === undefined) return doubtText(recovery, members);
   const loss = `this member lost state that it had acknowledged: ${stateLossTexts[recovery.stateLoss]}`;
   if (recovery.missing === 0)
     return `${loss}; it does not count towards a quorum until it has received the missing entries`;
-  const { missing, silent, alsoRecovering } = recovery;
+  const { missing, silent, alsoRecovering, inDoubt } = recovery;
+  if (inDoubt.length > 0) {
+    return `${loss}; it waits for ${namesOf(inDoubt, members)}, whose data may be an old copy too. Start all members. If that is not possible or does not help, restart those whose data is up to date with --trust-data-dir`;
+  }
   if (silent.length - alsoRecovering.length < missing) {
     // The members with lost state wait for each other and would never finish.
     const others = alsoRecovering.length > 0 ? `; the same happened to ${namesOf(alsoRecovering, members)}` : "";
@@ -23,6 +27,25 @@ export function recoveryStatusText(raft: RaftView, members: readonly MemberRecor
   }
   return `${loss}; it does not count towards a quorum until ${missing} more of ${namesOf(silent, members)} have answered: start them, or remove this member with "etcdctl member remove ${hexOf(raft.id)}" and add it again with an empty data directory`;
 }
+
+function doubtText(recovery: RecoveryView, members: readonly MemberRecord[]): string {
+  const { doubt = "copied", missing, silent } = recovery;
+  const reason = `${doubtTexts[doubt]}, so this member may lack writes that it had acknowledged; it does not count towards a quorum`;
+  if (missing === 0 || silent.length === 0) return `${reason} until it has caught up with a leader`;
+  // Answers of recovering voters count only if all voters answer, so more may be missing than are silent.
+  const awaited = `${missing < silent.length ? `${missing} more of ` : ""}${namesOf(silent, members)}`;
+  return `${reason} until it has heard from ${awaited}: start them. If they are gone for good, restart this member with ${trustFlags[doubt]}; writes that only they hold are then lost`;
+}
+
+const doubtTexts: { readonly [Why in Doubt]: string } = {
+  copied: "the data directory is a copy",
+  distrusted: "--distrust-data-dir is set",
+};
+
+const trustFlags: { readonly [Why in Doubt]: string } = {
+  copied: "--trust-data-dir once",
+  distrusted: "--trust-data-dir in place of --distrust-data-dir",
+};
 
 /**
  * States the evidence, the possible causes and the remedy. Entries that only this member acknowledged are in no other
@@ -34,6 +57,11 @@ export function divergenceText(
   members: readonly MemberRecord[],
 ): string {
   const evidence = evidenceText(divergence, nameOf(divergence.from, members));
+  if (divergence.type === "entries" && !divergence.wasAlone) {
+    const causes =
+      "this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that) or loses synced writes, or when --force-new-cluster is used there";
+    return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}" and add it again with an empty data directory. To keep this one, stop the others, start this member with --force-new-cluster, and add them again with empty data directories`;
+  }
   const causes =
     "this happens when its disk is restored from a time before the others joined, or when --force-new-cluster is used while other members run";
   const remedy = `the cluster continues without this member: keep a copy of its data directory for entries that it acknowledged alone (in terms up to ${term}), remove it with "etcdctl member remove ${hexOf(id)}" on another member, and add it again with an empty data directory`;

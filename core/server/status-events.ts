@@ -20,6 +20,7 @@ export class StatusEvents {
   #term: Term = noTerm;
   #leaderId: MemberId | undefined;
   #recoveryText: string | undefined;
+  #hasLostState = false;
   #alarms: readonly AlarmRecord[];
 
   constructor(options: ReportedStatus) {
@@ -59,8 +60,12 @@ export class StatusEvents {
     const text = recoveryStatusText(this.#raft, members);
     if (text === this.#recoveryText) return;
     this.#recoveryText = text;
+    this.#hasLostState ||= this.#raft.recovery?.stateLoss !== undefined;
     if (text !== undefined) this.#outbox.log("warn", text);
-    else this.#outbox.log("info", "this member has recovered its lost state and counts towards a quorum again");
+    else if (this.#hasLostState)
+      this.#outbox.log("info", "this member has recovered its lost state and counts towards a quorum again");
+    else
+      this.#outbox.log("info", "this member has compared its log with the other members and counts towards a quorum");
   }
 
   reportAlarms(alarms: readonly AlarmRecord[]): void {

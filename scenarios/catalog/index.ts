@@ -17,6 +17,7 @@ import bitRotInLog from "./disk/bit-rot-in-log.ts";
 import diskFull from "./disk/disk-full.ts";
 import failingSyncs from "./disk/failing-syncs.ts";
 import founderRestored from "./disk/founder-restored.ts";
+import { diskRolledBack, oldFilesLeaderDown } from "./disk/old-disk-leader-down.ts";
 import quotaReached from "./disk/quota-reached.ts";
 import slowDisks from "./disk/slow-disks.ts";
 import slowFollowerSnapshot from "./disk/slow-follower-snapshot.ts";
@@ -92,6 +93,8 @@ export const scenarios: readonly Scenario[] = [
   slowFollowerSnapshot,
   staleDiskAndClock,
   staleDuringElection,
+  oldFilesLeaderDown,
+  diskRolledBack,
   staleSnapshotRestored,
   steady,
   twoForgetOfFive,

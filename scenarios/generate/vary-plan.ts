@@ -80,7 +80,7 @@ function keptFaults(faults: readonly PlannedFault[], atMs: number): readonly Pla
 function fitsAfter(kept: readonly PlannedFault[], plan: Plan, { config }: GenerationContext) {
   const has = (isMatch: (fault: Fault) => boolean): boolean => kept.some(({ fault }) => isMatch(fault));
   // See disk/one-state-loss.ts.
-  const mayStop = !has(({ fault }) => fault === "wipeDisk" || fault === "restoreDisk");
+  const mayStop = !has(({ fault }) => fault === "wipeDisk" || fault === "restoreDisk" || fault === "rollBackDisk");
   // See clock/visible-pauses.ts.
   const mayPause = !config.leaseReads || !has((fault) => fault.fault === "clockJump" && fault.byMs < 0);
   const hasOperator = needsOperator(plan);

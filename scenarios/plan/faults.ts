@@ -138,6 +138,12 @@ const rows = {
     fields: { label: name },
     needs: "oldDisk",
   }),
+  /** As `restoreDisk`, but the files keep their identities, as after the rollback of a virtual machine. */
+  rollBackDisk: row({
+    meaning: "A member's whole disk is rolled back to an old copy, so its files do not look like copies.",
+    fields: { label: name },
+    needs: "oldDisk",
+  }),
   /** Kills the member and empties its disk. The member stays down. */
   wipeDisk: row({
     meaning: "A member's disk is emptied.",

@@ -226,7 +226,7 @@ function labelIssue(
   plan: Plan,
   { fault, atMs, place }: { readonly fault: Fault; readonly atMs: number; readonly place: string },
 ): ValidationIssue | undefined {
-  if (fault.fault !== "restoreDisk") return undefined;
+  if (fault.fault !== "restoreDisk" && fault.fault !== "rollBackDisk") return undefined;
   const { label } = fault;
   const copied = plan.faults.some(
     (other) => other.fault.fault === "copyDisk" && other.fault.label === label && other.atMs <= atMs,

@@ -30,6 +30,7 @@ function methodsAt(atMs: number) {
     links: (law: LinkParameters) => planned({ fault: "linkLaw", law }),
     copyDisk: (target: FaultTarget, label: string) => planned({ fault: "copyDisk", target, label }),
     restoreDisk: (label: string) => planned({ fault: "restoreDisk", label }),
+    rollBackDisk: (label: string) => planned({ fault: "rollBackDisk", label }),
     wipeDisk: (target: FaultTarget) => planned({ fault: "wipeDisk", target }),
     clockJump: (target: FaultTarget, byMs: number) => planned({ fault: "clockJump", target, byMs }),
     clockDrift: (target: FaultTarget, ppm: number) => planned({ fault: "clockDrift", target, ppm }),

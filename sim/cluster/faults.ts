@@ -152,12 +152,13 @@ export class Faults {
           this.#copies.set(fault.label, { host, copy: host.disk.copy() });
           return undefined;
         });
-      case "restoreDisk": {
+      case "restoreDisk":
+      case "rollBackDisk": {
         const kept = this.#copies.get(fault.label);
         if (kept === undefined) return { hosts: [], skipped: `there is no copy with the label "${fault.label}"` };
         if (isSoleVoter(kept.host)) return { hosts: [], skipped: soleVoterText };
         kept.host.kill({ powerLoss: false }, "killed to restore an old disk");
-        kept.host.disk.restore(kept.copy);
+        kept.host.disk.restore(kept.copy, { wholeDisk: fault.fault === "rollBackDisk" });
         return { hosts: [kept.host] };
       }
       case "wipeDisk":

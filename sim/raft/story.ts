@@ -103,6 +103,7 @@ function tellAtMember(step: MemberStep): Told {
     case "copyDisk":
       return fault(`the disk of ${member} is copied`);
     case "restoreDisk":
+    case "restoreFiles":
       return fault(`${member} gets an old copy of its disk`);
     case "wipeDisk":
       return fault(`the disk of ${member} is emptied`);

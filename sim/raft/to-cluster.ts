@@ -66,6 +66,10 @@ const configOf = ({ config }: RaftSetup): Partial<MemberConfig> => ({
   segmentBytesMax: Math.max(config.segmentBytesMax, 1_024),
 });
 
+const stateLosses = ["restoreDisk", "restoreFiles", "wipeDisk", "damageLog"] as const;
+const isStateLoss = (step: RaftStep): step is RaftStep & { readonly step: (typeof stateLosses)[number] } =>
+  stateLosses.some((name) => name === step.step);
+
 function timelineOf({ setup, steps }: StepPlan<RaftSetup, RaftStep>, random: Random): PlannedFault[] {
   const names = memberNames.slice(0, memberCount(setup));
   const timeline: PlannedFault[] = [];
@@ -78,17 +82,15 @@ function timelineOf({ setup, steps }: StepPlan<RaftSetup, RaftStep>, random: Ran
   let mayLose = setup.recovery && setup.voters >= 3 && steps.every(({ step }) => step !== "change");
   for (const step of steps) {
     if (timeline.length >= faultsMax || !namesIn(step).every((name) => names.includes(name))) continue;
-    if (step.step !== "restoreDisk" && step.step !== "wipeDisk" && step.step !== "damageLog") {
+    if (!isStateLoss(step)) {
       for (const fault of faultsOf(step, names, setup)) add(fault);
     } else if (mayLose && slotOfName(step.member) < setup.voters) {
       mayLose = false;
       const target = step.member;
       add({ fault: "copyDisk", target, label: target });
       add({ fault: "healAll" });
-      add(
-        step.step === "damageLog" ? { fault: "damageLog", target } : { fault: "restoreDisk", label: target },
-        quietMs,
-      );
+      const restore = step.step === "restoreDisk" ? "rollBackDisk" : "restoreDisk";
+      add(step.step === "damageLog" ? { fault: "damageLog", target } : { fault: restore, label: target }, quietMs);
       add({ fault: "restart", target });
       add({ fault: "healAll" }, quietMs);
     }

@@ -25,6 +25,7 @@ const entry: fc.Arbitrary<Entry> = fc.record({
   kind: fc.constantFrom("empty" as const, "command" as const, "configuration" as const),
   data: bytes,
 });
+const round = fc.nat();
 const addressed = { from: memberId, to: memberId, term };
 const call = { from: memberId, to: memberId, callId: count, incarnation: count };
 const incarnationFields = { incarnation: count, isRecovering: fc.boolean() };
@@ -168,12 +169,13 @@ export const arbitraries: {
     applied: fc.record({ index, configuration }),
     registrations,
   }),
-  register: fc.record({ type: kind("register"), ...addressed, incarnation: count, round: count }),
+  register: fc.record({ type: kind("register"), ...addressed, incarnation: count, round, isInDoubt: fc.boolean() }),
   registerReply: fc.record({
     type: kind("registerReply"),
     ...addressed,
     incarnation: count,
-    round: count,
+    round,
+    isRecovering: fc.boolean(),
     lastIndex: index,
     lastTerm: term,
     applied: fc.record({ index, configuration }),

@@ -23,6 +23,7 @@ import { blankHardState } from "../../core/raft/hard-state.ts";
 import type { Configuration, Entry, HardState, RaftMessage, SnapshotChunk } from "../../core/raft/message.ts";
 import { Raft } from "../../core/raft/raft.ts";
 import type { Ready } from "../../core/raft/ready.ts";
+import type { DiskEvidence } from "../../core/raft/recovery/recovery-state.ts";
 import { divergenceText } from "../../core/server/recovery-status.ts";
 
 /** What survives a crash. */
@@ -63,6 +64,8 @@ export interface Node {
   /** All applied entries, from index 1. */
   applied: Entry[];
   isUp: boolean;
+  /** What the next start knows of the disk. */
+  evidence?: DiskEvidence;
   incarnation: number;
   /** Read contexts served: context → read index. */
   readonly served: Map<number, LogIndex>;
@@ -332,7 +335,7 @@ export class Cluster {
     return { ...node, raft: this.newRaft(node) };
   }
 
-  private newRaft(node: Pick<Node, "id" | "disk" | "incarnation">): Raft {
+  private newRaft(node: Pick<Node, "id" | "disk" | "incarnation" | "evidence">): Raft {
     const { disk } = node;
     return new Raft({
       id: node.id,
@@ -346,6 +349,7 @@ export class Cluster {
       random: this.options.random(node.id),
       incarnation: node.incarnation,
       recoveryStatus: this.options.asksOthers ? "checking" : "normal",
+      disk: node.evidence,
       hasServed: () => false,
       wasVoter: (id) => this.votedBefore(node.id, id),
       ...(this.options.leavesJoint === true

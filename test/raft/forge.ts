@@ -63,7 +63,7 @@ export function forged(command: Command): RaftMessage {
     case "heartbeatReply":
       return { type, ...addressed, readRound: index, incarnation, isRecovering: false, promisedMs: 0 };
     case "register":
-      return { type, ...addressed, incarnation, round: 0 };
+      return { type, ...addressed, incarnation, round: 0, isInDoubt: false };
     case "timeoutNow":
       return { type, ...addressed, committed };
     case "propose":

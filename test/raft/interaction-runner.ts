@@ -19,7 +19,8 @@
  *   forge TYPE from=9 to=1 term=5 [last=3/7] [index=7] [prev=1/1] [entries=(1/2)] [incarnation=1] [transfer]
  *                          puts a message in flight that no member sent
  *   persist 1 [times=1]    finishes writes of a slow disk
- *   crash 1 / restart 1 [incarnation=2]    compact 1 index=4      snapshot 1 to=3      fail 1 to=3 (a transfer)
+ *   crash 1 / restart 1 [incarnation=2] [disk=copied|unchanged]
+ *   compact 1 index=4      snapshot 1 to=3      fail 1 to=3 (a transfer)
  *   disk 1 as=old          copies a disk;  restore 1 as=old: stops the member and replaces its disk with the copy
  *   status / log 1 / progress 1       roles; entries of a log; what a leader knows of the others
  */
@@ -31,6 +32,7 @@ import type { Random } from "../../core/ports.ts";
 import { describeEntry } from "../../core/raft/describe.ts";
 import { blankHardState } from "../../core/raft/hard-state.ts";
 import type { Entry, RaftMessage } from "../../core/raft/message.ts";
+import type { DiskEvidence } from "../../core/raft/recovery/recovery-state.ts";
 import type { Command } from "../kit/datadriven.ts";
 import { Cluster, configurationData, type Disk, type Node } from "./cluster.ts";
 import { asId, forged, givenEntry, numberOf, optionId } from "./forge.ts";
@@ -167,6 +169,7 @@ export class InteractionRunner {
         cluster.crash(this.node(command));
         return [];
       case "restart":
+        this.node(command).evidence = evidenceOf(command);
         cluster.restart(this.node(command), numberOf(command, "incarnation", this.node(command).incarnation + 1));
         return [];
       case "connect":
@@ -307,6 +310,9 @@ function newCluster(command: Command): Cluster {
     asksOthers: command.options.get("start")?.[0] === "asking",
   });
 }
+
+const evidenceOf = (command: Command): DiskEvidence =>
+  (["copied", "unchanged"] as const).find((word) => word === wordOf(command, "disk")) ?? "unknown";
 
 const wordOf = (command: Command, option: string): string => command.options.get(option)?.[0] as string;
 

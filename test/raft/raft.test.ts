@@ -492,6 +492,7 @@ describe("in-flight window and duplicate filter", () => {
 describe("a member that lost state", () => {
   const registerReply = (from: number, round: number): RaftMessage => ({
     type: "registerReply",
+    isRecovering: false,
     from: id(from),
     to: id(1),
     term: termOf(1),

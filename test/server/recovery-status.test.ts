@@ -2,9 +2,9 @@
  * Texts for operators about members with lost state. They depend on what the operator must do.
  */
 import { expect, test } from "vitest";
-import { memberIdOf } from "../../core/ids.ts";
+import { indexOf, memberIdOf, termOf } from "../../core/ids.ts";
 import type { RaftView, RecoveryView } from "../../core/raft/ready.ts";
-import { recoveryStatusText } from "../../core/server/recovery-status.ts";
+import { divergenceText, recoveryStatusText } from "../../core/server/recovery-status.ts";
 
 const id = memberIdOf(0xan);
 const record = (value: bigint, name: string) => ({
@@ -15,11 +15,14 @@ const record = (value: bigint, name: string) => ({
   isLearner: false,
 });
 const members = [record(0xan, "m1"), record(0xbn, "m2"), record(0xcn, "")];
-const told = (recovery: RecoveryView): string | undefined => recoveryStatusText({ id, recovery } as RaftView, members);
+function told(known: Partial<RecoveryView>, recoveryStatus = "recovering"): string | undefined {
+  const recovery = { silent: [], alsoRecovering: [], inDoubt: [], ...known };
+  return recoveryStatusText({ id, recovery, recoveryStatus } as unknown as RaftView, members);
+}
 
 test("a member that lacks answers names the members it waits for; one that has them waits only for entries", () => {
   const [silent, alsoRecovering] = [[memberIdOf(0xbn), memberIdOf(0xcn)], []];
-  expect(told({ stateLoss: undefined, missing: 2, silent, alsoRecovering })).toBeUndefined();
+  expect(told({ stateLoss: undefined, missing: 2, silent }, "checking")).toBeUndefined();
   expect(told({ stateLoss: "term", missing: 2, silent, alsoRecovering })).toMatch(
     /later term, so its disk is probably an old copy; it does not count towards a quorum until 2 more of m2 \(b\), c have answered: start them, or remove this member with "etcdctl member remove a"/,
   );
@@ -36,4 +39,27 @@ test("if too few members can ever answer, the text names the remedy and the othe
   expect(told({ stateLoss: "entries", missing: 1, silent: [], alsoRecovering: [] })).toMatch(
     /are missing from its log, so its disk is probably an old copy\. Too few members with complete state are left\. .* --force-new-cluster/,
   );
+});
+
+test("a member in doubt names its reason, the members it waits for, and the flag that ends the wait", () => {
+  const waiting = { missing: 1, silent: [memberIdOf(0xbn)] };
+  expect(told({ doubt: "copied", ...waiting })).toMatch(
+    /^the data directory is a copy, .* until it has heard from m2 \(b\): start them\. .* --trust-data-dir once/,
+  );
+  expect(told({ doubt: "distrusted", ...waiting })).toMatch(/^--distrust-data-dir is set, /);
+});
+
+test("a known loss next to a member in doubt does not advise a new cluster", () => {
+  const silent = [memberIdOf(0xbn)];
+  const text = told({ stateLoss: "term", missing: 1, silent, inDoubt: silent });
+  expect(text).toMatch(/it waits for m2 \(b\), whose data may be an old copy too/);
+  expect(text).not.toContain("--force-new-cluster");
+});
+
+test("a member whose committed entries the others have lost does not blame its own disk", () => {
+  const entries = { from: memberIdOf(0xbn), index: indexOf(7), ownTerm: termOf(1), term: termOf(2) };
+  const textOf = (wasAlone: boolean): string =>
+    divergenceText({ type: "entries", ...entries, wasAlone }, { id, term: termOf(2) }, members);
+  expect(textOf(false)).toMatch(/the disk of another member is rolled back .* may be the only one with these writes/);
+  expect(textOf(true)).toMatch(/its disk is restored from a time before the others joined/);
 });

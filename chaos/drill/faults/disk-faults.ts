@@ -12,6 +12,7 @@ import { type FaultContext, type FaultResult, roleNote, skipped, withMember } fr
 type DiskFault = FaultOf<
   | "copyDisk"
   | "restoreDisk"
+  | "rollBackDisk"
   | "wipeDisk"
   | "slowDisk"
   | "slowFile"
@@ -30,8 +31,9 @@ export async function makeDiskFault(fault: DiskFault, { cluster, processes }: Fa
         await processes.copyDisk(name, fault.label);
         return { members: [name], detail: `disk copied as "${fault.label}"` };
       });
-    case "restoreDisk": {
-      const owner = await processes.restoreDisk(fault.label);
+    case "restoreDisk":
+    case "rollBackDisk": {
+      const owner = await processes.restoreDisk(fault.label, { wholeDisk: fault.fault === "rollBackDisk" });
       return owner === undefined
         ? skipped(`no disk was copied as "${fault.label}"`)
         : { members: [owner], detail: `killed, disk replaced by "${fault.label}"` };

@@ -126,6 +126,7 @@ export class Faults {
         return makeLinkFault(fault, context);
       case "copyDisk":
       case "restoreDisk":
+      case "rollBackDisk":
       case "wipeDisk":
       case "slowDisk":
       case "slowFile":

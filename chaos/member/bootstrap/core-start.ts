@@ -63,6 +63,7 @@ export function startCore(start: {
     members,
     random: realRandom(),
     incarnation,
+    disk: directory.disk,
     nowMs: clock.nowMs(),
     forceNewCluster: flags.forceNewCluster,
     onApplied: (operation, ok) => reportApplied(operation, ok),

@@ -6,18 +6,19 @@
  *         reserve            disk space reserved for the log
  *         lock               held by the process that uses the directory
  *         identity.json      ids of the member; written last, so that a failed first start leaves no member
+ *         original.json      tells this directory from its copies
  *         wal/               segments of the log
  *         wal-damaged/       damaged segments, kept for inspection; never read
  *         snap/db-N/         the backend
  *
- *     <wal-dir>/             0700; if given, contains reserve, lock, wal/ and wal-damaged/ instead
+ *     <wal-dir>/             0700; if given, contains reserve, lock, original.json, wal/ and wal-damaged/ instead
  *
  * Nothing in an existing directory is changed before it is known to belong to this member.
  */
 
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterId, MemberId, MemberRecord } from "../../../core/index.ts";
+import type { ClusterId, DiskEvidence, MemberId, MemberRecord } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { backendRemedy } from "../backend/lmdb-environment.ts";
 import { type LmdbBackend, openBackend } from "../backend.ts";
@@ -34,17 +35,20 @@ import {
   bootstrapMembers,
   clusterIdFor,
   foreignDirectory,
+  identityPathOf,
   readIdentity,
   type StoredIdentity,
   writeIdentity,
 } from "./identity.ts";
 import { type DirectoryLock, tryLock } from "./lock.ts";
 import { makeDirectory } from "./make-directory.ts";
+import { examineDirectory, markAsCopy } from "./original-mark.ts";
 import { resolvedBootstrapProblem } from "./resolved-urls.ts";
 import { conversionOffer, originalName } from "./stock-directory.ts";
 
 export interface OpenedDirectory {
   readonly identity: StoredIdentity;
+  readonly disk: DiskEvidence;
   readonly backend: LmdbBackend;
   /** The log as found on disk. */
   readonly segments: SegmentFile[];
@@ -101,7 +105,7 @@ export async function openDataDirectory(
       const segments = readSegments(walDirectory);
       writeIdentity(memberDirectory, identity);
       syncDirectory(flags.dataDirectory);
-      return { identity, backend, segments, walDirectory, lock, reserve, points };
+      return { identity, disk: "unknown", backend, segments, walDirectory, lock, reserve, points };
     }
     const { explicit, clusterToken, initialCluster } = flags;
     const foreign = foreignDirectory(found, {
@@ -131,14 +135,33 @@ export async function openDataDirectory(
         `database file (${join(backendDirectory, "db-1", "data.mdb")}) of the backend is missing; ${backendRemedy}`,
       );
     }
+    const disk = await evidenceOf({ walDirectory, identityPath: identityPathOf(memberDirectory) }, flags, log);
     const { backend } = openBackend(backendDirectory);
     const identity = { ...found, incarnation: beginIncarnation(found.incarnation) };
     writeIdentity(memberDirectory, identity);
-    return { identity, backend, segments, walDirectory, lock, reserve, points };
+    return { identity, disk, backend, segments, walDirectory, lock, reserve, points };
   } catch (error) {
     lock.release();
     throw error;
   }
+}
+
+/** Determines whether the directory is a copy, and records that before identity.json is rewritten. */
+async function evidenceOf(
+  paths: Parameters<typeof examineDirectory>[0],
+  { trustsDataDirectory }: MemberFlags,
+  log: Log,
+): Promise<DiskEvidence> {
+  const evidence = examineDirectory(paths);
+  if (evidence.disk !== "copied") return evidence.disk;
+  const fields = { evidence: evidence.reason };
+  if (trustsDataDirectory) {
+    log.warn("the data directory is a copy; it is taken for up to date because --trust-data-dir is set", fields);
+    return "unknown";
+  }
+  log.warn("the data directory is a copy and may be out of date; other voters must confirm its state", fields);
+  await markAsCopy(paths.walDirectory);
+  return "copied";
 }
 
 /** Determines the ids for a first start, unless something forbids it. */

@@ -95,14 +95,14 @@ export interface StoredIdentity {
   readonly restoredFrom?: string;
 }
 
-const fileName = "identity.json";
+export const identityPathOf = (memberDirectory: string): string => join(memberDirectory, "identity.json");
 
 /** Whether a member has started on this directory before. */
-export const hasIdentity = (memberDirectory: string): boolean => existsSync(join(memberDirectory, fileName));
+export const hasIdentity = (memberDirectory: string): boolean => existsSync(identityPathOf(memberDirectory));
 
 /** @returns undefined if the directory has no member yet; a problem if the file is invalid */
 export function readIdentity(memberDirectory: string): StoredIdentity | { readonly problem: string } | undefined {
-  const path = join(memberDirectory, fileName);
+  const path = identityPathOf(memberDirectory);
   if (!existsSync(path)) return undefined;
   const problem = (what: string) => ({
     problem: `${path} ${what}; restore the data directory from a copy, or delete it and add this member to the cluster again`,
@@ -137,7 +137,7 @@ const recordOf = (member: StoredMember): MemberRecord => ({
 
 /** Replaces the file atomically: after a crash it has either the old or the new content. */
 export function writeIdentity(memberDirectory: string, identity: StoredIdentity): void {
-  const path = join(memberDirectory, fileName);
+  const path = identityPathOf(memberDirectory);
   const form: StoredForm = {
     format: 1,
     memberId: hexOf(identity.memberId),

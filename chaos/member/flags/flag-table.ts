@@ -329,6 +329,16 @@ export const flagTable = {
     "false",
     "Not in etcd. Serve linearizable reads from the leader without a round trip while its lease lasts. Safe only while clock drift between members is below (allowance − 1) / ticks of an election timeout, and no machine is suspended together with its clock. Set it on all members.",
   ),
+  "distrust-data-dir": used(
+    "switch",
+    "false",
+    "Not in etcd. Treat the data directory as an old copy at every start: count towards a quorum only after enough other voters have answered (of three members: both). Protects against rollbacks of whole disks, which leave no trace in the files.",
+  ),
+  "trust-data-dir": used(
+    "switch",
+    "false",
+    "Not in etcd. Take a copied data directory for up to date, and do not wait for further voters. If it is not, acknowledged writes can be lost.",
+  ),
   "promote-learners": used(
     "switch",
     "false",

@@ -24,6 +24,8 @@ import { advertisedUrls, type ListenAddress, listenAddresses, listOf } from "./u
 export interface MemberFlags extends MemberSources {
   readonly name: string;
   readonly dataDirectory: string;
+  /** The operator states that the directory is up to date, even if it is a copy. */
+  readonly trustsDataDirectory: boolean;
   /** Separate directory for the log; undefined: in the data directory. */
   readonly walHome: string | undefined;
   readonly listenPeer: readonly ListenAddress[];
@@ -162,6 +164,7 @@ function interpret(given: Given): MemberFlags {
     electionTicks,
     preVote: switchOf(text("pre-vote")) === true,
     soleVoterAtOnce: switchOf(text("initial-election-tick-advance")) === true,
+    distrustDisk: switchOf(text("distrust-data-dir")) === true,
     promoteLearners: switchOf(text("promote-learners")) === true,
     leaseReads: switchOf(text("lease-reads")) === true,
     leaseAllowanceTicks: whole("lease-allowance-ticks"),
@@ -178,6 +181,9 @@ function interpret(given: Given): MemberFlags {
     learnersMax: whole("max-learners"),
     quotaBytes: quota === 0 ? defaultMemberConfig.quotaBytes : quota < 0 ? -1 : quota,
   };
+  const trustsDataDirectory = switchOf(text("trust-data-dir")) === true;
+  if (trustsDataDirectory && config.distrustDisk)
+    refuse("--trust-data-dir contradicts --distrust-data-dir; give only one");
   const wrong = checkMemberConfig(config);
   if (wrong !== undefined) refuse(`a flag is out of range: ${wrong}`);
   const logLevel = text("log-level");
@@ -188,6 +194,7 @@ function interpret(given: Given): MemberFlags {
   return {
     name,
     dataDirectory: text("data-dir") === "" ? `${name}.etcd` : text("data-dir"),
+    trustsDataDirectory,
     walHome: text("wal-dir") || undefined,
     listenPeer,
     listenClient,

@@ -181,9 +181,10 @@ export function contradictsCommitted(state: MemberState, { from, prevIndex, prev
   const { log, recovery } = state;
   // Appends in steady operation begin at the commit index or after it.
   if (prevIndex > log.commitIndex) return false;
+  const wasAlone = recovery.mayHaveOwnHistory;
   const ownTerm = log.termAt(prevIndex);
   if (ownTerm !== undefined && ownTerm !== prevTerm) {
-    recovery.divergence ??= { type: "entries", from, index: prevIndex, ownTerm, term: prevTerm };
+    recovery.divergence ??= { type: "entries", from, index: prevIndex, ownTerm, term: prevTerm, wasAlone };
     return true;
   }
   for (let position = 0; position < entries.length; position++) {
@@ -193,7 +194,7 @@ export function contradictsCommitted(state: MemberState, { from, prevIndex, prev
     const term = log.termAt(entry.index);
     const own = recovery.procedure?.sharedIndex === undefined ? undefined : log.entryAt(entry.index);
     if (term === undefined || (term === entry.term && (own === undefined || isSameEntry(own, entry)))) continue;
-    recovery.divergence ??= { type: "entries", from, index: entry.index, ownTerm: term, term: entry.term };
+    recovery.divergence ??= { type: "entries", from, index: entry.index, ownTerm: term, term: entry.term, wasAlone };
     return true;
   }
   return false;

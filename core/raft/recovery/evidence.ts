@@ -55,9 +55,9 @@ function recordIncarnation(state: MemberState, { from, incarnation }: Hello | Re
 }
 
 /**
- * Registers a recovering member. Only a `normal` member does so: two recovering members must not confirm each other. The
- * other one must also be in this member's configuration. Otherwise the registration would not be kept, and a member that
- * has just joined would confirm something that it does not do.
+ * Registers a recovering member. Two members that lost state must not confirm each other, so a recovering member answers
+ * only a member in doubt, and marks its reply. The other one must also be in this member's configuration. Otherwise the
+ * registration would not be kept, and a member that has just joined would confirm something that it does not do.
  */
 export function handleRegister(state: MemberState, message: Register): void {
   const { recovery } = state;
@@ -69,7 +69,13 @@ export function handleRegister(state: MemberState, message: Register): void {
     return;
   }
   recovery.procedure?.alsoRecovering.add(from);
-  if (recovery.status !== "normal" || !state.cluster.includes(from)) return;
+  if (message.isInDoubt) recovery.procedure?.inDoubt.add(from);
+  else recovery.procedure?.inDoubt.delete(from);
+  const isRecovering = recovery.status === "recovering";
+  const mayAnswer = isRecovering ? message.isInDoubt : recovery.status === "normal";
+  if (!mayAnswer || !state.cluster.includes(from)) return;
+  // A sole voter may lead next to its cluster, in which the sender is a voter (divergence.ts).
+  if (state.cluster.isSoleVoter && state.leadership?.progressOf(from)?.isFollowing === false) return;
   // The reply would report voters that are known to be out of date. The sender asks again at its next tick.
   if (state.log.hasUnappliedConfiguration()) return;
   addRegistration(state, { memberId: from, incarnation });
@@ -80,6 +86,7 @@ export function handleRegister(state: MemberState, message: Register): void {
     term: state.term,
     incarnation,
     round: message.round,
+    isRecovering,
     lastIndex: state.log.lastIndex,
     lastTerm: state.log.lastTerm,
     applied: state.applied,

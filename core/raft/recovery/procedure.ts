@@ -15,19 +15,24 @@ import type { LogEnd } from "../log.ts";
 import type { Append, AppliedConfiguration, Configuration, HelloReply, RegisterReply } from "../message.ts";
 import { majorityOf } from "../quorum.ts";
 import { commitNextChange, compareOwnEntries, namesUnknownVoter, provesDivergence } from "./divergence.ts";
+import { doubtOf, isCertainlyAlone, isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations } from "./evidence.ts";
-import { type MemberState, RecoveryProcedure, type StateLoss } from "./recovery-state.ts";
+import { type MemberState, RecoveryProcedure, type RecoveryStart, type StateLoss } from "./recovery-state.ts";
 
 /**
- * Starts the procedure when the member starts. Not needed for the only voter of a new cluster, nor for a member that is
- * not in its own configuration.
- *
- * @param isRecovering the disk already records that state was lost
+ * Starts the procedure when the member starts. Not needed for the only voter of a new cluster, for a member that has always
+ * been alone, nor for one that is not in its own configuration.
  */
-export function beginRecovery(state: MemberState, isRecovering: boolean, stateLoss?: StateLoss): void {
+export function beginRecovery(state: MemberState, start: RecoveryStart): void {
+  const { isRecovering, stateLoss } = start;
   const isNewCluster = state.cluster.isSoleVoter && state.log.lastIndex === noIndex;
   if (isNewCluster || !state.cluster.includes(state.id)) return;
+  if (!isRecovering && isCertainlyAlone(state, start)) {
+    reached("recovery/sole-voter-started-at-once");
+    return;
+  }
   state.recovery.procedure = new RecoveryProcedure();
+  state.recovery.procedure.doubt = doubtOf(state, start);
   state.recovery.status = isRecovering ? "recovering" : "checking";
   commitNextChange(state);
   if (isRecovering) {
@@ -136,12 +141,8 @@ export function handleHelloReply(state: MemberState, procedure: RecoveryProcedur
     reached("recovery/empty-disk-detected", procedure.stateLoss === "everything");
     reached("recovery/lost-term-detected", procedure.stateLoss === "term");
     reached("recovery/lost-entries-detected", procedure.stateLoss === "entries");
-    state.recovery.status = "recovering";
-    registerItself(state);
     compareOwnEntries(state, procedure);
-    procedure.answered.clear();
-    procedure.asked.clear();
-    askAll(state, procedure);
+    becomeRecovering(state, procedure);
     return;
   }
   procedure.answered.add(message.from);
@@ -154,11 +155,14 @@ export function handleRegisterReply(state: MemberState, message: RegisterReply):
   if (procedure === undefined || state.recovery.status !== "recovering" || message.incarnation !== state.incarnation)
     return;
   if (provesDivergence(state, message)) return;
+  if (message.isRecovering) procedure.uncertain.add(message.from);
+  else if (message.round === procedure.round) procedure.uncertain.delete(message.from);
   learnConfiguration(state, procedure, message.applied);
   addRegistrations(state, message.registrations, message.applied);
   reached("recovery/two-members-at-once", procedure.alsoRecovering.size > 0);
   recordChange(procedure, message.applied, message.lastTerm);
-  procedure.alsoRecovering.delete(message.from);
+  if (message.isRecovering) procedure.alsoRecovering.add(message.from);
+  else procedure.alsoRecovering.delete(message.from);
   if (message.term > procedure.highestTerm) procedure.highestTerm = message.term;
   // Learners do not count. A learner's log can be ahead of every voter's, and then no candidate would get this vote.
   const isVoter = votersToAsk(state, procedure).includes(message.from);
@@ -182,13 +186,34 @@ function maybeRegistered(state: MemberState, procedure: RecoveryProcedure): void
     askAll(state, procedure);
     return;
   }
-  if (procedure.isRegistered && procedure.highestTerm <= state.term) return;
+  if (!procedure.isRegistered || procedure.highestTerm > state.term) completeRegistration(state, procedure);
+  if (isOnlyInDoubt(state.recovery) && hasMostCompleteLog(state, procedure)) {
+    reached("recovery/most-complete-log");
+    becomeNormal(state);
+  }
+}
+
+function completeRegistration(state: MemberState, procedure: RecoveryProcedure): void {
   procedure.isRegistered = true;
   reached("recovery/higher-term-adopted", procedure.highestTerm > state.term);
   if (procedure.highestTerm > state.term) state.becomeFollower(procedure.highestTerm, undefined);
   // Counterexample 1: this member may already have voted in this term.
   state.votedFor ??= state.id;
 }
+
+/** Whether all voters have registered this member, and none has a log that is more up to date than its durable one. */
+function hasMostCompleteLog(state: MemberState, procedure: RecoveryProcedure): boolean {
+  const { log } = state;
+  const own = { lastIndex: log.stableIndex, lastTerm: log.termAt(log.stableIndex) ?? noTerm };
+  return (
+    haveAllAnswered(state, procedure, procedure.answered) &&
+    containsChange(state, procedure, own) &&
+    [...procedure.logEnds.values()].every((end) => isAtLeastAsUpToDate(own, end))
+  );
+}
+
+const haveAllAnswered = (state: MemberState, procedure: RecoveryProcedure, answered: ReadonlySet<MemberId>): boolean =>
+  votersToAsk(state, procedure).every((id) => id === state.id || answered.has(id));
 
 /**
  * Whether a recovering member may vote for a candidate with that log. It lacks entries, so it compares the logs
@@ -254,7 +279,8 @@ export function maybeRecovered(state: MemberState, procedure: RecoveryProcedure)
 
 /**
  * Number of voters that must still answer. Of n voters with quorum q, a checking member needs q − 1 answers and a
- * recovering one n − q + 1 in each of two rounds. A joint configuration needs them in both halves.
+ * recovering one n − q + 1 in each of two rounds. A joint configuration needs them in both halves. For a member that is
+ * only in doubt, the answers of all voters are enough too, even if some of them are recovering.
  */
 export function missingVoters(state: MemberState, procedure: RecoveryProcedure): number {
   const missing = missingOf(state, procedure, procedure.answered);
@@ -264,6 +290,7 @@ export function missingVoters(state: MemberState, procedure: RecoveryProcedure):
 }
 
 function missingOf(state: MemberState, procedure: RecoveryProcedure, answered: ReadonlySet<MemberId>): number {
+  if (isOnlyInDoubt(state.recovery) && haveAllAnswered(state, procedure, answered)) return 0;
   const { voters, outgoing } = newestConfiguration(state, procedure);
   const isVoter = voters.includes(state.id) || outgoing.includes(state.id);
   return Math.max(
@@ -285,7 +312,7 @@ function missingOfHalf(
   const quorum = majorityOf(half.length);
   const needed = state.recovery.status === "checking" ? quorum - 1 : half.length - quorum + 1;
   let count = 0;
-  for (const id of half) if (answered.has(id)) count++;
+  for (const id of half) if (answered.has(id) && !state.recovery.procedure?.uncertain.has(id)) count++;
   return Math.max(0, needed - count);
 }
 
@@ -304,7 +331,15 @@ function maybeFinishChecking(state: MemberState, procedure: RecoveryProcedure): 
     "recovery/check-ended-without-all-voters",
     !haveAll && !procedure.hasLeaderAnswered && procedure.ticks >= waitTicks,
   );
-  if (haveAll || procedure.hasLeaderAnswered || procedure.ticks >= waitTicks) becomeNormal(state);
+  if (haveAll || procedure.hasLeaderAnswered || procedure.ticks >= waitTicks) finishChecking(state, procedure);
+}
+
+/** No answer has revealed a loss. That does not end a doubt: the members that knew of the loss may be down or restarted. */
+function finishChecking(state: MemberState, procedure: RecoveryProcedure): void {
+  const isAlone = votersToAsk(state, procedure).every((id) => id === state.id);
+  reached("recovery/disk-in-doubt", procedure.doubt !== undefined && !isAlone);
+  if (procedure.doubt === undefined || isAlone) becomeNormal(state);
+  else becomeRecovering(state, procedure);
 }
 
 /** Time for other members to reconnect. They retry every 250 ms; on a busy machine some retries are late. */
@@ -319,6 +354,14 @@ function soleVoterWaitTicks({ config }: MemberState): number {
   return config.soleVoterAtOnce ? reconnectTicks : Math.max(reconnectTicks, 2 * config.electionTicks - 1);
 }
 
+function becomeRecovering(state: MemberState, procedure: RecoveryProcedure): void {
+  state.recovery.status = "recovering";
+  registerItself(state);
+  procedure.answered.clear();
+  procedure.asked.clear();
+  askAll(state, procedure);
+}
+
 function becomeNormal(state: MemberState): void {
   reached("recovery/completed", state.recovery.status === "recovering");
   state.recovery.status = "normal";
@@ -327,16 +370,22 @@ function becomeNormal(state: MemberState): void {
 
 function askAll(state: MemberState, procedure: RecoveryProcedure): void {
   for (const id of votersToAsk(state, procedure)) {
-    if (id !== state.id && !procedure.answered.has(id) && !procedure.asked.has(id)) ask(state, procedure, id);
+    // A recovering voter is asked again, because its answer counts once it has recovered.
+    const isOpen = !procedure.answered.has(id) || procedure.uncertain.has(id);
+    if (id !== state.id && isOpen && !procedure.asked.has(id)) ask(state, procedure, id);
   }
 }
 
 function ask(state: MemberState, procedure: RecoveryProcedure, to: MemberId): void {
   procedure.asked.add(to);
   const { id: from, term, incarnation } = state;
-  if (state.recovery.status === "checking") state.messages.push({ type: "hello", from, to, term, incarnation });
+  if (state.recovery.status === "checking") {
+    state.messages.push({ type: "hello", from, to, term, incarnation });
+    return;
+  }
   // Sent once the loss is recorded on disk: after a restart, the members that revealed it may no longer know of it.
-  else state.messagesAfterPersist.push({ type: "register", from, to, term, incarnation, round: procedure.round });
+  const isInDoubt = isOnlyInDoubt(state.recovery);
+  state.messagesAfterPersist.push({ type: "register", from, to, term, incarnation, round: procedure.round, isInDoubt });
 }
 
 /**

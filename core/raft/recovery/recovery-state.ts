@@ -31,6 +31,27 @@ export interface MemberState {
   sendOnTerm(message: ImmediateMessage): void;
 }
 
+/**
+ * What the world knows of the disk of a starting member.
+ * - `copied`: the files are not those that the previous incarnation wrote.
+ * - `unchanged`: they are, and the machine has run ever since.
+ * - `unknown`: there is no evidence, or the machine has restarted, so its whole disk may have been rolled back.
+ */
+export type DiskEvidence = "copied" | "unchanged" | "unknown";
+
+/** Why the disk may be an old copy: the world has found it `copied`, or the setting `distrustDisk` is on. */
+export type Doubt = "copied" | "distrusted";
+
+/** What a member knows of itself when it starts. */
+export interface RecoveryStart {
+  /** The disk already records that state was lost. */
+  readonly isRecovering: boolean;
+  /** What was lost, if this start has found it. */
+  readonly stateLoss: StateLoss | undefined;
+  readonly disk: DiskEvidence;
+  readonly hasRemovedMembers: boolean;
+}
+
 /** What a member knows of its own state loss and of the other members. */
 export interface RecoveryState {
   status: RecoveryStatus;
@@ -42,6 +63,8 @@ export interface RecoveryState {
   laterIncarnation: number;
   /** Evidence that this member's history is not that of its cluster. The member must stop. */
   divergence: Divergence | undefined;
+  /** Whether this member may have committed entries alone that its cluster does not have. */
+  readonly mayHaveOwnHistory: boolean;
   /** Whether that member has started before, according to the applied state of this one. */
   readonly hasServed: (id: MemberId) => boolean;
   /** Whether that learner or removed member voted before, according to the applied state of this one. */
@@ -69,14 +92,19 @@ export class RecoveryProcedure {
   round = 0;
   /** Voters that answered the previous round. */
   earlier: ReadonlySet<MemberId> = new Set();
-  /** Members that lost state too. They asked this member to register them, and cannot register it either. */
+  /** Members that are recovering too: they asked this member to register them. */
   readonly alsoRecovering = new Set<MemberId>();
+  /** Those of them that are only in doubt. */
+  readonly inDoubt = new Set<MemberId>();
+  /** Members whose last reply said that they are recovering. They count only if all voters have answered. */
+  readonly uncertain = new Set<MemberId>();
   /** Members asked since the last tick. */
   readonly asked = new Set<MemberId>();
   /** The newest configuration in an answer. Used if it is newer than this member's own. */
   applied: AppliedConfiguration | undefined;
   hasLeaderAnswered = false;
   stateLoss: StateLoss | undefined;
+  doubt: Doubt | undefined;
   /** Highest term in any answer. */
   highestTerm: Term = noTerm;
   /** The end of the log of each voter that registered this incarnation. */
@@ -122,5 +150,12 @@ export class PeerEvidence {
 export type Divergence = { readonly from: MemberId } & (
   | { readonly type: "members"; readonly index: LogIndex }
   | { readonly type: "leads"; readonly term: Term }
-  | { readonly type: "entries"; readonly index: LogIndex; readonly ownTerm: Term; readonly term: Term }
+  | {
+      readonly type: "entries";
+      readonly index: LogIndex;
+      readonly ownTerm: Term;
+      readonly term: Term;
+      /** This member may have committed its entry as the sole voter. Otherwise a quorum had it, and others have lost it. */
+      readonly wasAlone: boolean;
+    }
 );

@@ -9,6 +9,7 @@ import type { MemberId } from "../../ids.ts";
 import { noRegistrations } from "../hard-state.ts";
 import type { LogEnd } from "../log.ts";
 import type { Append, RaftMessage, Registration } from "../message.ts";
+import type { RecoveryView } from "../ready.ts";
 import {
   commitNextChange,
   comparedIndex,
@@ -20,6 +21,7 @@ import {
   recordCompared,
   stepAsSoleVoter,
 } from "./divergence.ts";
+import { isOnlyInDoubt } from "./doubt.ts";
 import { addRegistrations, handleHello, handleRegister, recordTerm } from "./evidence.ts";
 import { checkOwnIncarnation } from "./incarnations.ts";
 import {
@@ -29,17 +31,19 @@ import {
   handleRegisterReply,
   isUpToDate,
   maybeRecovered,
+  missingAnswers,
   recordAgreement,
   tickRecovery,
+  votersToAsk,
 } from "./procedure.ts";
 import {
   type Divergence,
   type MemberState,
   PeerEvidence,
   type RecoveryProcedure,
+  type RecoveryStart,
   type RecoveryState,
   type RecoveryStatus,
-  type StateLoss,
 } from "./recovery-state.ts";
 
 /** Limits the members outside of the configuration that this member keeps evidence of; the oldest are dropped. */
@@ -79,8 +83,28 @@ export class Recovery implements RecoveryState {
   }
 
   /** The member starts and does not know whether its disk holds everything that it acknowledged. */
-  begin(isRecovering: boolean, stateLoss: StateLoss | undefined): void {
-    beginRecovery(this.state, isRecovering, stateLoss);
+  begin(start: RecoveryStart): void {
+    beginRecovery(this.state, start);
+  }
+
+  /** Saved with the hard state. A doubt is not: after a restart it would count as a known loss. */
+  get hasLostState(): boolean {
+    return this.status === "recovering" && !isOnlyInDoubt(this);
+  }
+
+  get view(): RecoveryView | undefined {
+    const { state, procedure } = this;
+    if (procedure === undefined) return undefined;
+    const silent = votersToAsk(state, procedure).filter((id) => id !== state.id && !procedure.answered.has(id));
+    const waiting = silent.filter((id) => procedure.alsoRecovering.has(id));
+    return {
+      stateLoss: procedure.stateLoss,
+      doubt: procedure.doubt,
+      missing: missingAnswers(state, procedure),
+      silent,
+      alsoRecovering: waiting.filter((id) => !procedure.inDoubt.has(id)),
+      inDoubt: waiting.filter((id) => procedure.inDoubt.has(id)),
+    };
   }
 
   /** Repeats unanswered questions. */

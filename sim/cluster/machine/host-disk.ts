@@ -4,7 +4,7 @@
  *
  * The disk outlives processes. Its owner schedules the ends of syncs and reports them to the member.
  */
-import { type LogOperation, type Random, type WriteId, writeIdOf } from "../../../core/index.ts";
+import { type DiskEvidence, type LogOperation, type Random, type WriteId, writeIdOf } from "../../../core/index.ts";
 import { SimBackend } from "../../backend/backend.ts";
 import { combine32, remainder } from "../../random.ts";
 import { kinds } from "../event-kinds.ts";
@@ -15,6 +15,7 @@ export interface DiskCopy {
   readonly disk: SimDisk;
   readonly backend: SimBackend;
   readonly incarnation: number;
+  readonly evidence: DiskEvidence;
 }
 
 export interface HostDiskOptions {
@@ -40,6 +41,8 @@ export class HostDisk {
   #backend = new SimBackend();
   /** Incarnation of the last process that used this disk; 0 before the first. Durable as soon as it is set. */
   incarnation = 0;
+  /** What a real member would find out about its files. */
+  evidence: DiskEvidence = "unknown";
   #slowByUs = 0;
   #syncRunning = false;
   /** Highest write that needs a sync and is not covered by the running one; 0: none. */
@@ -94,6 +97,7 @@ export class HostDisk {
     this.#hasFailedWrite = false;
     this.#reportedFull = false;
     this.#heldSyncs = [];
+    if (how.powerLoss && this.evidence === "unchanged") this.evidence = "unknown";
     const losesLog = how.powerLoss || how.failed === "log";
     const losesBackend = how.powerLoss || how.failed === "backend";
     if (!losesBackend) this.#backend.crash();
@@ -153,16 +157,31 @@ export class HostDisk {
   }
 
   copy(): DiskCopy {
-    return { disk: this.#disk.copy(), backend: this.#backend.copy(), incarnation: this.incarnation };
+    return {
+      disk: this.#disk.copy(),
+      backend: this.#backend.copy(),
+      incarnation: this.incarnation,
+      evidence: this.evidence,
+    };
   }
 
   /** What is certain to survive a power loss. */
   durableCopy(): DiskCopy {
-    return { disk: this.#disk.copy(0), backend: this.#backend.copy(0), incarnation: this.incarnation };
+    return {
+      disk: this.#disk.copy(0),
+      backend: this.#backend.copy(0),
+      incarnation: this.incarnation,
+      evidence: this.evidence,
+    };
   }
 
-  /** No process may be running. */
-  restore(copy: DiskCopy): void {
+  /**
+   * No process may be running.
+   *
+   * @param how `wholeDisk`: the machine is rolled back, so its files keep their identities
+   */
+  restore(copy: DiskCopy, how: { readonly wholeDisk: boolean }): void {
+    this.evidence = how.wholeDisk && copy.evidence !== "copied" ? "unknown" : "copied";
     this.#disk = copy.disk.copy();
     this.#backend = copy.backend.copy();
     this.incarnation = copy.incarnation;
@@ -173,6 +192,7 @@ export class HostDisk {
     this.#disk = new SimDisk();
     this.#backend = new SimBackend();
     this.incarnation = 0;
+    this.evidence = "unknown";
   }
 
   // ---- what a member asks for ----------------------------------------------------------------------------------

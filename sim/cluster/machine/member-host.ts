@@ -6,6 +6,7 @@
 import {
   assert,
   type Input,
+  isDiskConfirmed,
   type LogOperation,
   type MemberConfig,
   type MemberEvent,
@@ -153,6 +154,7 @@ export class MemberHost {
         members: options.members,
         random: options.random.fork(`life/${this.processNumber}`),
         incarnation: this.#disk.incarnation,
+        disk: this.#disk.evidence,
         nowMs: this.nowMs,
       }),
     );
@@ -329,6 +331,7 @@ export class MemberHost {
   #tick(): void {
     this.#schedule(this.clock.durationUs(this.#options.config.tickMs), kinds.tick, 0, undefined);
     this.#disk.ticked();
+    if (this.member !== undefined && isDiskConfirmed(this.member.raft)) this.#disk.evidence = "unchanged";
     this.step({ type: "tick", nowMs: this.nowMs });
   }
 

@@ -73,6 +73,11 @@ export class Choices {
     return undefined;
   }
 
+  /** Half of the restored members can tell from their files that the disk is a copy. */
+  restore(member: string, back = 0): RaftStep {
+    return { step: this.below(2) === 0 ? "restoreDisk" : "restoreFiles", member, back };
+  }
+
   write(member: string): RaftStep {
     return { step: "write", member, commands: 1 + this.below(3), sizeBytes: 4 + this.below(this.#commandBytesMax - 3) };
   }

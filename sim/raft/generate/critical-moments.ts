@@ -25,10 +25,7 @@ const timeOut: Reaction = (choose, member) => [
   { step: "tick", member, ticks: 2 * choose.cluster.config.electionTicks },
 ];
 const change: Reaction = (choose, member) => (choose.cluster.setup.spares > 0 ? [choose.change(member)] : []);
-const restore: Reaction = (_choose, member) => [
-  { step: "restoreDisk", member, back: 0 },
-  { step: "start", member },
-];
+const restore: Reaction = (choose, member) => [choose.restore(member), { step: "start", member }];
 
 /** The next incarnation makes the same requests, while those of the previous one are still on their way. */
 function* repeatRequests(choose: Choices, member: string): Iterable<RaftStep> {

@@ -63,7 +63,7 @@ export function* missChanges(choose: Choices): Iterable<RaftStep> {
     yield { step: "change", member: choose.leading(), changes: [{ change: "addVoter", member: spare }] };
   if (choose.below(2) === 0) yield choose.change(choose.leading());
   yield { step: "settle" };
-  yield losesState ? { step: "restoreDisk", member, back: 0 } : { step: "crash", member, seed: 0 };
+  yield losesState ? choose.restore(member) : { step: "crash", member, seed: 0 };
   yield { step: "heal" };
   yield* startAll(choose);
   if (cluster.setup.recovery) yield* connectAll(choose, member);
@@ -104,7 +104,7 @@ export function* loseState(choose: Choices, member = choose.oftenLeading()): Ite
     yield* elect(choose);
     yield* advance(choose);
   }
-  if (kind < 3) yield { step: "restoreDisk", member, back: choose.below(3) };
+  if (kind < 3) yield choose.restore(member, choose.below(3));
   else yield kind === 3 ? { step: "wipeDisk", member } : { step: "damageLog", member, seed: choose.seed() };
   if (choose.below(4) === 0) yield { step: "setClockBack", member };
   yield { step: "start", member };
@@ -156,7 +156,7 @@ export function* restoreSoleVoter(choose: Choices): Iterable<RaftStep> {
     yield { step: "transfer", member: choose.leading(), to: choose.running() };
     yield { step: "settle" };
   }
-  yield { step: "restoreDisk", member, back: 0 };
+  yield choose.restore(member);
   if (choose.below(2) === 0) yield* elect(choose);
   const isAlone = choose.below(4) > 0;
   if (isAlone) yield { step: "partition", members: [member] };

@@ -28,6 +28,7 @@ export function generateSetup(random: Random): RaftSetup {
       checkQuorum: leaseReads || withProbability(random, 60),
       leaseReads,
       soleVoterAtOnce: withProbability(random, 70),
+      distrustDisk: withProbability(random, voters === 1 ? 4 : 15),
       appendBytesMax: oneOf(random, [0, 50, 1_000_000]),
       appendsInFlightMax: oneOf(random, [1, 2, 16]),
       appendsInFlightBytesMax: oneOf(random, [1, 60, 1_000_000]),

@@ -5,6 +5,7 @@
 
 import {
   clusterIdOf,
+  type DiskEvidence,
   type LogOperation,
   type MemberConfig,
   type MemberId,
@@ -38,6 +39,8 @@ export class Disk {
   backend: BackendImage;
   /** The last incarnation that started from this disk. */
   incarnation = 0;
+  /** What a real member would find out about its files. */
+  evidence: DiskEvidence = "unknown";
   unfinished: DiskWrite[] = [];
   #segments: SimDisk | undefined;
   /** Changes that a crash has interrupted. The next start shows how many of them have survived. */
@@ -112,6 +115,7 @@ export class Disk {
     copy.log = new LogModel(this.log);
     copy.backend = this.backend;
     copy.incarnation = this.incarnation;
+    copy.evidence = this.evidence;
     copy.unfinished = [...this.unfinished];
     copy.#segments = this.#segments?.copy();
     copy.#interrupted = this.#interrupted;

@@ -2,12 +2,20 @@
  * A member across its incarnations: its disk, its wall clock, the faults that affect it, and its current process.
  */
 
-import { type MemberConfig, type MemberId, nextIncarnation, Raft, type Random } from "../../../core/raft-only.ts";
+import {
+  isDiskConfirmed,
+  type MemberConfig,
+  type MemberId,
+  nextIncarnation,
+  Raft,
+  type Random,
+  type RegisterReply,
+} from "../../../core/raft-only.ts";
 import { SimRandom } from "../../random.ts";
 import { fail, LimitReached } from "../failure.ts";
 import type { RaftSetup } from "../plan/setup.ts";
 import { StateBackend } from "./backend.ts";
-import { idOfSlot, isListed } from "./configuration.ts";
+import { idOfSlot, isListed, isSoleVoter } from "./configuration.ts";
 import { Disk } from "./disk.ts";
 import { encodeChanges, type MachineState } from "./machine.ts";
 import type { ProcessObserver } from "./observer.ts";
@@ -23,6 +31,8 @@ export interface SharedState {
   readonly snapshots: MachineState[];
   observe(member: Member, raft: Raft, backend: StateBackend): ProcessObserver;
 }
+
+type LogEnd = Pick<RegisterReply, "lastIndex" | "lastTerm">;
 
 /** The wall clock advances by this much from one start to the next. */
 const startIntervalMs = 8_000;
@@ -51,6 +61,12 @@ export class Member {
   hasLostState = false;
   /** It has lost a term, a vote or entries, and its disk does not record that yet. */
   isUnaware = false;
+  /** The ends of logs that it has reported to a recovering member from its present disk, and from those it has lost. */
+  reportedLogEnds: LogEnd[] = [];
+  readonly lostLogEnds: LogEnd[] = [];
+  /** Its last start had a reason to take its disk for an old copy. */
+  isInDoubt = false;
+  hasBeenInDoubt = false;
   /** Present from the restore of a disk on which it is the sole voter until it has recovered. */
   ownHistory: OwnHistory | undefined;
   readonly #environment: SharedState;
@@ -74,6 +90,10 @@ export class Member {
   get isLeader(): boolean {
     return this.process?.raft.role === "leader";
   }
+  /** It recovers only because its disk may be an old copy. */
+  get isOnlyInDoubt(): boolean {
+    return this.raft?.recoveryStatus === "recovering" && !this.raft.hardState.isRecovering;
+  }
   /** It has lost state, and is not known to have recovered. */
   get mayLackState(): boolean {
     return this.hasLostState && (this.ownHistory !== undefined || this.raft?.recoveryStatus !== "normal");
@@ -83,6 +103,8 @@ export class Member {
     const { disk } = this;
     const { config, setup, snapshots } = this.#environment;
     this.#beginIncarnation();
+    this.isInDoubt = setup.recovery && (disk.evidence === "copied" || config.distrustDisk);
+    this.hasBeenInDoubt ||= this.isInDoubt;
     const log = disk.open(this, config);
     const backend = new StateBackend(this, disk.backend, snapshots);
     const raft = new Raft({
@@ -97,6 +119,8 @@ export class Member {
       random: this.#random,
       incarnation: disk.incarnation,
       recoveryStatus: setup.recovery ? "checking" : "normal",
+      disk: disk.evidence,
+      hasRemovedMembers: backend.state.removed.length > 0,
       hasServed: () => false,
       wasVoter: (id) => backend.state.voted.includes(id),
       leaveJoint: () => encodeChanges([]),
@@ -105,7 +129,8 @@ export class Member {
       setup.recovery &&
       raft.recoveryStatus === "normal" &&
       raft.lastIndex > 0 &&
-      isListed(raft.configuration, this.id)
+      isListed(raft.configuration, this.id) &&
+      !this.#isCertainlyAlone()
     ) {
       fail("check-ended-early", this, "trusts its disk without asking the other members");
     }
@@ -121,10 +146,32 @@ export class Member {
 
   /** @param seed decides which unsynced data survives; 0: none */
   crash(seed: number): void {
+    // The machine restarts in every second crash.
+    if (this.raft !== undefined && isDiskConfirmed(this.raft))
+      this.disk.evidence = this.incarnations.length % 2 === 1 ? "unchanged" : "unknown";
     this.disk.losePower(seed, this.process?.backend.image);
     this.process = undefined;
     this.batchedInputs = 0;
     this.plannedCrash = undefined;
+  }
+
+  recordLoss(): void {
+    this.hasLostState = true;
+    this.lostLogEnds.push(...this.reportedLogEnds);
+    this.reportedLogEnds = [];
+  }
+
+  /** Whether its files are untouched, and show that no other member has ever existed. */
+  #isCertainlyAlone(): boolean {
+    const { evidence, backend, log } = this.disk;
+    const { configuration, removed, index } = backend.state;
+    return (
+      evidence === "unchanged" &&
+      !this.isInDoubt &&
+      isSoleVoter(configuration, this.id) &&
+      configuration.learners.length + removed.length === 0 &&
+      log.entries.every((entry) => entry.index <= index || entry.kind !== "configuration")
+    );
   }
 
   #beginIncarnation(): void {

@@ -32,7 +32,7 @@ export interface RaftSetup {
   /** Core's log store writes and reads bytes; false: only a model of the log exists, which is faster. */
   readonly logFormat: boolean;
   readonly finalCheck: FinalCheck;
-  readonly config: Pick<MemberConfig, keyof typeof configFields>;
+  readonly config: Pick<MemberConfig, keyof typeof configFields> & { readonly distrustDisk?: boolean };
 }
 
 const atLeast = (min: number): Shape => wholeNumber({ min, max: 1_000_000 });
@@ -64,7 +64,7 @@ const fieldsShape = objectOf({
   recovery: trueOrFalse,
   logFormat: trueOrFalse,
   finalCheck: oneOfTexts(finalChecks),
-  config: objectOf(configFields),
+  config: objectOf(configFields, { distrustDisk: trueOrFalse }),
 });
 const hasValidFields = (value: unknown): value is RaftSetup => fieldsShape(value, "") === undefined;
 

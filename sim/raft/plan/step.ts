@@ -33,7 +33,7 @@ export type MemberStep = { readonly member: string } & (
   | { readonly step: "sendEntries"; readonly to: string; readonly back: number; readonly entries: number }
   | { readonly step: "crash" | "damageLog" | "probeCrash" | "probeDamage"; readonly seed: number }
   | { readonly step: "crashAfter"; readonly outputs: number; readonly seed: number }
-  | { readonly step: "restoreDisk"; readonly back: number }
+  | { readonly step: "restoreDisk" | "restoreFiles"; readonly back: number }
 );
 
 export type RaftStep =
@@ -99,6 +99,7 @@ const stepFields: { readonly [Name in RaftStep["step"]]: Fields } = {
   probeDamage: { member, seed: position },
   crashAfter: { member, outputs: position, seed: position },
   restoreDisk: { member, back: position },
+  restoreFiles: { member, back: position },
   partition: { members: listOf(member) },
   run: { ticks: count },
   heal: {},

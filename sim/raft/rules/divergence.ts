@@ -51,7 +51,11 @@ export class DivergenceRules {
       fail("sole-voter-interferes", member, `leads alone, and sends ${type} to n${to}, which does not follow it`);
     }
     const counts =
-      type === "appendAccepted" || type === "heartbeatReply" || type === "voteReply" || type === "preVoteReply";
+      type === "appendAccepted" ||
+      type === "heartbeatReply" ||
+      type === "voteReply" ||
+      type === "preVoteReply" ||
+      type === "registerReply";
     if (counts && raft.recoveryStatus === "normal") checkLimitsOfCounting(this.#subject);
     if (type === "appendAccepted" && message.matchIndex > this.#own.offeredIndex) {
       fail(

@@ -56,6 +56,8 @@ export class History {
   configurationIndex = 0;
   /** The member that has committed the last entry as the sole voter. No other member needs to have that entry. */
   soleCommitter: Member | undefined;
+  /** Whether any member has dropped entries from its log. */
+  hasCompacted = false;
   /** By index. */
   readonly committedTerms: Term[] = [noTerm];
   /** By term, then index: every entry that was written, and the term of the entry before it. */

@@ -6,13 +6,17 @@
 
 import type { AppliedConfiguration, MemberId } from "../../../core/raft-only.ts";
 import { LimitReached } from "../failure.ts";
-import { hasMajority, isListed, isVoter } from "../member/configuration.ts";
+import { hasMajority, hasQuorum, isListed, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import { isBehind, logEndOf } from "./elections.ts";
 import type { History } from "./history.ts";
 import type { Subject } from "./subject.ts";
 
-/** Interrupts the step in which a member would begin to count. None of its outputs has left, so the loss can be undone. */
+/**
+ * Interrupts the step in which a member would begin to count. None of its outputs has left, so the loss can be undone.
+ * No rule has failed before, so the simulator's own record proves that no answering member could know of the loss: each
+ * answer contained all that its sender had learned (evidence.ts), and none contradicted the disk (recovery.ts).
+ */
 export class UndetectedLoss extends LimitReached {
   readonly member: Member;
 
@@ -25,7 +29,7 @@ export class UndetectedLoss extends LimitReached {
 /** Checks a member that has lost state at some time. */
 export function checkLimits(subject: Subject): void {
   const { member, raft } = subject;
-  if (member.disk.log.hardState.isRecovering) member.isUnaware = false;
+  if (member.disk.log.hardState.isRecovering || member.isOnlyInDoubt) member.isUnaware = false;
   if (member.ownHistory !== undefined) return;
   if (raft.recoveryStatus === "normal") checkLimitsOfCounting(subject);
 }
@@ -53,27 +57,37 @@ export function checkLimitsOfSupport(subject: Subject, candidate: Member, known:
 
 /** Checks a cluster that makes no progress. */
 export function checkRecoveryIsPossible(members: readonly Member[], history: History): void {
-  if (!members.some(({ mayLackState }) => mayLackState)) return;
-  if (members.some(({ ownHistory }) => ownHistory !== undefined)) return;
+  const isWaiting = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState || isOnlyInDoubt;
+  if (!members.some(isWaiting)) return;
+  const hasDoubts = members.some(({ isOnlyInDoubt }) => isOnlyInDoubt);
+  if (!hasDoubts && members.some(({ ownHistory }) => ownHistory !== undefined)) return;
   // A voter registers only members of its own configuration.
-  const isMissing = (id: MemberId): boolean => {
-    const { mayLackState, state } = history.of(id).member;
-    return (
-      mayLackState ||
-      members.some(
-        (other) =>
-          other.mayLackState &&
-          isVoter(history.state.configuration, other.id) &&
-          !isListed(state.configuration, other.id),
-      )
-    );
+  const isSilent = (id: MemberId): boolean => {
+    const { isStopped, state } = history.of(id).member;
+    const isUnknown = (other: Member): boolean =>
+      isWaiting(other) && isVoter(history.state.configuration, other.id) && !isListed(state.configuration, other.id);
+    return isStopped || members.some(isUnknown);
   };
+  const hasKnownLoss = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState && !isOnlyInDoubt;
   for (const { configuration } of [history.state, ...members.map(({ state }) => state)]) {
+    const voters = members.filter(({ id }) => isVoter(configuration, id));
+    // If all voters answer, the most up-to-date log wins. A voter may have reported a log that it has lost since.
+    const ends = voters.flatMap(({ disk, lostLogEnds }) => [logEndOf(disk.log), ...lostLogEnds]);
+    const canLead = (one: Member): boolean =>
+      !hasKnownLoss(one) && ends.every((end) => !isBehind(logEndOf(one.disk.log), end));
+    const canRecover =
+      !voters.some(({ id }) => isSilent(id)) &&
+      voters.some(canLead) &&
+      hasQuorum(configuration, (id) => !hasKnownLoss(history.of(id).member));
+    const isMissing = (id: MemberId): boolean => {
+      const { member } = history.of(id);
+      return isSilent(id) || hasKnownLoss(member) || (member.isOnlyInDoubt && !canRecover);
+    };
     if (hasMajority(configuration.voters, isMissing) || hasMajority(configuration.outgoing, isMissing))
       throw new LimitReached("too few voters can register a recovering member");
   }
   const { configuration, voted } = history.state;
-  const intact = members.filter(({ id }) => isVoter(configuration, id) && !isMissing(id));
+  const intact = members.filter((one) => isVoter(configuration, one.id) && !isSilent(one.id) && !hasKnownLoss(one));
   if (intact.every(({ state }) => state.index < history.configurationIndex))
     throw new LimitReached("no voter with intact state has applied the last membership change");
   for (const {

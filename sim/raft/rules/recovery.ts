@@ -9,14 +9,16 @@ import {
   type HelloReply,
   indexOf,
   type MemberId,
+  noTerm,
   type PreVote,
   type Raft,
   type RaftMessage,
   type RegisterReply,
   type Vote,
 } from "../../../core/raft-only.ts";
-import { fail } from "../failure.ts";
+import { fail, LimitReached } from "../failure.ts";
 import { halvesWith, hasMajority, isListed, isSoleVoter, isVoter } from "../member/configuration.ts";
+import type { Member } from "../member/member.ts";
 import { isBehind, logEndOf } from "./elections.ts";
 import { checkLimitsOfSupport } from "./limits.ts";
 import type { EarlierState, Subject } from "./subject.ts";
@@ -34,9 +36,11 @@ export class RecoveryRules {
   /** Members that must have been asked at the end of this step. */
   #due: MemberId[] = [];
   #ticks = 0;
+  #isLossKnown: boolean;
 
   constructor(subject: Subject) {
     this.#subject = subject;
+    this.#isLossKnown = subject.raft.hardState.isRecovering;
   }
 
   received(message: RaftMessage, before: EarlierState): void {
@@ -53,8 +57,11 @@ export class RecoveryRules {
     }
     this.#helloReplies.push(message);
     if (before.status !== "checking" || raft.divergence !== undefined) return;
-    const isRevealing = message.seenTerm > before.term || message.matchIndex > before.lastIndex;
-    if (raft.recoveryStatus !== "recovering") {
+    this.#isLossKnown = raft.hardState.isRecovering;
+    const ownTerm = raft.termAt(message.matchIndex);
+    const isReplaced = message.matchTerm > 0 && ownTerm !== undefined && ownTerm !== message.matchTerm;
+    const isRevealing = message.seenTerm > before.term || message.matchIndex > before.lastIndex || isReplaced;
+    if (!raft.hardState.isRecovering) {
       if (isRevealing)
         fail(
           "loss-unnoticed",
@@ -80,11 +87,12 @@ export class RecoveryRules {
   }
 
   created(message: RaftMessage, cause: RaftMessage | undefined, before: EarlierState): void {
-    const { member } = this.#subject;
+    const { member, history } = this.#subject;
     const { type, to } = message;
     if ((type === "hello" || type === "register") && !this.#asked.includes(to)) this.#asked.push(to);
     const counts =
-      type === "registerReply" || ((type === "appendAccepted" || type === "heartbeatReply") && !message.isRecovering);
+      (type === "registerReply" && !(message.isRecovering && history.of(to).member.hasBeenInDoubt)) ||
+      ((type === "appendAccepted" || type === "heartbeatReply") && !message.isRecovering);
     if (counts) fail("counted-during-recovery", member, `sends ${type} to n${to} as if it had recovered`);
     if (type !== "voteReply" && type !== "preVoteReply") return;
     if (cause?.type === "vote" || cause?.type === "preVote") this.#checkVote(cause, message.granted, before);
@@ -104,16 +112,24 @@ export class RecoveryRules {
   ended(status: Raft["recoveryStatus"]): void {
     const { member, raft } = this.#subject;
     if (raft.divergence !== undefined) return;
-    if (status === "checking") this.#checkEndOfChecking();
-    else if (!this.#isRegistered())
+    if (status === "checking") {
+      if (member.isInDoubt && !isSoleVoter(this.#configuration(), member.id))
+        fail("doubt-ignored", member, "trusts a disk that may be an old copy, only because no answer reveals a loss");
+      this.#checkEndOfChecking();
+    } else if (!this.#isRegistered())
       fail("recovered-early", member, "counts again before enough voters have registered it twice");
+    else if (this.#hasMostCompleteLog()) this.#checkLimits(member.id);
     else if (raft.termAt(raft.stableIndex) !== raft.term)
       fail("recovered-early", member, "counts again before an entry of its leader's term is durable");
     else if (raft.leaderId !== undefined) this.#checkLimits(raft.leaderId);
   }
 
   #checkLimits(supported: MemberId): void {
-    const { raft, history } = this.#subject;
+    const { member, raft, history } = this.#subject;
+    const isReliable = ({ from, isRecovering }: RegisterReply): boolean =>
+      !isRecovering || !history.of(from).member.hasLostState;
+    if (member.hasLostState && !this.#haveRegisteredTwice(this.#registerReplies.filter(isReliable)))
+      throw new LimitReached("too many voters have old copies of their disks");
     checkLimitsOfSupport(this.#subject, history.of(supported).member, {
       index: indexOf(Math.max(raft.appliedIndex, this.#reported?.index ?? 0)),
       configuration: this.#configuration(),
@@ -154,8 +170,30 @@ export class RecoveryRules {
       fail("check-ended-early", member, `trusts its disk without waiting for the answer of n${silent}`);
   }
 
-  /** Whether, in two rounds, the voters that did not register this member were too few for a quorum. */
+  /** Recovering voters count only for a member in doubt, and only if all voters have answered. */
   #isRegistered(replies: readonly RegisterReply[] = this.#registerReplies): boolean {
+    const certain = replies.filter(({ from }) => replies.some((reply) => reply.from === from && !reply.isRecovering));
+    const haveAll = this.#haveAllAnswered(replies) && new Set(replies.map(({ round }) => round)).size >= 2;
+    return haveAll || this.#haveRegisteredTwice(certain);
+  }
+
+  #haveAllAnswered(replies: readonly RegisterReply[]): boolean {
+    const { id } = this.#subject.member;
+    const { voters, outgoing } = this.#configuration();
+    const hasAnswered = (voter: MemberId): boolean => voter === id || replies.some(({ from }) => from === voter);
+    return !this.#isLossKnown && [...voters, ...outgoing].every(hasAnswered);
+  }
+
+  /** A member in doubt needs no leader if no voter has a more up-to-date log. */
+  #hasMostCompleteLog(): boolean {
+    const { raft } = this.#subject;
+    const own = { lastIndex: raft.stableIndex, lastTerm: raft.termAt(raft.stableIndex) ?? noTerm };
+    const replies = this.#registerReplies.filter((reply) => !isBehind(own, reply));
+    return this.#haveAllAnswered(replies);
+  }
+
+  /** Whether, in two rounds, the voters that did not register this member were too few for a quorum. */
+  #haveRegisteredTwice(replies: readonly RegisterReply[]): boolean {
     const halves = halvesWith(this.#configuration(), this.#subject.member.id);
     const isComplete = (round: number): boolean =>
       halves.every(
@@ -177,7 +215,8 @@ export class RecoveryRules {
     if (isGranted) {
       // A voter that has lost state may be left out, if the others are enough.
       const others = this.#registerReplies.filter((reply) => !ahead.includes(reply));
-      if (ahead.some(({ from }) => !history.of(from).member.hasLostState) || !this.#isRegistered(others))
+      const isIntact = ({ hasLostState, hasBeenInDoubt }: Member): boolean => !hasLostState && !hasBeenInDoubt;
+      if (ahead.some(({ from }) => isIntact(history.of(from).member)) || !this.#isRegistered(others))
         fail(
           "vote-for-outdated-log",
           member,

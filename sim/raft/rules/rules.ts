@@ -67,7 +67,7 @@ export class Rules implements ProcessObserver {
     if (this.#isAlone) this.#cause = message;
     if (type === "heartbeat") this.#reads.receivedHeartbeat(message);
     this.#timeout.received(message, this.#before);
-    this.#evidence.received(message);
+    this.#evidence.received(message, this.#before, this.#isAlone);
     this.#recovery?.received(message, this.#before);
     if (this.#divergence !== undefined) this.#divergence.received(message, this.#before);
     else if (type === "append") this.#replication.receivedAppend(message, this.#before);
@@ -77,6 +77,7 @@ export class Rules implements ProcessObserver {
 
   ticked(): void {
     this.#timeout.ticked();
+    this.#evidence.ticked();
     this.#recovery?.ticked();
   }
 
@@ -107,6 +108,7 @@ export class Rules implements ProcessObserver {
     if (seen.status === "checking" && raft.recoveryStatus === "recovering")
       subject.history.lastMoment = { kind: "recovering", member };
     if (member.hasLostState) checkLimits(subject);
+    subject.history.hasCompacted ||= raft.firstIndex > 1;
     if (this.#divergence === undefined) {
       if (raft.role !== seen.role || raft.term !== seen.term) checkNewRole(subject, seen);
       this.#replication.changed(seen);
@@ -129,6 +131,7 @@ export class Rules implements ProcessObserver {
     const { type } = message;
     if (this.#divergence === undefined) checkDurability(this.#subject, message);
     if (type === "voteReply" && message.granted) recordVote(this.#subject, message);
+    else if (type === "registerReply") this.#subject.member.reportedLogEnds.push(message);
     else if (type === "snapshotChunk" || type === "snapshotChunkReply") checkSnapshotMessage(this.#subject, message);
   }
 

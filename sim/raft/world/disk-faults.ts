@@ -38,11 +38,17 @@ export class DiskFaults {
     this.#cluster.tracer?.line(`the disk of ${member.name} is copied: ${disk.log.describe()}`, { kind: "fault" });
   }
 
-  /** @param back number of newer copies to pass over */
-  restore(member: Member, back: number): void {
+  /**
+   * @param back number of newer copies to pass over
+   * @param what restored files look like copies; those of a whole disk do not
+   */
+  restore(member: Member, back: number, what: "files" | "whole disk"): void {
     const copies = this.#copies.filter((copy) => copy.member === member);
     const copy = copies[Math.max(0, copies.length - 1 - back)];
-    if (copy !== undefined) this.#replace(member, copy.disk.copy());
+    if (copy === undefined) return;
+    const disk = copy.disk.copy();
+    disk.evidence = what === "files" || disk.evidence === "copied" ? "copied" : "unknown";
+    this.#replace(member, disk);
   }
 
   wipe(member: Member): void {
@@ -57,7 +63,7 @@ export class DiskFaults {
     this.#cluster.crash(member, 0);
     this.#cluster.tracer?.line(`a bit flips in the log of ${member.name}`, { kind: "fault" });
     disk.damage(seed);
-    member.hasLostState = true;
+    member.recordLoss();
   }
 
   /** Checks what a start would read after a power loss or a flipped bit. It uses a copy, so the member is not affected. */
@@ -103,7 +109,9 @@ export class DiskFaults {
     cluster.tracer?.line(`the disk of ${member.name} is replaced: ${disk.log.describe()}`, { kind: "fault" });
     if (!member.isUnaware) this.#originals.set(member, member.disk);
     member.isUnaware ||= !disk.log.endsLike(member.disk.log) || disk.lastIndex !== member.disk.lastIndex;
-    member.hasLostState = true;
+    // A disk in doubt may lack state, and only its evidence says so.
+    member.isUnaware ||= member.disk.evidence === "copied";
+    member.recordLoss();
     member.disk = disk;
   }
 

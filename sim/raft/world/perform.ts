@@ -102,7 +102,8 @@ function performAtMember(cluster: RaftCluster, disks: DiskFaults, member: Member
       disks.copy(member);
       break;
     case "restoreDisk":
-      disks.restore(member, step.back);
+    case "restoreFiles":
+      disks.restore(member, step.back, step.step === "restoreFiles" ? "files" : "whole disk");
       break;
     case "wipeDisk":
       disks.wipe(member);
