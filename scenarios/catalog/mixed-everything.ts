@@ -71,6 +71,7 @@ const needsAll: readonly PlannedFault["fault"]["fault"][] = [
   "damageLog",
   "wipeDisk",
   "restoreDisk",
+  "rollBackDisk",
   "addMember",
   "removeMember",
   "promoteMember",

@@ -44,7 +44,7 @@ export function generatePlan(
   });
   const workload = scenario.workload(contextOf(root.fork("workload")));
   const faults = faultsOf(scenario, contextOf(root.fork("faults")));
-  const core = generateCore(scenario, root.fork("core"), { members, faults });
+  const core = generateCore(scenario, root.fork("core"), { members, faults, config });
   const overrides = overridesOf(config);
   return {
     format: planFormat,
@@ -160,8 +160,11 @@ function generateSync(random: Random, world: World): Plan["syncMs"] {
 function generateCore(
   { healAllAtOnce: allAtOnce }: Scenario,
   random: Random,
-  { members, faults }: { readonly members: readonly string[]; readonly faults: Plan["faults"] },
+  run: { readonly members: readonly string[]; readonly faults: Plan["faults"]; readonly config: MemberConfig },
 ): readonly string[] | undefined {
+  const { members, faults, config } = run;
+  // A member whose disk may be an old copy waits for more members than a quorum.
+  if (config.distrustDisk || faults.some(({ fault }) => fault.fault === "restoreDisk")) return undefined;
   if (typeof allAtOnce === "function" ? allAtOnce(faults) : allAtOnce === true) return undefined;
   if (members.length < 3 || withProbability(random, 50)) return undefined;
   return someOf(random, members, Math.floor(members.length / 2) + 1);

@@ -154,7 +154,7 @@ describe("over some seeds mixed-everything", () => {
       const oneByOne = config.appendBytesMax === 0 && config.appendsInFlightMax === 1;
       return oneByOne && isDefault && phases.safetyMs === 55_000;
     });
-    const emptying = ["wipeDisk", "restoreDisk", "damageLog", "addMember", "changeMembers"];
+    const emptying = ["wipeDisk", "restoreDisk", "rollBackDisk", "damageLog", "addMember", "changeMembers"];
     const fresh = (plans: readonly Plan[]) =>
       plans.filter(({ faults }) => faults.some(({ fault }) => emptying.includes(fault.fault))).length;
     expect(slow.length).toBeGreaterThan(0);

@@ -28,7 +28,7 @@ const ownerOf = ({ faults }: Plan, label: string): string =>
 
 const lossesOf = (plan: Plan): readonly StateLoss[] =>
   plan.faults.flatMap(({ atMs, fault }) => {
-    if (fault.fault === "restoreDisk") return [{ member: ownerOf(plan, fault.label), how: fault.label, atMs }];
+    if (fault.fault === "rollBackDisk") return [{ member: ownerOf(plan, fault.label), how: fault.label, atMs }];
     return fault.fault === "wipeDisk" || fault.fault === "damageLog"
       ? [{ member: fault.target, how: fault.fault, atMs }]
       : [];

@@ -174,7 +174,7 @@ function stateLoss(
   random: Random,
   { victim, label, atMs }: { readonly victim: string; readonly label: string; readonly atMs: number },
 ): PlannedFault {
-  return oneOf(random, [at(atMs).restoreDisk(label), at(atMs).wipeDisk(victim), at(atMs).damageLog(victim)]);
+  return oneOf(random, [at(atMs).rollBackDisk(label), at(atMs).wipeDisk(victim), at(atMs).damageLog(victim)]);
 }
 
 // ---- the first loses votes and entries, the second its registration ---------------------------------------------
@@ -255,7 +255,7 @@ function firstLosesState({ random, parts, fromMs }: LossContext): readonly Plann
 
 /** In 70 % of the runs the second member loses only the registration. */
 function secondLosesState({ random, parts }: LossContext, atMs: number): PlannedFault {
-  if (withProbability(random, 70)) return at(atMs).restoreDisk("silent");
+  if (withProbability(random, 70)) return at(atMs).rollBackDisk("silent");
   return stateLoss(random.fork("second"), { victim: parts.second, label: "second", atMs });
 }
 
