@@ -3,7 +3,6 @@
  * report. It is in the top folder because no other file imports both the simulator and the drills.
  */
 
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
@@ -16,6 +15,7 @@ import type { ListedRun } from "./reports/explain/causes.ts";
 import { ToldCauses } from "./reports/explain/causes.ts";
 import { exitCodeOfRuns } from "./reports/explain/verdict.ts";
 import { writeCampaign } from "./reports/files/campaign.ts";
+import { earlyEnd, tellCi } from "./reports/files/ci.ts";
 import { explainedSummaryOf, summaryOf } from "./reports/files/run-directory.ts";
 import { requireWritableDirectory } from "./reports/files/text-file.ts";
 import { countText, durationText } from "./reports/html.ts";
@@ -24,6 +24,7 @@ import { tourScenarios } from "./scenarios/catalog/search/tour.ts";
 import { missingViolations } from "./scenarios/check/expected-violation.ts";
 import { worstVerdict } from "./scenarios/check/verdict.ts";
 import { CoverageCounter } from "./sim/campaign/coverage-counter.ts";
+import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { Pool } from "./sim/campaign/pool.ts";
 import { chooseRuns } from "./sim/campaign/selection.ts";
 import type { RunTask } from "./sim/campaign/worker.ts";
@@ -94,6 +95,7 @@ async function mainJob(flags: Flags): Promise<number> {
   }
   const unseen = missingViolations(rows.map(({ summary }) => summary));
   for (const text of unseen) process.stderr.write(`violated ${text}\n`);
+  tellCi(flags.out, { runs: rows, total: rows.length, problems: [...unseen, ...earlyEnd(rows.length, planned)] });
   const verdict = worstVerdict(rows.map(({ summary }) => summary.verdict));
   if (unseen.length > 0 || verdict === "violated") return exitCodes.failed;
   if (signal.aborted) return exitCodes.interrupted;
@@ -115,7 +117,7 @@ async function simulate(
     `simulating ${countText(tasks.length)} runs of ${different === total ? "all" : `${different} of`} ${total} scenarios\n`,
   );
   const progress = new Progress();
-  const jobs = availableParallelism();
+  const jobs = defaultJobs();
   const pool = new Pool({ jobs, mode: defaultMode, signal, plannedRuns: tasks.length });
   const failed = new FailedRuns({ out: flags.out, mode: defaultMode, progress });
   try {

@@ -9,6 +9,7 @@ import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
+import { earlyEnd, tellCi } from "../../reports/files/ci.ts";
 import { explainedSummaryOf, fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
@@ -247,7 +248,8 @@ const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network
  * @throws OutputError
  */
 export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): void {
-  if (planned < 2) return;
   const runs = results.map(({ run, directory }) => ({ summary: explainedSummaryOf(run), directory }));
+  tellCi(out, { runs, total: runs.length, problems: earlyEnd(runs.length, planned) });
+  if (planned < 2) return;
   process.stderr.write(`report   ${writing(out, () => writeCampaign(out, runs, { planned }))}\n`);
 }

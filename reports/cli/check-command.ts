@@ -7,6 +7,7 @@ import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { UsageError } from "../exit-code.ts";
+import { linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
@@ -74,7 +75,7 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
         });
         const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
         const verdict = checkHistory(history, { steps, initialValue: options.initialValue });
-        process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict));
+        process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict, history));
         if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
         setExit(exitCodeOfVerdict(verdict.verdict));
       });
@@ -93,12 +94,14 @@ async function writePage(
   process.stderr.write(`  report   ${path}\n`);
 }
 
-function textOf(verdict: HistoryVerdict): string {
+function textOf(verdict: HistoryVerdict, { contents }: History): string {
+  const told = violationOf({ checks: verdict.checks, history: contents.type === "events" ? contents.events : [] });
   const lines = [
     `${verdict.history}: ${verdict.verdict} (${verdict.operations} operations, ${verdict.wallMs} ms)`,
     `  format   ${verdict.format}${verdict.workload === undefined ? "" : `, workload ${verdict.workload}`}`,
     ...(verdict.otherLines ? [`  skipped  ${verdict.otherLines} lines that are not operations were passed over`] : []),
     ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
+    ...(told === undefined ? [] : [`  cause    ${told.name}`, ...linesOfSteps(told.steps)]),
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
   if (verdict.verdict === "unknown") {

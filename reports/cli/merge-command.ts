@@ -14,6 +14,7 @@ import { runsIn, verdictsOf } from "../explain/totals.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
+import { tellCi } from "../files/ci.ts";
 import { KnownFailures, lineOfFailure } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/text-file.ts";
 import { countText } from "../html.ts";
@@ -66,6 +67,7 @@ function merge(paths: readonly string[], flags: Flags): number {
   requireWritableDirectory("--out", flags.out);
   const page = writeCampaign(flags.out, runs, { unlisted, coverage, missingShards: gap });
   const total = runs.length + runsIn(unlisted);
+  tellCi(flags.out, { runs, total, problems: gap === undefined ? unseen : [...unseen, gap] });
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
   const lines = flags.json
     ? [JSON.stringify({ verdict, runs: total, failures, unseen, page, missingShards: missing, known })]

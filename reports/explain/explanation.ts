@@ -47,6 +47,14 @@ const valueLengthMax = 40;
 /** Undefined if no check is violated. The steps are fewest if the run is that of a shrunk plan. */
 export function explanationOf(run: ExplainableRun): Explanation | undefined {
   if (run.explanation !== undefined) return run.explanation;
+  const told = violationOf(run);
+  return told && { ...told, repeat: repeatLine(run) };
+}
+
+type CheckedHistory = Pick<ExplainableRun, "checks" | "history" | "plan" | "story" | "lastStep">;
+
+/** As {@link explanationOf}, for a history that no command can repeat. */
+export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | undefined {
   const check = run.checks.find(({ verdict }) => verdict === "violated");
   const cause = causeOf(run);
   if (check === undefined || cause === undefined) return undefined;
@@ -57,11 +65,10 @@ export function explanationOf(run: ExplainableRun): Explanation | undefined {
     name: nameOfViolation(violation, run.history ?? []),
     sentence: shortened(violation.text, sentenceLengthMax),
     steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
-    repeat: repeatLine(run),
   };
 }
 
-function storyOf({ history = [], plan, lastStep }: ExplainableRun, violation: Violation): readonly StoryStep[] {
+function storyOf({ history = [], plan, lastStep }: CheckedHistory, violation: Violation): readonly StoryStep[] {
   const steps = storyOfHistory(history, violation, plan !== undefined && "faults" in plan ? plan.faults : []);
   return lastStep === undefined ? steps : [...steps, lastStep];
 }

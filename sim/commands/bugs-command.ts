@@ -19,6 +19,7 @@ import { exploreExhaustively, noSeeds, searchSeeds, writeBugReport } from "../ca
 import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
+import { defaultJobs } from "../campaign/default-jobs.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import { drillBugs, memberBugs } from "./drilled-bugs.ts";
 
@@ -125,7 +126,7 @@ async function search(names: readonly string[], given: Flags, argv: readonly str
       );
     }
   };
-  await Promise.all(Array.from({ length: flags.jobs ?? availableParallelism() }, work));
+  await Promise.all(Array.from({ length: flags.jobs ?? defaultJobs() }, work));
   if (reports.length < planned) return exitCodes.usage;
   return reports.every(({ found }) => found) ? exitCodes.passed : exitCodes.failed;
 }

@@ -3,7 +3,6 @@
  */
 
 import { createHash } from "node:crypto";
-import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
 import { type Shard, shardOfFlag } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
@@ -12,6 +11,7 @@ import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
+import { defaultJobs } from "../campaign/default-jobs.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
@@ -96,7 +96,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
       `no seed of --seeds ${flags.seeds} belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here`,
     );
   }
-  const threads = flags.jobs ?? availableParallelism();
+  const threads = flags.jobs ?? defaultJobs();
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
   return {
     scenarios,

@@ -8,9 +8,10 @@ import { dirname, join } from "node:path";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { type Coverage, linesOfCoverage, missedPoints, rarestFirst } from "../../reports/explain/coverage.ts";
-import { listedRunsMax } from "../../reports/explain/totals.ts";
+import { listedRunsMax, runsIn } from "../../reports/explain/totals.ts";
 import { writeBlob } from "../../reports/files/blob.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
+import { earlyEnd, tellCi } from "../../reports/files/ci.ts";
 import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
 import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
@@ -88,6 +89,8 @@ class CampaignRunner {
     if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
     const unseen = [...missingViolations(this.#tally.runs.map(({ summary }) => summary)), ...missedPoints(coverage)];
     print(unseen.map((text) => `violated ${text}`));
+    // The merge tells each cause once for all shards.
+    if (shard === undefined) this.#tellCi(unseen);
     if (this.#tally.failed.runs.length > 0 || unseen.length > 0) return exitCodes.failed;
     return signal.aborted ? exitCodes.interrupted : exitCodes.passed;
   }
@@ -140,6 +143,12 @@ class CampaignRunner {
       if (shrunk !== undefined) this.#exchange.add(shrunk);
     }
     await this.#exchange.shrink(budgetMs, this.#signal, (name) => print([`shrink   ${name}`]));
+  }
+
+  #tellCi(unseen: readonly string[]): void {
+    const { runs, unlisted, planned } = this.#tally;
+    const total = runs.length + runsIn(unlisted);
+    tellCi(this.#campaign.out ?? defaultOut, { runs, total, problems: [...unseen, ...earlyEnd(total, planned)] });
   }
 
   #count(finished: FinishedTask): void {

@@ -46,7 +46,11 @@ export function run(argv: readonly string[]): Promise<number> {
         wholeNumber({ min: 0, max: 2 ** 48 }),
       )
       .option("--seeds <range>", "run a range of seeds: 2000 means 1..2000; 100..199")
-      .option("--jobs <n>", "number of threads (default: one for each core)", wholeNumber({ min: 1, max: 1_024 }))
+      .option(
+        "--jobs <n>",
+        "number of threads (default: one for each core, within a container's limits)",
+        wholeNumber({ min: 1, max: 1_024 }),
+      )
       .option("--shard <i/n>", "run only the seeds of shard i of n (default: from the variables of the CI runner)")
       .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
       .option(

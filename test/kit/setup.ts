@@ -24,3 +24,6 @@ function areEqualBytes(a: unknown, b: unknown): true | undefined {
 const isAdded = Symbol.for("faultline.areEqualBytes");
 if (!Reflect.has(globalThis, isAdded)) expect.addEqualityTesters([areEqualBytes]);
 Reflect.set(globalThis, isAdded, true);
+
+// Tests make runs fail on purpose. Their commands must not report that to the CI system that runs the tests.
+for (const name of ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY", "GITLAB_CI"]) delete process.env[name];

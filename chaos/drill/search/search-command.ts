@@ -7,6 +7,7 @@ import { commitOf } from "../../../reports/cli/commit.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { writeBlob } from "../../../reports/files/blob.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
+import { tellCi } from "../../../reports/files/ci.ts";
 import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/text-file.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -123,5 +124,6 @@ function writeReports(
       ),
     });
   }
+  if (shard === undefined) tellCi(options.out, { runs: listed, total: listed.length, problems: [] });
   return writeCampaign(options.out, listed);
 }

@@ -59,6 +59,7 @@ jobs:
           pattern: shard-*
           path: campaign
           merge-multiple: true
+      # Writes the summary of the job, and an annotation for each cause of failure.
       - run: npm exec --no -- faultline merge campaign/results --known campaign/known --out campaign/results
       - uses: actions/cache/save@v4
         # Without any artifact, an empty directory would replace the known failures.

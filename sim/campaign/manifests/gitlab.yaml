@@ -36,4 +36,5 @@ merge:
   artifacts:
     when: always
     paths: [campaign]
-    reports: { junit: campaign/results/junit.xml }
+    # The pipeline and its merge request show each cause of failure, with the command that repeats it.
+    reports: { junit: campaign/results/junit.xml, codequality: campaign/results/code-quality.json }

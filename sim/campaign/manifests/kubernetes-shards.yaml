@@ -45,6 +45,13 @@ spec:
     spec:
       restartPolicy: Never
       securityContext: { fsGroup: 10001 }
+      # Most drivers do not apply fsGroup to a ReadWriteMany volume. Without root, prepare the volume and delete this.
+      initContainers:
+        - name: own-volume
+          image: registry.example/faultline:0.1.0
+          command: [sh, -c, 'chown 10001:10001 /campaigns || echo "user 10001 must be able to write to the volume"']
+          securityContext: { runAsUser: 0 }
+          volumeMounts: [{ name: campaigns, mountPath: /campaigns }]
       containers:
         - name: shard
           image: registry.example/faultline:0.1.0

@@ -1,0 +1,90 @@
+/*
+ * The causes of a campaign in the formats that CI systems show: Markdown for the summary of a job, GitHub's workflow
+ * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
+ */
+import { createHash } from "node:crypto";
+import { countText } from "../html.ts";
+import { type Cause, causesOf, groupOf, type ListedRun, linesOfCause } from "./causes.ts";
+import { explanationOf, shortened } from "./explanation.ts";
+import { repeatLine } from "./repeat-line.ts";
+
+/** The runs of one command. */
+export interface CampaignResult {
+  readonly runs: readonly ListedRun[];
+  /** The number of all runs, including those that are not listed. */
+  readonly total: number;
+  /** Reasons other than a failed run for which the campaign has not passed. */
+  readonly problems: readonly string[];
+}
+
+/** GitHub shows ten errors of a step, and a summary of at most 1 MiB. */
+const causesShownMax = 10;
+
+interface Notice {
+  readonly title: string;
+  readonly sentence: string;
+  readonly repeat: string;
+}
+
+function noticeOf({ example: { summary }, runs }: Cause): Notice {
+  const undecided = summary.checks.find(({ verdict }) => verdict !== "holds");
+  const { name = "undecided", sentence = shortened(undecided?.detail ?? "") } = explanationOf(summary) ?? {};
+  const count = runs.length === 1 ? "1 run" : `${countText(runs.length)} runs`;
+  return { title: `${name} in ${count}`, sentence, repeat: repeatLine(summary) };
+}
+
+export function markdownOf({ runs, total, problems }: CampaignResult): string {
+  const causes = causesOf(runs);
+  const failed = causes.reduce((sum, cause) => sum + cause.runs.length, 0);
+  const sections = causes.slice(0, causesShownMax).map((cause) => {
+    const { title, sentence, repeat } = noticeOf(cause);
+    const steps = `<details><summary>Steps and seeds</summary>\n\n${codeBlock(linesOfCause(cause).join("\n"))}\n\n</details>`;
+    return [`### ${markdownText(title)}`, markdownText(sentence), codeBlock(repeat), steps].join("\n\n");
+  });
+  return `${[
+    `## Faultline: ${countText(total - failed)} of ${countText(total)} runs hold`,
+    ...problems.map((text) => `**Not passed:** ${markdownText(text)}`),
+    ...sections,
+    ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more causes.`] : []),
+  ].join("\n\n")}\n\n`;
+}
+
+const markdownText = (text: string): string => text.replace(/\s+/g, " ").replace(/[!-/:-@[-`{-~]/g, "\\$&");
+
+/** The fence is longer than any run of backticks in the text. */
+function codeBlock(text: string): string {
+  const fence = "`".repeat(Math.max(2, ...(text.match(/`+/g) ?? []).map(({ length }) => length)) + 1);
+  return `${fence}\n${text}\n${fence}`;
+}
+
+/** One line for each cause and problem, which GitHub turns into an annotation. */
+export function githubAnnotationsOf({ runs, problems }: CampaignResult): string[] {
+  const escaped = (text: string, special: RegExp): string => text.replace(special, encodeURIComponent);
+  const line = (title: string, message: string): string =>
+    `::error title=${escaped(title, /[%\r\n:,]/g)}::${escaped(message, /[%\r\n]/g)}`;
+  const notices = causesOf(runs).slice(0, causesShownMax).map(noticeOf);
+  return [
+    ...notices.map(({ title, sentence, repeat }) => line(title, `${sentence}\nrepeat: ${repeat}`)),
+    ...problems.map((text) => line("campaign not passed", text)),
+  ];
+}
+
+/**
+ * The fingerprint depends only on the cause, so that GitLab can tell which causes a merge request adds.
+ *
+ * @param path the file of the repository to which GitLab attaches the findings
+ */
+export function codeQualityOf(runs: readonly ListedRun[], path: string): string {
+  const findings = causesOf(runs).map((cause) => {
+    const { title, sentence, repeat } = noticeOf(cause);
+    const group = groupOf(cause.example.summary) ?? "";
+    return {
+      description: `${title}: ${sentence}; repeat: ${repeat}`,
+      check_name: group.trim(),
+      fingerprint: createHash("sha256").update(group).digest("hex"),
+      severity: cause.example.summary.verdict === "violated" ? "critical" : "major",
+      location: { path, lines: { begin: 1 } },
+    };
+  });
+  return `${JSON.stringify(findings, undefined, 2)}\n`;
+}

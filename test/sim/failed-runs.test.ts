@@ -1,0 +1,59 @@
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Progress } from "../../reports/cli/command.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import { FailedRuns } from "../../sim/commands/failed-runs.ts";
+import { defaultMode } from "../../sim/scope.ts";
+import { scopes } from "../../sim/scopes.ts";
+import { quietPlan } from "./quiet-plan.ts";
+
+/** The lease does not exist, so no write succeeds after healing. The last seed has the fewest calls. */
+function stalledRun(seed: number) {
+  const operation = { op: "put", key: "a", value: "v", lease: "9" } as const;
+  const calls = Array.from({ length: 8 - seed }, (_, id) => ({ id: id + 1, atMs: 200 + 100 * id, operation }));
+  return scopes.cluster.run({
+    ...quietPlan([at(50).pause("n3")]),
+    seed,
+    clients: [{ client: 1, home: 0, timeoutMs: 2_000, failover: false, calls }],
+    phases: { safetyMs: 100, progressBoundMs: 2_000, settleMs: 100 },
+    checks: ["progress"],
+  });
+}
+
+async function tell(causeMs: number) {
+  const out = mkdtempSync(join(tmpdir(), "faultline-causes-"));
+  onTestFinished(() => rmSync(out, { recursive: true }));
+  const progress = new Progress();
+  const print = vi.spyOn(progress, "print").mockReturnValue();
+  const failed = new FailedRuns({ out, mode: defaultMode, progress });
+  for (const seed of [1, 2, 3, 4, 5]) failed.add(stalledRun(seed), false);
+  await failed.explain({ causeMs, totalMs: Number.POSITIVE_INFINITY }, new AbortController().signal);
+  return { text: print.mock.calls.flat(2).join("\n"), keptSeeds: readdirSync(out).map((name) => name.at(-1)) };
+}
+
+test("a cause is told once, by its shrunk smallest run, and only its first runs get a directory too", async () => {
+  const { text, keptSeeds } = await tell(60_000);
+  expect(text.match(/violated progress: no progress after healing/g)).toHaveLength(1);
+  expect(text).toMatch(/shrunk {3}from 5 to \d parts: faultline replay \S+-5\/shrunk.json/);
+  expect(text).toMatch(/4 more runs fail in this way: \S+ 1, 2, 3, 4$/);
+  expect(text).not.toContain("is paused");
+  expect(keptSeeds).toEqual(["1", "2", "3", "5"]);
+});
+
+test("without shrinking, the steps keep the faults and the beliefs of the members", async () => {
+  const { text } = await tell(0);
+  expect(text).toMatch(/fault {2}n3 is paused\n +\(.*n3: paused\)/);
+  expect(text).not.toContain("shrunk");
+});
+
+test.each(["raft", "store"] as const)("each step of the %s scope is told in words", (name) => {
+  const scope = scopes[name];
+  for (let seed = 1; seed <= 10; seed++) {
+    const { plan } = scope.run(scope.generate({ scenario: name, seed }));
+    const story = scope.explain(plan).story ?? [];
+    expect(story).toHaveLength(scope.sizeOf(plan) + 2);
+    expect(story.filter(({ text, beliefs }) => /undefined|\[object|\{"/.test(text) || !beliefs)).toEqual([]);
+  }
+});
