@@ -51,6 +51,7 @@ export interface Variation {
   readonly seed: number;
 }
 
+/** How thoroughly a run is checked. */
 export interface RunMode {
   /** Run the plan twice and compare the runs. A cluster also encodes and decodes every message. */
   readonly verify: boolean;

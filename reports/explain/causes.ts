@@ -15,6 +15,7 @@ export interface ListedRun {
   readonly directory: string | undefined;
 }
 
+/** The failed runs of a campaign that broke the same rule. */
 export interface Cause {
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;

@@ -33,6 +33,7 @@ function noticeOf({ example: { summary }, runs }: Cause): Notice {
   return { title: `${name} in ${count}`, sentence, repeat: repeatLine(summary) };
 }
 
+/** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
 export function markdownOf({ runs, total, problems }: CampaignResult): string {
   const causes = causesOf(runs);
   const failed = causes.reduce((sum, cause) => sum + cause.runs.length, 0);

@@ -19,6 +19,7 @@ export interface Coverage {
 const decidingRuns = 100;
 const namesShownMax = 30;
 
+/** Adds the figures of shards. A scenario misses a point only if it misses it in all of them. */
 export function mergeCoverage(all: readonly Coverage[]): Coverage {
   return {
     scopes: addRuns(
@@ -64,6 +65,7 @@ export function missedPoints({ scenarios }: Coverage): readonly string[] {
     );
 }
 
+/** The runs and the time of each scope. */
 export const mixText = ({ scopes }: Coverage): string =>
   scopes.map(({ name, runs, wallMs }) => `${name} ${countText(runs)} runs in ${durationText(wallMs)}`).join(", ");
 
@@ -86,4 +88,5 @@ export function linesOfCoverage(coverage: Coverage): readonly string[] {
   ];
 }
 
+/** The coverage points, ordered by the number of runs that reached them. */
 export const rarestFirst = ({ points }: Coverage): Coverage["points"] => points.toSorted((a, b) => a.runs - b.runs);

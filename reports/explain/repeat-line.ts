@@ -4,6 +4,7 @@
 import { shellWord } from "../../core/text.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 
+/** The run's own command if it has one; otherwise the command for its scenario and seed. */
 export function repeatLine(
   run: Pick<RunResult, "scenario" | "seed" | "world" | "target" | "network" | "repeat">,
 ): string {

@@ -26,6 +26,7 @@ export interface OtherRuns {
 
 export const runsIn = (totals: readonly RunTotals[]): number => totals.reduce((sum, { runs }) => sum + runs, 0);
 
+/** One verdict for each listed run, and one `holds` for each scenario with unlisted runs. */
 export const verdictsOf = (listed: readonly RunSummary[], unlisted: readonly RunTotals[]): RunSummary["verdict"][] => [
   ...listed.map(({ verdict }) => verdict),
   ...unlisted.map(() => "holds" as const),

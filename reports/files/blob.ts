@@ -13,6 +13,7 @@ import type { RunTotals } from "../explain/totals.ts";
 import { runNameOf } from "./run-directory.ts";
 import { readJsonFile, replaceTextFile } from "./text-file.ts";
 
+/** The content of shard-I-of-N.json. */
 export interface ShardBlob {
   readonly format: "faultline-shard";
   /** 2 if the file has `unlisted`. */
@@ -41,6 +42,7 @@ export interface MergedShards {
   readonly count: number;
 }
 
+/** Replaces the file atomically, so that a merge never reads half of it. */
 export function writeBlob(path: string, blob: ShardBlob): void {
   replaceTextFile(path, `${JSON.stringify(blob)}\n`);
 }

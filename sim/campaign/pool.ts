@@ -20,6 +20,7 @@ export interface PoolOptions {
   readonly signal: AbortSignal;
 }
 
+/** A task with its result and the coverage points that it reached. */
 export interface FinishedTask extends TaskOutcome {
   readonly task: RunTask;
 }

@@ -21,6 +21,7 @@ export interface SeedSequence {
   readonly count: number;
 }
 
+/** The seeds of the range that belong to the shard; all of them without a shard. */
 export function seedsOfShard(
   { from, to }: SeedRange,
   { index, count: step }: Shard = { index: 1, count: 1 },

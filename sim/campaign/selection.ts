@@ -7,6 +7,7 @@
 import type { Shard } from "../../reports/cli/shard.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 
+/** Includes both ends. */
 export interface SeedRange {
   readonly from: number;
   readonly to: number;
@@ -27,6 +28,7 @@ export function parseSeeds(text: string): SeedRange | undefined {
   return from <= to && to <= seedMax ? { from, to } : undefined;
 }
 
+/** Pairs the seeds of this shard with their scenarios. */
 export function chooseRuns(wish: {
   readonly scenarios: readonly Scenario[];
   readonly seeds: SeedRange | { readonly seed: number };

@@ -9,6 +9,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scopes.ts";
 
+/** The mode in which the failure occurred, and the limit of its shrinking. */
 export interface FailureShrinking {
   readonly mode?: RunMode;
   /** False ends the shrinking. */

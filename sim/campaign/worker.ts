@@ -16,12 +16,14 @@ import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
 
+/** What a thread needs to generate and run one plan. */
 export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */
   readonly file?: CompiledScenario | undefined;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
+/** The tasks that travel to a thread in one message. */
 export interface Batch {
   /** All of one scope. */
   readonly tasks: readonly RunTask[];

@@ -7,6 +7,7 @@ import { firstDifference } from "../../scenarios/model/first-difference.ts";
 
 const slab = new ByteSlab();
 
+/** Encodes and decodes a message as real members do. */
 export const roundTrip = (message: PeerMessage): PeerMessage | { readonly malformed: string } =>
   decodePeerMessage(encodePeerMessage(message, slab), slab);
 

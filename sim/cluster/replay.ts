@@ -7,6 +7,7 @@ import type { ScheduledEvent } from "./schedule.ts";
 import { traceLine } from "./trace.ts";
 import type { World } from "./world.ts";
 
+/** Whether two runs of one plan agree, and where they first differ. */
 export type Verification =
   | { readonly same: true; readonly world: World }
   | {

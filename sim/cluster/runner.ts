@@ -33,6 +33,7 @@ export function worldOf(plan: Plan, options: RunOptions = {}): World {
   return new World(plan, recodeEvery === undefined ? world : { ...world, recodeEvery });
 }
 
+/** Simulates a whole cluster to the end of the plan, and checks its history. */
 export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
   const startedMs = performance.now();
   const world = worldOf(plan, options);
@@ -51,6 +52,7 @@ export interface EndedRun {
 export const resultOf = (world: World, how: { readonly startedMs: number }): RunResult =>
   checkHistory(endedRunOf(world, how));
 
+/** Takes the history and the verdicts about the members' state from a world that has ended. */
 export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
   const { plan } = world;
   // A broken invariant ends the run early. The history is then incomplete, so the checks would report replies that
@@ -75,6 +77,7 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
   return { result, needsChecks };
 }
 
+/** Adds the verdicts of the checks that the plan names. */
 export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
   if (!needsChecks) return result;
   const startedMs = performance.now();

@@ -69,6 +69,7 @@ const overtimeMs = 300_000;
 /** Events between two runs of the expensive invariants. */
 const sweepEvery = 4_096;
 
+/** One simulated cluster with its clients. It handles one event at a time, in the order of simulated time. */
 export class World implements HostWorld<MemberHost> {
   readonly plan: Plan;
   readonly schedule = new Schedule();

@@ -48,6 +48,7 @@ export interface CampaignFlags {
   readonly json?: true;
 }
 
+/** The runs that one `faultline sim` makes, and what it does with their results. */
 export interface Campaign {
   readonly scenarios: readonly Scenario[];
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */

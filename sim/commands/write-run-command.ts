@@ -21,9 +21,11 @@ export const defaultOut = join("reports", "out");
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
 
+/** The command that runs the plan at this path in the same mode. */
 export const replayLine = (path: string, { verify, invariants }: RunMode): string =>
   `faultline replay ${shellWord(path)}${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
 
+/** How a failed run is shrunk before it is explained. */
 export interface Shrinking {
   readonly mode: RunMode;
   /** 0: the plan is explained as it is. */

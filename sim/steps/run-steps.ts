@@ -9,6 +9,7 @@ import { SimRandom } from "../random.ts";
 import type { Variation } from "../scope.ts";
 import { RuleError, type SmallScope, type StepWorld, type WorldStart } from "./small-scope.ts";
 
+/** A run of a small scope that has ended. */
 export interface StepRun<Setup = unknown, Step = unknown> {
   /** Ends with the step that broke a rule, if one did. */
   readonly plan: StepPlan<Setup, Step>;
@@ -21,6 +22,7 @@ export interface StepRun<Setup = unknown, Step = unknown> {
   readonly broken: BrokenRule | undefined;
 }
 
+/** Follows a run without changing it. */
 export interface StepObserver {
   readonly trace?: WorldStart<unknown>["trace"];
   /** Called before each step with its number, from 1, and with undefined before the final checks. */
@@ -48,6 +50,7 @@ export function runSeed<Setup, Step>(
   });
 }
 
+/** Performs the steps of a plan and then the final checks, up to the first broken rule. */
 export function runSteps<Setup, Step>(
   scope: SmallScope<Setup, Step>,
   { setup, seed, steps }: StepPlan<Setup, Step>,

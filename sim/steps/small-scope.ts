@@ -35,6 +35,7 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   toCluster(plan: StepPlan<Setup, Step>, attempt: number): Plan;
 }
 
+/** What the world of a small scope is created from. */
 export interface WorldStart<Setup> {
   readonly setup: Setup;
   readonly seed: number;
@@ -42,6 +43,7 @@ export interface WorldStart<Setup> {
   readonly trace: ((line: string, observed?: Observation) => void) | undefined;
 }
 
+/** The members of one run of a small scope, with the rules that watch them. */
 export interface StepWorld<Step> {
   /** Inputs that core has handled. */
   readonly events: number;

@@ -13,6 +13,7 @@ import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
 import type { SearchOrder, SearchStatus } from "./search-process.ts";
 
+/** What random seeds found of one planted bug, and what that cost. */
 export type SeedResult = Omit<BugReport, "bug" | "found" | "isHeldOut" | "exhaustive">;
 
 export const noSeeds: SeedResult = {

@@ -5,6 +5,7 @@
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import { scopes } from "../../scopes.ts";
 
+/** The object that `faultline bugs --json` prints for one bug. */
 export interface BugReport {
   readonly bug: string;
   readonly found: boolean;

@@ -11,6 +11,7 @@ import { Pool } from "../pool.ts";
 import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";
 import { shrinkFailure } from "../shrink-failure.ts";
 
+/** What `faultline bugs` asks of the program with the planted bug. */
 export interface SearchOrder {
   readonly search: SearchOptions;
   readonly mode: RunMode;

@@ -4,6 +4,7 @@
  */
 import type { CoveragePoint } from "../../../core/index.ts";
 
+/** The coverage points of the current run. */
 export interface Recording {
   /** The moment at which each point was first reached. */
   readonly moments: Map<CoveragePoint, number>;
@@ -13,6 +14,7 @@ export interface Recording {
 
 let current: Recording | undefined;
 
+/** Takes the place of core's empty function: notes the point if the condition is true. */
 export function reached(point: CoveragePoint, when = true): void {
   if (when) note(point);
 }
@@ -22,6 +24,7 @@ function note(point: CoveragePoint): void {
   if (current !== undefined && !current.moments.has(point)) current.moments.set(point, current.now());
 }
 
+/** Calls `run`, and notes the points that core reaches meanwhile. */
 export function record<Result>(recording: Recording, run: () => Result): Result {
   current = recording;
   try {
