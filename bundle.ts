@@ -109,7 +109,7 @@ async function writeCommonJsLibrary(): Promise<void> {
     plugins: [projectRules(/^@bufbuild\/protobuf/, "__dirname")],
   });
   for (const name of entryPoints) {
-    writeFileSync(join(bundlesFolder, `${name}.cjs`), `module.exports = require("./library.cjs").${name}();\n`);
+    writeFileSync(join(bundlesFolder, `${name}-entry.cjs`), `module.exports = require("./library.cjs").${name}();\n`);
   }
   const types = join(bundlesFolder, "types-cjs");
   copyDeclarations(entryPoints, { from: dist, to: types });
