@@ -33,6 +33,9 @@ const packedFile = (name: string): string => `./packages/${name.replace(/.*\//, 
 const entryPoints = ["index", "sim", "check"];
 const programs = { "proxy-worker": "chaos/cluster/link/proxy-worker", "disk-server": "chaos/drill/disk/fuse/server" };
 
+/** The folder of an ES module at run time. Jest 29 has no `import.meta.dirname`. */
+const libraryFolder = 'process.getBuiltinModule("node:url").fileURLToPath(new URL(".", import.meta.url))';
+
 const isOurs = (path: string): boolean => path.startsWith(`${dist}${sep}`);
 
 /** @param folder an expression for the folder of the bundle at run time */
@@ -57,8 +60,8 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
       const atRunTime = (to: string): string =>
         `process.getBuiltinModule("node:path").join(${folder}, ${JSON.stringify(relative(bundlesFolder, to).replaceAll(sep, "/"))})`;
       const contents = readFileSync(path, "utf8")
-        .replaceAll("import.meta.dirname", atRunTime(dirname(path)))
-        .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`);
+        .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`)
+        .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
       return { contents };
     });
   },
@@ -83,7 +86,7 @@ async function writeLibrary(): Promise<readonly string[]> {
     platform: "node",
     format: "esm",
     target: "node20.19",
-    plugins: [projectRules(/^@bufbuild\/protobuf/, "import.meta.dirname")],
+    plugins: [projectRules(/^@bufbuild\/protobuf/, libraryFolder)],
     metafile: true,
   });
   return Object.keys(metafile.inputs);
