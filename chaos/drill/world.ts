@@ -163,6 +163,7 @@ class DrillRun {
     this.#recorder.record({
       type: "meta",
       format: 1,
+      promises: 2,
       scenario: this.#plan.scenario,
       seed: this.#plan.seed,
       world: "real",

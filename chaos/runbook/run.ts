@@ -78,6 +78,7 @@ export class RunbookRun {
     this.#recorder.record({
       type: "meta",
       format: 1,
+      promises: 2,
       scenario,
       seed,
       world: "real",

@@ -8,7 +8,12 @@
  *
  * Source: etcd v3 API, Watch; etcd's API guarantees page.
  */
-import type { HistoryEvent, HistoryKeyValue, HistoryWatchEvent } from "../history/history.ts";
+import {
+  allowsEarlyProgress,
+  type HistoryEvent,
+  type HistoryKeyValue,
+  type HistoryWatchEvent,
+} from "../history/history.ts";
 import { kvText } from "../history/operation-text.ts";
 import { type CompactHistory, never, type Watch, type WatchReplyAt } from "../history/operations.ts";
 import { sameKv } from "./order/key-values.ts";
@@ -177,7 +182,7 @@ class WatchReader {
   #readProgress(revision: number): void {
     // A client resumes after the notified revision, and would then receive events from before its start revision.
     const requested = this.#watch.open.startRevision ?? 0;
-    if (revision < requested - 1) {
+    if (revision < requested - 1 && !allowsEarlyProgress(this.#context.history.meta)) {
       this.#wrong(
         "watch-progress-early",
         `requested events from revision ${requested} on and received a progress notification of revision ${revision}`,

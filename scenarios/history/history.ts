@@ -11,6 +11,8 @@ import type { Retention } from "../../core/index.ts";
 export interface HistoryMeta {
   readonly type: "meta";
   readonly format: 1;
+  /** 2: Faultline's members promise no progress notification before the start of a watch. Earlier releases sent some. */
+  readonly promises?: 2;
   readonly scenario: string;
   readonly seed: number;
   readonly world: "sim" | "real";
@@ -343,3 +345,7 @@ export type HistoryEvent =
   | ReplicaEvent
   | AutoCompactionEvent
   | AlarmsEvent;
+
+/** True for a history of Faultline's members from a release that did not keep the rule `watch-progress-early`. */
+export const allowsEarlyProgress = (meta: HistoryMeta | undefined): boolean =>
+  meta !== undefined && meta.promises === undefined && /^faultline(?:-tls)?$/.test(meta.target);

@@ -399,6 +399,7 @@ export class World implements HostWorld<MemberHost> {
     this.recorder.record({
       type: "meta",
       format: 1,
+      promises: 2,
       scenario: plan.scenario,
       seed: plan.seed,
       world: "sim",

@@ -18,6 +18,7 @@ export class Recorder {
     {
       type: "meta",
       format: 1,
+      promises: 2,
       scenario: "hand-made",
       seed: 0,
       world: "sim",

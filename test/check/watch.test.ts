@@ -308,6 +308,14 @@ describe("a watch that starts in the future", () => {
     rejects(future().reply(1, 5, [], { progress: true }), "watch-progress-early", "from revision 7");
   });
 
+  test("may be notified early in a history of an earlier release of Faultline, but not of etcd", () => {
+    const recorder = future().reply(1, 5, [], { progress: true });
+    Object.assign(recorder.events[0] ?? {}, { promises: undefined });
+    accepts(recorder);
+    Object.assign(recorder.events[0] ?? {}, { target: "etcd" });
+    rejects(recorder, "watch-progress-early");
+  });
+
   test("may be notified of the revision before its start", () => {
     accepts(future().put(5, "c", "1", 6).reply(1, 6, [], { progress: true }));
   });

@@ -1,7 +1,7 @@
 /*
  * Lists what a history lacks and what therefore stays unchecked, so that a user does not read too much into "holds".
  */
-import type { HistoryEvent } from "../../history/history.ts";
+import { allowsEarlyProgress, type HistoryEvent } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 import type { JepsenHistory } from "../jepsen/jepsen.ts";
 import { unreadAddsOf } from "../jepsen/sets.ts";
@@ -54,6 +54,10 @@ function missingInEvents(events: readonly HistoryEvent[], format: FormatName): s
     ...openCalls(format === "kv-jsonl" ? 0 : open),
     ...when(hasAnswerWithoutRevision, noRevisions),
     ...when(!has.has("watchOpen"), noWatches),
+    ...when(
+      has.has("watchAsk") && allowsEarlyProgress(events.find((event) => event.type === "meta")),
+      "a promise of later releases: this one reported progress before the start of a watch, so that rule is not checked",
+    ),
     ...when(has.has("leaseGrant"), "times to live: a lease may expire at any time"),
     ...when(has.has("compact"), "revisions of compactions: a compacted read may succeed"),
     ...when(!has.has("replica"), "final hashes of the members: replicas are not compared"),
