@@ -54,18 +54,15 @@ function withUndetectedLoss(
   const lossMs = healMs + quietMs;
   const kept = faults.filter(({ atMs, fault }) => (atMs < healMs ? true : atMs > lossMs && !mayStopMember(fault)));
   const copyMs = healMs + between(random, { min: 2_000, max: 3_000 });
-  const isWholeDisk = withProbability(random.fork("whole disk"), 50);
-  const restoreAt = (ms: number): PlannedFault =>
-    isWholeDisk ? at(ms).rollBackDisk("early") : at(ms).restoreDisk("early");
   const losses = withProbability(random, 50)
     ? [at(lossMs).wipeDisk(victim)]
-    : [at(copyMs).copyDisk(victim, "early"), restoreAt(lossMs)];
+    : [at(copyMs).copyDisk(victim, "early"), at(lossMs).restoreDisk("early")];
   const startMs = lossMs + 1 + random.below(1_500);
   const isRepeated = losses.length > 1 && withProbability(random, 70);
   // As in stale-disk-and-clock.ts: neither disk nor clock tells these processes apart.
   const repetitions = [
     at(lossMs).clockJump(victim, -3_600_000),
-    ...[startMs + 200, startMs + 400].flatMap((ms) => [restoreAt(ms), at(ms + 1).restart(victim)]),
+    ...[startMs + 200, startMs + 400].flatMap((ms) => [at(ms).rollBackDisk("early"), at(ms + 1).restart(victim)]),
   ];
   return [...kept, at(healMs).healAll(), ...losses, at(startMs).restart(victim), ...(isRepeated ? repetitions : [])];
 }

@@ -169,6 +169,8 @@ describe("over some seeds mixed-everything", () => {
         .filter((field) => !varied.has(field))
         .sort(),
     ).toEqual([
+      // Makes every restart wait for more than a quorum. disk-rolled-back and the raft scope set it.
+      "distrustDisk",
       // Needs clocks that differ by exactly the allowance.
       "leaseAllowanceTicks",
       // Limits that no client of a plan reaches: a lease without end, a thousand requests on a stream.

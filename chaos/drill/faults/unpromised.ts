@@ -9,9 +9,11 @@ import type { Target } from "../target.ts";
 
 const reason = "etcd does not promise to survive an old copy of a disk";
 
+const isOldDisk = (fault: string): boolean => fault === "restoreDisk" || fault === "rollBackDisk";
+
 /** Whether the target promises to survive all faults of the plan. */
 export const isPromised = ({ faults }: Plan, target: Target): boolean =>
-  target.kind === "faultline" || !faults.some(({ fault }) => fault.fault === "restoreDisk");
+  target.kind === "faultline" || !faults.some(({ fault }) => isOldDisk(fault.fault));
 
 /** Turns violated checks into undecided ones if the run made such a fault. */
 export function withoutUnpromised(
@@ -20,7 +22,7 @@ export function withoutUnpromised(
   target: Target,
 ): readonly CheckResult[] {
   const wasRestored = history.some(
-    (event) => event.type === "fault" && event.fault === "restoreDisk" && event.result === "done",
+    (event) => event.type === "fault" && isOldDisk(event.fault) && event.result === "done",
   );
   if (target.kind === "faultline" || !wasRestored) return checks;
   return checks.map((check) =>
