@@ -7,7 +7,7 @@ import { roleText } from "../../scenarios/history/beliefs.ts";
 import { faultText } from "../../scenarios/history/fault-text.ts";
 import { watchText } from "../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
-import { type ShownEvent, watchReplyText } from "../explain/shown-history.ts";
+import { programText, type ShownEvent, watchReplyText } from "../explain/shown-history.ts";
 
 export interface RunEvent extends TraceEvent {
   /** The call or watch of the history that the event belongs to. */
@@ -15,6 +15,8 @@ export interface RunEvent extends TraceEvent {
   readonly watch?: number;
   /** The revisions that a reply reports. */
   readonly revisions?: readonly number[];
+  /** Its lane is a process of a program under test. */
+  readonly isOfProgram?: true;
 }
 type Described = Omit<RunEvent, "position">;
 
@@ -97,11 +99,8 @@ class HistoryDescriber {
         const alarms = event.alarms.map(({ member, alarm }) => `${alarm} ${member}`.trim());
         return { kind: "note", lane: event.member, text: `alarms: ${alarms.join(", ") || "none"}` };
       }
-      case "program": {
-        const text =
-          event.kind === "log" || event.kind === "output" ? event.text : `${event.kind} ${event.text}`.trim();
-        return { kind: "note", lane: event.caller, text };
-      }
+      case "program":
+        return { kind: "note", lane: event.caller, text: programText(event), isOfProgram: true };
       case "otherWrites":
       case "meta":
         return undefined;

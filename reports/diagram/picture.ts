@@ -66,7 +66,7 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
       ? element("p", { class: "quiet" }, "The run has no events to draw.")
       : [Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx })), legendOf(diagram)],
   );
-  const beside = [stepList(explanation?.steps ?? []), violation?.order && orderList(violation.order)];
+  const beside = [stepList(stepsOf(explanation)), violation?.order && orderList(violation.order)];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
 }
 
@@ -76,10 +76,15 @@ function fittingDiagram(
   explanation: Explanation | undefined,
   rowsMax: number,
 ): Diagram {
-  const selection = selectEvents(events, { violation, steps: explanation?.steps ?? [], rowsMax });
-  const drawn = diagramOf(events, selection);
+  const selection = selectEvents(events, { violation, steps: stepsOf(explanation), rowsMax });
+  const whole = diagramOf(events, selection);
+  // The numbers of the plan's steps would be confused with those of the list beside the diagram.
+  const drawn = {
+    ...whole,
+    rows: whole.rows.map((row) => (row.event.atMs === undefined ? { ...row, when: "" } : row)),
+  };
   const named = new Set(violation?.text.split(/\W+/));
-  const lanes = drawn.lanes.map(({ name }) => name).filter((name) => named.has(name) && selection.evidence.size === 0);
+  const lanes = drawn.lanes.map(({ name }) => name).filter((name) => named.has(name));
   const diagram = explanation === undefined ? drawn : { ...drawn, failure: { text: explanation.name, lanes } };
   const excessRows = Math.ceil((heightOf(diagram, widths.wide) - heightMaxPx) / 25);
   if (excessRows <= 0 || rowsMax <= rowsMin) return diagram;
@@ -107,6 +112,16 @@ function legendOf({ rows }: Diagram): Markup {
   );
 }
 
+/** Equal steps that follow one another are told once. */
+function stepsOf(explanation: Explanation | undefined): StoryStep[] {
+  const groups: { step: StoryStep; times: number }[] = [];
+  for (const step of explanation?.steps ?? []) {
+    const isRepeated = step.planStep !== undefined && groups.at(-1)?.step.text === step.text;
+    groups.push({ step, times: 1 + (isRepeated ? (groups.pop()?.times ?? 0) : 0) });
+  }
+  return groups.map(({ step, times }) => (times === 1 ? step : { ...step, text: `${step.text} (${times} times)` }));
+}
+
 /** The headline has told the error already. */
 function stepList(steps: readonly StoryStep[]): Child {
   const items = steps.map(
@@ -121,7 +136,7 @@ function stepList(steps: readonly StoryStep[]): Child {
           {},
           step.atMs !== undefined && element("span", { class: "quiet" }, `${whenOf(step)} `),
           step.text,
-          step.beliefs !== undefined && element("small", {}, step.beliefs),
+          step.beliefs !== steps[position - 1]?.beliefs && element("small", {}, step.beliefs),
         ),
       ),
   );

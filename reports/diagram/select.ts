@@ -34,7 +34,7 @@ const kindWeights: { readonly [Kind in TraceKind]: number } = {
   note: 24,
   disk: 16,
 };
-const weights = { evidence: 1_000, step: 120, leader: 90, role: 30, cause: 70, recent: 80, routine: -60 } as const;
+const weights = { evidence: 1_000, step: 70, leader: 90, role: 30, cause: 70, recent: 80, routine: -60 } as const;
 /** Each event further from the failure keeps this share of the weight for being recent. */
 const recentDecay = 0.9;
 /** More lanes of clients would leave no room for labels. */
@@ -50,8 +50,21 @@ export function selectEvents(events: readonly RunEvent[], { violation, steps, ro
   };
   add(evidence, weights.evidence);
   add(stepNumbers.keys(), weights.step);
-  if (violation !== undefined) add(causesOf(events, evidence), weights.cause);
-  return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
+  if (violation === undefined) return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
+  add(causesOf(events, evidence), weights.cause);
+  const marked = evidence.size > 0 ? evidence : lastAct(events, violation);
+  add(marked, weights.evidence);
+  return { shown: heaviest(events, weighed, rowsMax), evidence: marked, stepNumbers };
+}
+
+/** A rule inside a member ends the run at once, so the last event of the member that it names has broken it. */
+function lastAct(events: readonly RunEvent[], { text }: Violation): ReadonlySet<number> {
+  const last = events.at(-1);
+  const index = events.findLastIndex(
+    (event) =>
+      event.position === last?.position && text.startsWith(`${placeOf(event)}`) && (event === last || !event.isRoutine),
+  );
+  return new Set(index < 0 || placeOf(events[index]) === "" ? [] : [index]);
 }
 
 /** The calls of the violation. Of its watches, the replies with a revision that the violation names, or else the last. */
@@ -75,11 +88,10 @@ function stepNumbersOf(events: readonly RunEvent[], steps: readonly StoryStep[])
   const numbers = new Map<number, number>();
   const ended = endedMessages(events);
   for (const [position, step] of steps.entries()) {
-    const fits = (event: RunEvent, index: number): boolean =>
-      tellsOf(step, event) && !numbers.has(index) && isDrawn(event, ended);
-    const index = events.findIndex((event, at) => !event.isRoutine && fits(event, at));
-    const found = index >= 0 ? index : events.findIndex(fits);
-    if (found >= 0) numbers.set(found, position + 1);
+    const index = events.findIndex(
+      (event, at) => !event.isRoutine && tellsOf(step, event) && !numbers.has(at) && isDrawn(event, ended),
+    );
+    if (index >= 0) numbers.set(index, position + 1);
   }
   return numbers;
 }
@@ -178,5 +190,6 @@ function heaviest(events: readonly RunEvent[], weighed: readonly number[], rowsM
 /** The client that takes part in the event. */
 export function clientOf(event: RunEvent | undefined): string | undefined {
   if (event?.kind === "reply") return event.to;
+  if (event?.isOfProgram) return event.lane;
   return event?.kind === "request" || event?.call !== undefined || event?.watch !== undefined ? event.lane : undefined;
 }

@@ -52,7 +52,7 @@ function placeRows(rows: readonly Row[], grid: Grid): PlacedRow[] {
   return rows.map((row) => {
     const { lane, to, label = row.event.text, kind } = row.event;
     const lanes = kind === "fault" || lane === "" ? [] : [lane, to ?? lane];
-    const block = grid.block(label, lanes, row.isEvidence || grid.isNarrow ? 3 : kind === "reply" ? 2 : 1);
+    const block = grid.block(label, lanes, row.isEvidence || grid.isNarrow ? 3 : 2);
     const top = bottom + (row.followsGap ? gapPx : 0);
     const textPx = block.lines.length * linePx;
     bottom = top + textPx + 8;
@@ -118,6 +118,13 @@ function arrow({ row, label, top, y }: PlacedRow, sentY: number | undefined, gri
   const isDelayed = row.rowsInFlight > 0;
   return [
     isDelayed && element("path", { class: "delay", d: `M${from} ${sentY}h${8 * sign}V${y}` }),
+    element("rect", {
+      class: "paper",
+      x: label.x - label.widthPx * 0.46,
+      y: top + 1,
+      width: label.widthPx * 0.92,
+      height: y - top - 3,
+    }),
     element("path", { class: "shaft", d: `M${from + (isDelayed ? 8 : 3) * sign} ${y}H${end}` }),
     element("path", { class: "tip", d: tip }),
     textOf(label, top, "label"),

@@ -2,7 +2,13 @@
  * A history as a page shows it: requests and answers are text. Histories of other systems, whose operations etcd does not
  * have, can take this form too.
  */
-import type { CallEvent, HistoryEvent, ReturnEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import type {
+  CallEvent,
+  HistoryEvent,
+  ProgramEvent,
+  ReturnEvent,
+  WatchReplyEvent,
+} from "../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText } from "../../scenarios/history/operation-text.ts";
 
 export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member" | "caller"> {
@@ -41,3 +47,7 @@ export function watchReplyText({ canceled, created, compactRevision, revision, e
   const more = events.length - shown.length;
   return `${shown.join(", ")}${more > 0 ? `, … ${more} more` : ""}`;
 }
+
+/** An event of a program's process: its own words, or the change of its state. */
+export const programText = ({ kind, text }: ProgramEvent): string =>
+  kind === "log" || kind === "output" ? text : `process ${kind}${text === "" ? "" : `: ${text}`}`;

@@ -13,7 +13,7 @@ import type {
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
-import { type ShownCall, type ShownEvent, type ShownReturn, watchReplyText } from "./shown-history.ts";
+import { programText, type ShownCall, type ShownEvent, type ShownReturn, watchReplyText } from "./shown-history.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */
 export type OutcomeNumber = 0 | 1 | 2 | 3;
@@ -53,6 +53,10 @@ export interface WatchLane {
   readonly label: string;
   readonly watches: readonly WatchRow[];
 }
+export interface ProcessLane {
+  readonly label: string;
+  readonly events: readonly { readonly atMs: number; readonly text: string; readonly isOfState: boolean }[];
+}
 export interface Timeline {
   readonly endMs: number;
   readonly members: readonly MemberLane[];
@@ -67,6 +71,8 @@ export interface Timeline {
   readonly phases: readonly { readonly atMs: number; readonly phase: string }[];
   readonly clients: readonly ClientLane[];
   readonly watches: readonly WatchLane[];
+  /** The events of each process of a program under test, by its name. */
+  readonly processes: readonly ProcessLane[];
   /** Accepted operations that were left out because the page cannot hold more. */
   readonly omitted: number;
   /** Each accepted operation that is shown stands for this many. */
@@ -124,9 +130,24 @@ export function timelineOf(history: readonly ShownEvent[], checks: readonly Chec
     phases: history.filter((event) => event.type === "phase").map(({ atMs, phase }) => ({ atMs, phase })),
     clients: clientLanes(shown, endMs, evidence.calls),
     watches: watchLanes(history, endMs, evidence.watches),
+    processes: processLanes(history),
     omitted: pairs.length - shown.length,
     sampledEvery: every,
   };
+}
+
+function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
+  const events = history.filter((event) => event.type === "program");
+  return [...new Set(events.map(({ caller }) => caller))].map((label) => ({
+    label,
+    events: events
+      .filter(({ caller }) => caller === label)
+      .map((event) => ({
+        atMs: event.atMs,
+        text: programText(event),
+        isOfState: !["log", "output"].includes(event.kind),
+      })),
+  }));
 }
 
 function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {

@@ -70,7 +70,7 @@ function originOf({ scenario, seed, scope, varied, world, target }: PicturedRun,
     scope === undefined ? scenario : `${scope} scope`,
     `seed ${seed}${varied ? ", varied" : ""}`,
     world === "sim" ? "simulated" : `real processes: ${target}`,
-    ...(shrinking ? [`shrunk from ${countText(shrinking.partsBefore)} parts to ${countText(shrinking.parts)}`] : []),
+    ...(shrinking ? [`shrunk to ${countText(shrinking.parts)} of ${countText(shrinking.partsBefore)} parts`] : []),
   ].join(" · ");
 }
 

@@ -93,6 +93,7 @@ const picture = `
 .diagram .back { fill: transparent; } .diagram .evidence .back { fill: var(--evidence); opacity: .1; } .diagram .current .back, body:has(#replay-view) .diagram .row:hover .back { fill: var(--link); opacity: .13; }
 body:has(#replay-view) .diagram .row { cursor: pointer; }
 .diagram .label { paint-order: stroke; stroke: var(--ground); stroke-width: 4; stroke-linejoin: round; }
+.diagram .paper { fill: var(--ground); opacity: .8; } .diagram .evidence .paper { fill: var(--wash); }
 .diagram .tip { fill: var(--quiet); } .diagram .delay, .diagram .send .shaft { stroke-dasharray: 3 3; } .diagram .lose .tip { stroke-width: 2; stroke: var(--text); } .diagram .lose .label { fill: var(--quiet); }
 .diagram .request path:is(.shaft, .tip), .diagram .reply path:is(.shaft, .tip) { stroke: var(--text); } .diagram :is(.request, .reply) .tip { fill: var(--text); }
 .diagram .box { fill: var(--panel); stroke: var(--line); } .diagram .box + .label, .diagram .box ~ .label { stroke: none; }
@@ -110,7 +111,7 @@ const replay = `
 #cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(200px, 1fr)); gap: 10px; min-height: 270px; }
 .card { border: 1px solid var(--line); border-radius: 8px; padding: 8px 10px; font-size: 12px; min-width: 0; } .card.active { border-color: var(--link); box-shadow: 0 0 0 1px var(--link); }
 .card h3 { display: flex; justify-content: space-between; margin: 0 0 4px; } .card h4 { margin: 6px 0 2px; font-size: 10.5px; color: var(--quiet); text-transform: uppercase; letter-spacing: .04em; }
-.card p, .card dl { margin: 0; } .card dl div { display: flex; gap: 5px; } .card dt { overflow-wrap: anywhere; flex: 0 0 auto; max-width: 65%; } .card .inline { display: flex; flex-wrap: wrap; gap: 0 12px; }
+.card p, .card dl { margin: 0; } .card dl div { display: flex; gap: 5px; } .card dt { overflow-wrap: anywhere; flex: 0 0 auto; max-width: 65%; } .card .inline dt { max-width: none; } .card .inline { display: flex; flex-wrap: wrap; gap: 0 12px; }
 .role { font-size: 12px; font-weight: 600; padding: 1px 9px; border-radius: 999px; background: var(--follower); }
 .role.leader { background: var(--leader); color: #fff; } .role.candidate, .role.preCandidate { background: var(--candidate); color: #1c2430; } .role.down { background: var(--down); color: #fff; } .role.paused { background: var(--paused); color: #fff; }
 .log { display: flex; flex-wrap: wrap; gap: 2px; list-style: none; margin: 0 0 2px; padding: 0; font-size: 11px; } .log.key { margin-left: auto; }

@@ -51,11 +51,11 @@ export class TraceRecorder {
     if (raft === undefined || details !== undefined) this.events.push({ ...place, ...event, ...details });
   }
 
-  /** A heartbeat is routine unless it begins or confirms a round of reads. */
+  /** Comparisons of hashes are routine. So is a heartbeat, unless it begins or confirms a round of reads. */
   #describe(message: PeerMessage): Partial<Described> {
     const known = this.#messages.get(message);
     if (known !== undefined) return known;
-    let isRoutine = false;
+    let isRoutine = message.type === "hashQuery" || message.type === "hashReply";
     if (message.type === "heartbeat" || message.type === "heartbeatReply") {
       const link = `${message.from} ${message.to} ${message.type}`;
       isRoutine = message.readRound === (this.#rounds.get(link) ?? 0) || message.readRound === 0;

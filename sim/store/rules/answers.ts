@@ -1,9 +1,11 @@
 /*
  * Compares the answers to writes and to reads of keys with those of the model.
  */
+
 import { type Answer, type RefusalName, textOfBytes } from "../../../core/index.ts";
 import type { Applied } from "../../../core/store-only.ts";
 import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scenarios/history/history.ts";
+import { answerText } from "../../../scenarios/history/operation-text.ts";
 import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
 import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";
 import type { Committed } from "../committed-log.ts";
@@ -11,6 +13,7 @@ import { type MemberView, replyOf } from "../context.ts";
 import { isDataCommand, type ModelState } from "../model/state.ts";
 import type { Command, FilteredRange, KeyRead } from "../operations.ts";
 import { idOfMember, recordOf } from "../requests.ts";
+import { storeOperationText } from "../story.ts";
 import { expectSame, expectSameHash, show } from "./expect.ts";
 
 export type Result =
@@ -24,7 +27,11 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
   const revision = member.machine.store.currentRevision;
   member.run.trace?.(
     `${member.name} applies entry ${entry.index}, ${command === undefined ? `the start of term ${entry.term}` : show(command)}: ${refusal ?? `revision ${revision}`}`,
-    { kind: "state", summary: [`applied ${entry.index}`, `revision ${revision}`] },
+    {
+      kind: "state",
+      label: `applies ${entry.index}: ${command === undefined ? "new term" : storeOperationText(command)} → ${refusal ?? `revision ${revision}`}`,
+      summary: [`applied ${entry.index}`, `revision ${revision}`],
+    },
   );
   const { appliedIndex, appliedTerm } = member.machine;
   expectSame(member, "wrong-state", {
@@ -94,8 +101,14 @@ function compare(member: MemberView, operation: UnaryOperation, model: KvResult,
         answer: answerOf(operation, result.answer, member.run.keyValues) ?? "responses that do not fit the request",
       }
     : result?.refusal;
-  member.run.trace?.(`${member.name} answers ${show(actual)}`, replyOf(member));
+  member.run.trace?.(`${member.name} answers ${show(actual)}`, replyOf(member, "client", labelOf(actual)));
   expectSame(member, "wrong-answer", { of: operation, expected, actual });
+}
+
+/** An answer in a few words, for a diagram. */
+function labelOf(actual: { revision: number; answer: OperationAnswer | string } | string | undefined): string {
+  if (typeof actual !== "object") return actual === undefined ? "no answer" : `refused: ${actual}`;
+  return `${typeof actual.answer === "string" ? actual.answer : answerText(actual.answer)} · revision ${actual.revision}`;
 }
 
 /** As in etcd 3.7, a read of keys only omits their leases, unless it sorts by value. */

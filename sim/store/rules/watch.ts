@@ -42,7 +42,11 @@ export class Watch {
       kv: run.keyValues.of(keyValue),
       prevKv: prevKv && run.keyValues.of(prevKv),
     }));
-    run.trace?.(`${this.#member.name} sends to ${this.name}: ${show(actual)}`, replyOf(this.#member, "watches"));
+    const eventText = ({ type, kv }: (typeof actual)[number]): string => `${type} ${show(kv.key)} @${kv.modRevision}`;
+    run.trace?.(
+      `${this.#member.name} sends to ${this.name}: ${show(actual)}`,
+      replyOf(this.#member, "watches", `${this.name}: ${actual.map(eventText).join(", ")}`),
+    );
     const expected: typeof actual = [];
     for (const change of this.#advanceTo(actual.at(-1)?.kv.modRevision ?? 0)) {
       const { key, revision } = change;

@@ -26,6 +26,10 @@ export function itemAt(view: View, { rows }: Layout, x: number, y: number): Item
       const span = row.lane.spans.find(({ fromMs, toMs }) => ms >= fromMs && ms < toMs);
       return span && { kind: "member", name: row.label, span };
     }
+    case "process": {
+      const event = nearest(row.lane.events, ms, slackMs * 2);
+      return event && { kind: "process", name: row.label, ...event };
+    }
     case "client": {
       const operation = nearestSpan<Operation>(row.lane.operations, ms, slackMs);
       return operation && { kind: "call", operation };
@@ -104,6 +108,8 @@ function linesOf(item: Item): Line[] {
         { look: "quiet", text: `${timeText(fromMs)} – ${timeText(toMs)}` },
       ];
     }
+    case "process":
+      return [{ look: "strong", text: item.name }, { text: item.text }, { look: "quiet", text: timeText(item.atMs) }];
     case "call": {
       const { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence } = item.operation;
       const time = `${timeText(fromMs)} – ${timeText(toMs)} (${(toMs - fromMs).toFixed(1)} ms)`;

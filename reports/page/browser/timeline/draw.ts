@@ -68,6 +68,7 @@ function drawRow(painting: Painting, row: Row): void {
   if (row.kind === "phases") drawPhases(painting, row);
   else if (row.kind === "faults") drawFaults(painting, row);
   else if (row.kind === "member") drawMember(painting, row);
+  else if (row.kind === "process") drawProcess(painting, row);
   else if (row.kind === "client") drawClient(painting, row);
   else if (row.kind === "watch") drawWatches(painting, row);
   else row.kind satisfies "title"; // has only its label
@@ -132,6 +133,22 @@ function drawDiamond(context: CanvasRenderingContext2D, x: number, y: number): v
   context.lineTo(x, y + 6);
   context.lineTo(x - 6, y);
   context.closePath();
+}
+
+/** A change of the process's state is a diamond, and its own event or line of output a tick. Texts follow as they fit. */
+function drawProcess({ context, view, colours }: Painting, row: Extract<Row, { readonly kind: "process" }>): void {
+  const middle = row.top + row.height / 2;
+  const shown = row.lane.events.filter(({ atMs }) => atMs >= view.fromMs && atMs <= view.toMs);
+  context.fillStyle = colours.text;
+  for (const [position, { atMs, text, isOfState }] of shown.entries()) {
+    const x = view.xOf(atMs);
+    if (isOfState) {
+      drawDiamond(context, x, middle);
+      context.fill();
+    } else context.fillRect(x, middle - 6, 2, 12);
+    const roomPx = view.xOf(shown[position + 1]?.atMs ?? view.toMs) - x - 18;
+    context.fillText(fitText(context, text, roomPx), x + 9, middle);
+  }
 }
 
 const darkText = "#2b2000";

@@ -1,7 +1,9 @@
 /*
  * The rows of the timeline from top to bottom: phases, faults, members, clients, watches.
  */
+
 import type { MemberLane } from "../../../explain/members.ts";
+import type { ProcessLane } from "../../../explain/timeline.ts";
 import type { ClientRow, WatchRows } from "./data.ts";
 import type { View } from "./view.ts";
 
@@ -9,6 +11,7 @@ export type Row = { readonly label: string; readonly top: number; readonly heigh
 export type RowContent =
   | { readonly kind: "title" | "phases" | "faults" }
   | { readonly kind: "member"; readonly lane: MemberLane }
+  | { readonly kind: "process"; readonly lane: ProcessLane }
   | { readonly kind: "client"; readonly lane: ClientRow }
   | { readonly kind: "watch"; readonly lane: WatchRows };
 
@@ -38,9 +41,19 @@ export function layoutOf({ data, onlyEvidence }: View): Layout {
   const isShown = (items: readonly { readonly isEvidence: boolean }[]): boolean =>
     !onlyEvidence || items.some(({ isEvidence }) => isEvidence);
   const clients = data.clients.filter(({ operations }) => isShown(operations));
-  if (clients.length > 0) addTitle("Clients");
+  const processes = new Set(onlyEvidence ? [] : data.processes);
+  const addProcess = (lane: ProcessLane): void => {
+    add(lane.label, 20, { kind: "process", lane });
+    processes.delete(lane);
+  };
+  if (clients.length + processes.size > 0) addTitle("Clients");
   const clientHeight = clients.length > 120 ? 9 : clients.length > 40 ? 13 : 20;
-  for (const lane of clients) add(lane.label, clientHeight, { kind: "client", lane });
+  for (const lane of clients) {
+    // The events of a process stand above its calls.
+    for (const process of processes) if (process.label === lane.label) addProcess(process);
+    add(lane.label, clientHeight, { kind: "client", lane });
+  }
+  for (const process of processes) addProcess(process);
 
   const watches = data.watches.filter((lane) => isShown(lane.watches));
   if (watches.length > 0) addTitle("Watches");

@@ -9,6 +9,7 @@ import type { Fault, Operation, PageData, Reply, Watch } from "./data.ts";
 export type Item =
   | { readonly kind: "fault"; readonly fault: Fault }
   | { readonly kind: "member"; readonly name: string; readonly span: MemberSpan }
+  | { readonly kind: "process"; readonly name: string; readonly atMs: number; readonly text: string }
   | { readonly kind: "call"; readonly operation: Operation }
   | { readonly kind: "watch"; readonly watch: Watch; readonly reply: Reply | undefined };
 
