@@ -2,7 +2,7 @@
  * The picture of a run: its verdict in one sentence, and a space-time diagram with the steps of the explanation beside it.
  * It needs no script, and fits the first screen of a page.
  */
-import type { Violation } from "../../scenarios/check/verdict.ts";
+import type { LongestOrder, Violation } from "../../scenarios/check/verdict.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { type ExplainableRun, type Explanation, explanationOf } from "../explain/explanation.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/shown-history.ts";
@@ -24,6 +24,8 @@ const widths = { wide: 820, narrow: 368 } as const;
 /** Leaves room for a headline on a screen of 900 pixels. */
 const heightMaxPx = 690;
 const rowsMin = 10;
+/** The last steps must fit the first screen, so earlier ones are folded. */
+const stepsShownMax = 13;
 
 export const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
 
@@ -66,7 +68,8 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
       ? element("p", { class: "quiet" }, "The run has no events to draw.")
       : [Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx })), legendOf(diagram)],
   );
-  const beside = [stepList(stepsOf(explanation)), violation?.order && orderList(violation.order)];
+  const [steps, order] = [stepsOf(explanation), violation?.order];
+  const beside = [(steps.length > 0 || order === undefined) && stepList(steps), order && orderList(order)];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
 }
 
@@ -140,17 +143,18 @@ function stepList(steps: readonly StoryStep[]): Child {
         ),
       ),
   );
+  const listOf = (some: readonly Child[]): Markup => element("ol", { class: "story" }, some);
+  const folded = items.length > stepsShownMax + 1 ? items.length - stepsShownMax : 0;
   return [
     element("h2", {}, "What happened"),
-    items.some(Boolean)
-      ? element("ol", { class: "story" }, items)
-      : element("p", {}, "The run fails without any fault or call."),
+    folded > 0 && element("details", {}, element("summary", {}, "Earlier steps"), listOf(items.slice(0, folded))),
+    items.some(Boolean) ? listOf(items.slice(folded)) : element("p", {}, "The run fails without any fault or call."),
   ];
 }
 
-function orderList({ length, last, state, rejected }: NonNullable<Violation["order"]>): Child {
+function orderList({ length, last, state, rejected }: LongestOrder): Child {
   const callItem = (call: number, ...content: Child[]) =>
-    element("li", {}, element("span", { class: "quiet" }, `call ${call} `), content);
+    element("li", {}, call > 0 && element("span", { class: "quiet" }, `call ${call} `), content);
   const earlier = length - last.length;
   return [
     element("h2", {}, `Longest legal order: ${countText(length)} ${length === 1 ? "call" : "calls"}`),

@@ -34,9 +34,9 @@ const kindWeights: { readonly [Kind in TraceKind]: number } = {
   note: 24,
   disk: 16,
 };
-const weights = { evidence: 1_000, step: 70, leader: 90, role: 30, cause: 70, recent: 80, routine: -60 } as const;
+const weights = { evidence: 1_000, step: 70, leader: 90, role: 30, cause: 110, recent: 130, routine: -100 } as const;
 /** Each event further from the failure keeps this share of the weight for being recent. */
-const recentDecay = 0.9;
+const recentDecay = 0.88;
 /** More lanes of clients would leave no room for labels. */
 const clientLanesMax = 5;
 
@@ -49,6 +49,10 @@ export function selectEvents(events: readonly RunEvent[], { violation, steps, ro
     for (const index of indexes) weighed[index] = (weighed[index] ?? 0) + weight;
   };
   add(evidence, weights.evidence);
+  add(
+    eventsOfCalls(events, violation?.order?.last.map(({ call }) => call) ?? []).filter((index) => index <= last),
+    weights.step,
+  );
   add(stepNumbers.keys(), weights.step);
   if (violation === undefined) return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
   add(causesOf(events, evidence), weights.cause);
@@ -60,6 +64,7 @@ export function selectEvents(events: readonly RunEvent[], { violation, steps, ro
 /** A rule inside a member ends the run at once, so the last event of the member that it names has broken it. */
 function lastAct(events: readonly RunEvent[], { text }: Violation): ReadonlySet<number> {
   const last = events.at(-1);
+  if (last?.kind === "fault") return new Set([events.length - 1]);
   const index = events.findLastIndex(
     (event) =>
       event.position === last?.position && text.startsWith(`${placeOf(event)}`) && (event === last || !event.isRoutine),
@@ -69,11 +74,9 @@ function lastAct(events: readonly RunEvent[], { text }: Violation): ReadonlySet<
 
 /** The calls of the violation. Of its watches, the replies with a revision that the violation names, or else the last. */
 function evidenceOf(events: readonly RunEvent[], violation: Violation | undefined): Set<number> {
-  const evidence = new Set<number>();
-  if (violation === undefined) return evidence;
-  const calls = new Set(violation.calls.slice(-12));
+  if (violation === undefined) return new Set();
+  const evidence = new Set(eventsOfCalls(events, violation.calls.slice(-12)));
   const named = new Set(violation.text.match(/(?<!watch |call |\w)\d+/g)?.map(Number));
-  for (const [index, { call }] of events.entries()) if (call !== undefined && calls.has(call)) evidence.add(index);
   for (const watch of violation.watches.slice(0, 3)) {
     const own = [...events.keys()].filter((index) => events[index]?.watch === watch);
     const replies = own.filter((index) => events[index]?.revisions?.some((revision) => named.has(revision)));
@@ -83,6 +86,9 @@ function evidenceOf(events: readonly RunEvent[], violation: Violation | undefine
   }
   return evidence;
 }
+
+const eventsOfCalls = (events: readonly RunEvent[], calls: readonly (number | undefined)[]): number[] =>
+  [...events.keys()].filter((index) => calls.includes(events[index]?.call));
 
 function stepNumbersOf(events: readonly RunEvent[], steps: readonly StoryStep[]): Map<number, number> {
   const numbers = new Map<number, number>();

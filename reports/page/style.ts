@@ -75,7 +75,7 @@ const picture = `
 .picture { display: flex; gap: 8px 24px; align-items: flex-start; margin-top: 8px; }
 .picture figure { margin: 0; flex: 0 1 820px; min-width: 0; } .picture aside { flex: 1 1 360px; min-width: 0; font-size: 13px; line-height: 1.3; overflow-wrap: anywhere; }
 .picture h2 { font-size: 14px; margin: 10px 0 4px; } .picture small { display: block; color: var(--quiet); font-size: 11px; }
-.story { list-style: none; margin: 0; padding: 0; }
+.picture details { margin: 4px 0; } .story { list-style: none; margin: 0; padding: 0; }
 .story li { display: flex; gap: 8px; padding: 3px 6px 3px 4px; border-radius: 5px; }
 .story .number { flex: none; width: 17px; height: 17px; border-radius: 50%; background: var(--text); color: var(--ground); font-size: 10px; line-height: 17px; font-weight: 700; text-align: center; }
 .story .fault { background: var(--shade); } .story .evidence { background: var(--wash); } .story .evidence .number { background: var(--evidence); }

@@ -125,6 +125,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   drills: versusGoals("drill.ts"),
   "proxy of faultline run": versusGoals("proxy.ts"),
   shrinking: versusGoals("shrinking.ts"),
+  "report page": versusGoals("page.ts"),
   "programs in virtual time": programs,
   checking,
   "history files": versusGoals("history-files.ts"),
