@@ -14,6 +14,23 @@ import { type RunOptions, resultOf, worldOf } from "./runner.ts";
 import { lastStepOf, untimedLine } from "./trace.ts";
 import type { MessageObserver, World } from "./world.ts";
 
+/** What a diagram says for an event that is no message between members. */
+const eventLabels: { readonly [kind: number]: string } = {
+  [kinds.phases]: "the plan continues",
+  [kinds.crashDeadline]: "a planned crash is due",
+  [kinds.logSynced]: "its log is synced",
+  [kinds.backendSynced]: "its backend is synced",
+  [kinds.writeDone]: "learns that its log is synced",
+  [kinds.backendDone]: "learns that its backend is synced",
+  [kinds.passwordDone]: "has checked a password",
+  [kinds.gathered]: "handles its gathered inputs",
+  [kinds.arrival]: "handles a client's request",
+  [kinds.sessionInput]: "a client receives a reply",
+  [kinds.sessionWake]: "a client wakes up",
+  [kinds.tick]: "ticks",
+  [kinds.continued]: "continues a long read",
+};
+
 export function recordCluster(plan: Plan, { verify, invariants }: RunMode): Recording<Plan> {
   const options: RunOptions = verify ? { recodeEvery: 1, invariants } : { invariants };
   const startedMs = performance.now();
@@ -48,7 +65,7 @@ function runObserved(plan: Plan, options: RunOptions, recorder: TraceRecorder): 
     };
     // A paused member neither receives a message nor loses it.
     if (event?.kind === kinds.peerMessage && messages.length > 0) addMessage(messages.shift());
-    else if (event !== undefined) recorder.add(place, untimedLine(world, event), { isRoutine: true });
+    else if (event !== undefined) recorder.add(place, untimedLine(world, event), { isRoutine: true, label: eventLabels[event.kind] ?? "" });
     for (const { name, member } of hosts)
       if (member !== undefined) recorder.add(place, "", { lane: name, raft: member.raft });
     for (const observed of messages.splice(0)) addMessage(observed);
