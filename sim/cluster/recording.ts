@@ -65,7 +65,8 @@ function runObserved(plan: Plan, options: RunOptions, recorder: TraceRecorder): 
     };
     // A paused member neither receives a message nor loses it.
     if (event?.kind === kinds.peerMessage && messages.length > 0) addMessage(messages.shift());
-    else if (event !== undefined) recorder.add(place, untimedLine(world, event), { isRoutine: true, label: eventLabels[event.kind] ?? "" });
+    else if (event !== undefined)
+      recorder.add(place, untimedLine(world, event), { isRoutine: true, label: eventLabels[event.kind] ?? "" });
     for (const { name, member } of hosts)
       if (member !== undefined) recorder.add(place, "", { lane: name, raft: member.raft });
     for (const observed of messages.splice(0)) addMessage(observed);
