@@ -13,7 +13,7 @@ export interface Diagram {
   /** Clients first, then members. */
   readonly lanes: readonly Lane[];
   readonly rows: readonly Row[];
-  /** The broken promise, drawn below the last row. `lanes` are the members that it names. */
+  /** The broken promise, drawn below the last row. `lanes` are where it was observed. */
   readonly failure?: { readonly text: string; readonly lanes: readonly string[] };
 }
 

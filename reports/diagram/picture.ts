@@ -87,7 +87,9 @@ function fittingDiagram(
     rows: whole.rows.map((row) => (row.event.atMs === undefined ? { ...row, when: "" } : row)),
   };
   const named = new Set(violation?.text.split(/\W+/));
-  const lanes = drawn.lanes.map(({ name }) => name).filter((name) => named.has(name));
+  const lastEvidence = drawn.rows.findLast(({ isEvidence }) => isEvidence)?.event;
+  const namedLanes = drawn.lanes.map(({ name }) => name).filter((name) => named.has(name));
+  const lanes = namedLanes.length === 0 && lastEvidence?.lane ? [lastEvidence.lane] : namedLanes;
   const diagram = explanation === undefined ? drawn : { ...drawn, failure: { text: explanation.name, lanes } };
   const excessRows = Math.ceil((heightOf(diagram, widths.wide) - heightMaxPx) / 25);
   if (excessRows <= 0 || rowsMax <= rowsMin) return diagram;

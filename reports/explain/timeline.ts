@@ -136,6 +136,9 @@ export function timelineOf(history: readonly ShownEvent[], checks: readonly Chec
   };
 }
 
+/** ":start-partition :majority" → "start-partition". */
+const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? "";
+
 function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
   const events = history.filter((event) => event.type === "program");
   return [...new Set(events.map(({ caller }) => caller))].map((label) => ({
@@ -152,8 +155,8 @@ function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
 
 function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPeriod[] {
   const faults = new ActiveFaults();
-  for (const { fault: name, members, result, atMs } of history.filter((event) => event.type === "fault")) {
-    if (result === "done") faults.note({ name, members }, atMs);
+  for (const { fault: name, members, result, atMs, detail } of history.filter((event) => event.type === "fault")) {
+    if (result === "done") faults.note({ name: name === "nemesis" ? nemesisAction(detail) : name, members }, atMs);
   }
   return faults.periodsUntil(endMs);
 }
