@@ -84,12 +84,12 @@ function electionSteps(history: readonly HistoryEvent[], endMs: number): TimedSt
   return [...steps.values()].slice(-electionsMax);
 }
 
-/** The request of a watch, and its replies around the revision that the violation names first. */
+/** The request of a watch, and its replies around the revision that it wrongly received or missed. */
 function watchSteps(history: readonly HistoryEvent[], watch: number, { text }: Violation): TimedStep[] {
   const open = history.find((event) => event.type === "watchOpen" && event.watch === watch);
   if (open?.type !== "watchOpen") return [];
   const replies = history.filter((event) => event.type === "watchReply").filter((reply) => reply.watch === watch);
-  const named = Number(/revision (\d+)/.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);
+  const named = Number(/(?:received|missed) .*?revision (\d+)/.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);
   const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
   const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 2);
   const step = (atMs: number, what: string): TimedStep => ({ atMs, kind: "watch", text: what, watch });

@@ -112,18 +112,18 @@ test("faultline bugs names the scope and the rule that find a bug", async () => 
 });
 
 test("runs that end at a limit of recovery or undo a loss are marked and counted", async () => {
-  const { runs, stderr } = await faultline("sim --scope raft --seeds 60 --jobs 1 --json");
+  const { runs, stderr } = await faultline("sim --scope raft --seeds 120 --jobs 1 --json");
   expect(stderr).toContain(`limits   ${runs.filter(({ limit }) => limit !== undefined).length} runs ended early`);
   expect(stderr).toContain(`undone   ${runs.filter(({ lossUndone }) => lossUndone).length} runs gave`);
 });
 
 test.each(readBugs().filter(({ name }) => name === "pre-votes-count-as-votes"))(
-  "if similar faults do not show a failure in a cluster, random faults do, and the output says so",
+  "the shrunk failure of a small scope is shown in a whole cluster",
   async (bug) => {
     const args = `--scope raft --jobs 1 --out ${temporaryFolder({})}`.split(" ");
     const { errors } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
       copy.run(args, 280_000, () => {}),
     );
-    expect(errors).toContain("cluster  with random faults (the cause may differ), a cluster fails the check ");
+    expect(errors).toContain("cluster  with similar faults, a cluster fails the check ");
   },
 );
