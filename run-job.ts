@@ -122,7 +122,9 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
     .map((word) => basename(word))
     .join(" ");
   const print = (run: RunResult, directory?: string): void => {
-    const faults = faultRows(run.history).filter(({ result }) => result === "done").length;
+    const faults = faultRows(run.history).filter(
+      ({ result, fault }) => result === "done" && fault !== "healAll",
+    ).length;
     if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun({ ...run, scenario: name }, directory))}\n`);
     else process.stdout.write(`${headlineOf({ ...run, scenario: name })}, ${faults} faults and repairs\n`);
   };

@@ -119,7 +119,7 @@ function operationsOf(contents: ParsedHistory): number {
   return contents.events.reduce((count, { type }) => count + (type === "call" ? 1 : 0), 0);
 }
 
-/** An estimate from measurements. The keys of a Jepsen history are checked one by one. */
+/** A rough estimate. The keys of a Jepsen history are checked one by one. */
 function heapBytesFor(contents: ParsedHistory): number {
   if (contents.type === "events") return 250 * contents.events.length;
   const { length, byKey } = contents.calls;

@@ -52,7 +52,7 @@ test("a lost update fails by the command of --then, and the report has the calls
 test("a server behind a shell is killed and started again, its history holds, and no process is left", async () => {
   const options = [
     "--seed",
-    "3",
+    "7",
     "--server",
     "--faults",
     "processCrashes,crashes,lostReplies",

@@ -45,7 +45,8 @@ test("the trace shows entries, answers and events", () => {
   runSteps(storeScope, planOf([{ step: "watch", member: "n1", stream: 1, key: "a" }, call(put("a"))]), {
     trace: (line) => lines.push(line),
   });
-  expect(lines.slice(3, 7)).toEqual([
+  expect(lines.slice(3, 8)).toEqual([
+    "n1 starts the lease timers",
     "n1 sends to watch 0 of stream 1: created at revision 1",
     'n1 applies entry 2, {op: "put", key: "a", value: "v"}: revision 2',
     'n1 answers {revision: 2, answer: {op: "put"}}',
