@@ -6,6 +6,9 @@
 import { Etcd3 } from "etcd3";
 import { type Example, forever, retried } from "./example.ts";
 
+/** The largest jump that `"all"` generates. */
+const clockJumpMsMax = 120_000;
+
 async function follow(etcd: Etcd3, cache: Map<string, string>, isRepaired: boolean): Promise<void> {
   const { kvs, header } = await retried(() => etcd.getAll().prefix("pod/").exec());
   for (const { key, value } of kvs) cache.set(`${key}`, `${value}`);
@@ -44,7 +47,10 @@ export const missedEvent: Example = {
       }
       await heal();
       await sleep(10_000);
-      const missing = (await writer.getAll().prefix("pod/").keys()).find((key) => !cache.has(key));
+      const keys = await writer.getAll().prefix("pod/").keys();
+      // The circuit breaker of etcd3 reads the wall clock. If that jumps back, the client refuses all calls for as long.
+      if (cache.size === 0) await sleep(clockJumpMsMax);
+      const missing = keys.find((key) => !cache.has(key));
       if (missing !== undefined) throw new Error(`the cache misses ${missing}`);
     },
 };
