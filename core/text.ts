@@ -9,6 +9,10 @@ export function messageOf(error: unknown): string {
   return hasMessage && typeof error.message === "string" ? error.message : String(error);
 }
 
+/** Returns the stack trace of a thrown value, or its text if it has none. */
+export const stackOf = (error: unknown): string =>
+  error instanceof Error ? (error.stack ?? error.message) : String(error);
+
 /** Quotes one word for a POSIX shell, if it needs quotes. */
 export const shellWord = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

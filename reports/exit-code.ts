@@ -1,6 +1,7 @@
 /*
  * Exit codes, and the start of every program. All commands load this file, so it imports almost nothing.
  */
+import { stackOf } from "../core/text.ts";
 import { nativeLibraryProblem } from "./native-library.ts";
 
 /** `failed`: a check does not hold. `broken`: Faultline itself failed. `interrupted`: by Ctrl-C, as in shells. */
@@ -21,8 +22,7 @@ export function exitCodeOf(error: unknown): number {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;
   }
-  const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  process.stderr.write(`faultline: ${nativeLibraryProblem(error) ?? `internal error\n${stack}`}\n`);
+  process.stderr.write(`faultline: ${nativeLibraryProblem(error) ?? `internal error\n${stackOf(error)}`}\n`);
   return exitCodes.broken;
 }
 

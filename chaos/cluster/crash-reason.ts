@@ -18,7 +18,7 @@ export function crashReason(logFile: string): string | undefined {
     .filter((line) => line !== "");
   const telling = lines.findLast((line) => plainFailure.test(line) || jsonFailure.test(line)) ?? lines.at(-1);
   if (telling === undefined) return undefined;
-  return shortened(messageOf(telling));
+  return shortened(logMessageOf(telling));
 }
 
 export const excerptLines = 12;
@@ -38,7 +38,7 @@ const shortened = (text: string): string => (text.length > quotedMax ? `${text.s
 const plainFailure = /^(panic:|fatal error:|faultline:|flag provided but |flag needs |invalid value |[A-Z]\w*Error: )/;
 const jsonFailure = /^\{"level":"(panic|fatal)"/;
 
-function messageOf(line: string): string {
+function logMessageOf(line: string): string {
   if (!line.startsWith("{")) return line;
   try {
     const fields: unknown = JSON.parse(line);

@@ -13,7 +13,7 @@ import {
   unreachable,
   type WriteId,
 } from "../../core/index.ts";
-import { messageOf } from "../../core/text.ts";
+import { messageOf, stackOf } from "../../core/text.ts";
 import type { LmdbBackend } from "./backend.ts";
 import type { CallBridge } from "./calls/call-bridge.ts";
 import type { Passwords } from "./calls/passwords.ts";
@@ -165,9 +165,8 @@ export class Loop {
     try {
       body();
     } catch (error) {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
       const world = error instanceof CommitFailure || error instanceof BackendError;
-      this.fail({ kind: world ? "disk" : "invariant", text });
+      this.fail({ kind: world ? "disk" : "invariant", text: stackOf(error) });
     }
   }
 

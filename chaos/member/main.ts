@@ -2,7 +2,7 @@
  * Runs one member as a process. Like etcd, it ends by the signal it received, or with a
  * log line that gives the reason.
  */
-import { messageOf } from "../../core/text.ts";
+import { messageOf, stackOf } from "../../core/text.ts";
 import { exitCodes } from "./exit-codes.ts";
 import type { Environment } from "./flags/flag-sources.ts";
 import { readFlags } from "./flags/flags.ts";
@@ -76,7 +76,6 @@ export async function serve(
  * a callback the state is unknown, so the process ends, as etcd does after a panic.
  */
 function reportUnexpectedErrors(log: Log): void {
-  const stackOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
   process.on("unhandledRejection", (error) => log.error("unexpected error", { error: stackOf(error) }));
   process.on("uncaughtException", (error) => {
     log.fatal("panic", { error: stackOf(error) });

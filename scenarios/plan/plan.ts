@@ -110,8 +110,8 @@ export interface PlannedWatch {
    */
   readonly cancelAfterMs?: number;
   /**
-   * Each of its streams starts anew, `offset` revisions after the newest revision that any client has seen, or the
-   * newest compaction that any has requested. Absent: a stream resumes the previous one.
+   * Each stream starts `offset` revisions after a base revision: the newest one that a client has seen, or the newest
+   * one that a client has asked to compact. If absent, a stream resumes the previous one.
    */
   readonly startsNear?: { readonly revision: "newest" | "compacted"; readonly offset: number };
   /** Time for which the client stops reading after the first reply of each stream. Absent: 0. */

@@ -1,11 +1,12 @@
 /*
  * Corruption checks: members compare hashes of their data, because a state machine that has diverged does not notice
- * it. - The leader periodically asks all members for the hash of its current revision, or for the hashes of the latest
- * compactions. It raises a CORRUPT alarm for each member that is wrong (hash-verdict.ts decides which). - With
- * `initialCorruptCheck`, a member asks the others before it serves clients. It stops if more of them differ than
- * agree, so that no client reads data that was damaged on disk. Members that do not answer in time are ignored. A
- * member answers once it has applied what the asking member had applied. Until then it keeps the newest query of each
- * member.
+ * it.
+ * - The leader periodically asks all members for the hash of its current revision, or for the hashes of the latest
+ *   compactions. It raises a CORRUPT alarm for each member that is wrong (hash-verdict.ts decides which).
+ * - With `initialCorruptCheck`, a member asks the others before it serves clients. It stops if more of them differ than
+ *   agree, so that no client reads data that was damaged on disk. Members that do not answer in time are ignored. A
+ *   member answers once it has applied what the asking member had applied. Until then it keeps the newest query of each
+ *   member.
  */
 
 import type { StateMachine } from "../../apply/state-machine.ts";
