@@ -20,7 +20,7 @@ export interface Violation extends BrokenRule {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
-  /** For a violation of linearizability that was found by building an order. */
+  /** For the first violation of linearizability, unless the search for it reaches its limit. */
   readonly order?: LongestOrder;
 }
 
@@ -43,6 +43,8 @@ export interface LongestOrder {
 }
 
 export const orderShownMax = 8;
+/** Limit for each search that only explains a violation, and cannot change the verdict. */
+export const explainingStepsMax = 200_000;
 
 /** The verdict of one check on one history, with its evidence. */
 export interface CheckResult {

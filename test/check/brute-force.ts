@@ -14,8 +14,12 @@ interface Call {
   readonly answer: OperationAnswer | undefined;
 }
 
-/** Header revisions of −1 are not compared, nor are numbers of −1 in answers. */
-export function isLinearizable(history: readonly HistoryEvent[]): boolean {
+/**
+ * Header revisions of −1 are not compared, nor are numbers of −1 in answers.
+ *
+ * @param onOrder called for each legal order that is tried, with the position of the first return that it lacks
+ */
+export function isLinearizable(history: readonly HistoryEvent[], onOrder = (_firstReturn: number) => {}): boolean {
   const calls: Call[] = [];
   let start = 1;
   for (const [at, event] of history.entries()) {
@@ -40,14 +44,21 @@ export function isLinearizable(history: readonly HistoryEvent[]): boolean {
     if (event.type !== "watchReply" || event.revision <= start) continue;
     if (!seen.has(event.revision)) seen.set(event.revision, at);
   }
-  return extend(emptyKvState(start), calls, seen, -1);
+  return extend(emptyKvState(start), calls, { seen, onOrder }, -1);
 }
 
-function extend(state: KvState, left: readonly Call[], seen: ReadonlyMap<number, number>, latest: number): boolean {
+interface Observers {
+  readonly seen: ReadonlyMap<number, number>;
+  readonly onOrder: (firstReturn: number) => void;
+}
+
+function extend(state: KvState, left: readonly Call[], observers: Observers, latest: number): boolean {
+  const { seen, onOrder } = observers;
   if (left.every((call) => !call.answered) && [...seen.keys()].every((revision) => revision <= state.revision)) {
     return true;
   }
   const firstReturn = Math.min(...left.map((call) => call.ret));
+  onOrder(firstReturn);
   for (const call of left) {
     if (call.call > firstReturn) continue;
     const result = applyKv(state, call.operation);
@@ -63,7 +74,7 @@ function extend(state: KvState, left: readonly Call[], seen: ReadonlyMap<number,
       extend(
         result.state,
         left.filter((other) => other !== call),
-        seen,
+        observers,
         latestNow,
       )
     ) {
@@ -73,7 +84,7 @@ function extend(state: KvState, left: readonly Call[], seen: ReadonlyMap<number,
   for (const lease of state.leases) {
     const ended = endLease(state, lease);
     if (ended.revision !== state.revision && (seen.get(ended.revision) ?? 1e9) < latest) continue;
-    if (extend(ended, left, seen, latest)) return true;
+    if (extend(ended, left, observers, latest)) return true;
   }
   return false;
 }

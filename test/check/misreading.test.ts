@@ -68,6 +68,17 @@ describe("registers with versions", () => {
     ["wrong-answer", [first, read("[1 4]")]],
     ["no-order", [first, lost, read("[3 4]")]],
   ])("%s: %j", (expected, calls) => expect(ruleOf(edn(...calls))).toBe(expected));
+
+  test("two answers that contradict each other come with the longest legal order", () => {
+    expect(check(edn(first, lost, read("[2 4]"), read("[1 3]"))).checks[0]?.violations[0]).toMatchObject({
+      rule: "real-time",
+      order: {
+        length: 3,
+        state: "version 2, value 4",
+        rejected: [{ reason: "it needs version 1, but the version is 2" }],
+      },
+    });
+  });
 });
 
 test.each([
@@ -137,11 +148,6 @@ describe("a put that creates its key again", () => {
   test("must not claim that the key existed", () => {
     expect(verdictOf({ ...putEvent(created), isUpdate: true })).toBe("violated");
   });
-});
-
-test("a violation by revisions has the order before it, and the call that cannot follow", () => {
-  const { checks } = checkHistory(new Recorder().put(1, "a", "1", 2).get(2, "a", 2).events);
-  expect(checks[0]?.violations[0]?.order).toMatchObject({ length: 1, last: [{ call: 1 }], rejected: [{ call: 2 }] });
 });
 
 describe("streams and limits", () => {

@@ -16,7 +16,14 @@ import {
   type SearchResult,
   searchOrder,
 } from "../order/search/search.ts";
-import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
+import {
+  type CheckResult,
+  explainingStepsMax,
+  type LongestOrder,
+  resultOf,
+  unknownResult,
+  type Violation,
+} from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { readTestOf } from "./workload.ts";
 
@@ -26,7 +33,9 @@ export function checkVersionedRegisters(calls: JepsenCalls, stepsMax: number): C
   const operationsOf = operationsReader(calls);
   const registers = Array.from(calls.byKey, ([key, group]) => new Register(calls, key, () => operationsOf(group)));
   const judged = registers.reduce((sum, { size }) => sum + size, 0);
-  const certain = registers.flatMap(({ contradiction }) => contradiction ?? []);
+  const certain = registers
+    .filter(({ contradiction }) => contradiction !== undefined)
+    .flatMap((register, position) => (position === 0 ? register.explained(stepsMax) : register.contradiction) ?? []);
   const found = certain.length > 0 ? undefined : searchInTurn(registers, stepsMax);
   if (found?.type === "exhausted") {
     const detail = `found no order of the operations on ${found.part.name} ${boundText(found.bound, stepsMax)}`;
@@ -100,28 +109,43 @@ class Register implements Part {
   }
 
   violation(stuck: number, deepest: Deepest | undefined): Violation {
+    const { index } = this.#operations()[stuck] as Operation;
+    return {
+      rule: "no-order",
+      text: `no order of the operations on ${this.name} explains ${this.#textOf(index)}, whatever the writes without a reply did`,
+      calls: [this.#calls.id(index)],
+      watches: [],
+      ...(deepest && { order: this.#longestOrder(deepest) }),
+    };
+  }
+
+  /** The contradiction with the longest legal order, unless a short search does not find that. */
+  explained(stepsMax: number): Violation | undefined {
+    const found = searchInTurn([this], Math.min(stepsMax, explainingStepsMax + 4 * this.size));
+    const deepest = found.type === "impossible" ? found.deepest : undefined;
+    return this.contradiction && { ...this.contradiction, ...(deepest && { order: this.#longestOrder(deepest) }) };
+  }
+
+  #longestOrder({ length, last, state, next }: Deepest): LongestOrder {
     const operations = this.#operations();
+    const { version, value } = this.#model?.states[state] ?? { version: 0, value: nil };
     const described = (position: number) => {
       const { index } = operations[position] as Operation;
       return { call: this.#calls.id(index), text: this.#textOf(index) };
     };
-    const { call, text } = described(stuck);
-    const violation = {
-      rule: "no-order",
-      text: `no order of the operations on ${this.name} explains ${text}, whatever the writes without a reply did`,
-      calls: [call],
-      watches: [],
+    const reasonOf = ({ version: after, idle, before = value }: Operation): string =>
+      after !== undefined && after !== version + (idle ? 0 : 1)
+        ? `it needs version ${after - (idle ? 0 : 1)}, but the version is ${version}`
+        : `it needs the value ${this.#calls.values.text(before)}`;
+    return {
+      length,
+      last: last.map(described),
+      state: `version ${version}, value ${this.#calls.values.text(value)}`,
+      rejected: next.map((position) => ({
+        ...described(position),
+        reason: reasonOf(operations[position] as Operation),
+      })),
     };
-    const state = deepest === undefined ? undefined : this.#model?.states[deepest.state];
-    if (deepest === undefined || state === undefined) return violation;
-    const reason = "its version or value does not follow from this state";
-    const order = {
-      length: deepest.length,
-      last: deepest.last.map(described),
-      state: `version ${state.version}, value ${this.#calls.values.text(state.value)}`,
-      rejected: deepest.next.map((position) => ({ ...described(position), reason })),
-    };
-    return { ...violation, order };
   }
 
   #contradictionIn(versioned: Operation[]): Violation | undefined {

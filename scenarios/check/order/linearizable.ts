@@ -11,10 +11,11 @@
  */
 
 import { unreachable } from "../../../core/index.ts";
-import { operationText, opText } from "../../history/operation-text.ts";
+import { opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
-import type { CallText, LongestOrder, VerdictWord, Violation } from "../verdict.ts";
+import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
 import { otherClient } from "./replay-store.ts";
+import { longestOrder } from "./revisions/longest-order.ts";
 import { type ClaimFault, collectClaims, isClaimFault, type RevisionClaims } from "./revisions/revision-claims.ts";
 import { type Contradiction, orderByRevision } from "./revisions/revision-order.ts";
 import { sortByRevision } from "./revisions/sort-by-revision.ts";
@@ -34,10 +35,22 @@ export interface Decision {
   readonly steps: number;
 }
 
-/** Steps that may be used to distinguish a wrong revision from wrong data. That only adds a remark to a verdict. */
-const remarkStepsMax = 200_000;
-
 export function decideLinearizable(history: CompactHistory, stepsMax: number): Decision {
+  const decision = decide(history, stepsMax);
+  const [violation] = decision.violations;
+  if (violation === undefined || decision.method === "search") return decision;
+  const steps = Math.min(stepsMax, explainingStepsMax);
+  const text = violation.text + remarkOnValues(history, steps);
+  const order = longestOrder(history, violation, {
+    seenAt: decision.claims?.seenAt ?? [],
+    orderOf: (beginning) => decide(beginning, steps + beginning.orderedCount).order,
+  });
+  // A revision without a writer has no call of its own, so its evidence is the first call that needs it.
+  const calls = violation.calls.length > 0 ? violation.calls : order.rejected.slice(0, 1).map(({ call }) => call);
+  return { ...decision, detail: text, violations: [{ ...violation, text, calls, order }] };
+}
+
+function decide(history: CompactHistory, stepsMax: number): Decision {
   const judged = history.orderedCount;
   const decided = (result: PartialDecision, method: Decision["method"], claims?: RevisionClaims): Decision => {
     const { verdict, detail, violations, steps, order } = result;
@@ -52,7 +65,7 @@ export function decideLinearizable(history: CompactHistory, stepsMax: number): D
     return decided(result, result.method);
   }
   const claims = collectClaims(history);
-  if (isClaimFault(claims)) return decided(classified(history, claimViolation(claims), stepsMax), "witness");
+  if (isClaimFault(claims)) return decided(violated(claimViolation(claims), 0), "witness");
   if (claims.unclaimed === 0 && claims.revokes.length === 0 && history.otherRevisions.size === 0) {
     const order = sortByRevision(history, claims);
     if (verifyOrder(history, order, claims.seenAt) === undefined) {
@@ -95,7 +108,7 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
     const detail = `the order that was found failed its verification (${faultText(fault)}); this is a bug of the check`;
     return { verdict: "unknown", detail, violations: [], steps };
   }
-  return classified(history, contradictionViolation(history, contradiction as Contradiction), stepsMax);
+  return violated(contradictionViolation(history, contradiction as Contradiction), steps);
 }
 
 function decideByValues(history: CompactHistory, stepsMax: number): PartialDecision & Pick<Decision, "method"> {
@@ -115,10 +128,8 @@ function decideByValues(history: CompactHistory, stepsMax: number): PartialDecis
       const detail = holdsText(result.order.entries.length, "a search over values");
       return { ...base, verdict: "holds", detail, order: result.order };
     }
-    case "impossible": {
-      const violation = result.violation();
-      return { ...base, verdict: "violated", detail: violation.text, violations: [violation] };
-    }
+    case "impossible":
+      return { ...base, ...violated(result.violation(), steps) };
     case "exhausted":
       return { ...base, verdict: "unknown", detail: `found no order of ${result.detail}` };
     default:
@@ -126,18 +137,15 @@ function decideByValues(history: CompactHistory, stepsMax: number): PartialDecis
   }
 }
 
-/** Adds whether the values alone would be linearizable. The verdict does not depend on it. */
-function classified(history: CompactHistory, violation: Violation, stepsMax: number): PartialDecision {
-  const steps = Math.min(stepsMax, remarkStepsMax);
-  const result = history.orderedCount > steps / 4 ? undefined : searchWithoutRevisions(history, steps);
-  const label =
-    result?.type === "order"
-      ? "; the data alone would be linearizable, so the revision is wrong"
-      : result?.type === "impossible"
-        ? "; the data is wrong too, not only the revision"
-        : "";
-  const text = violation.text + label;
-  return { verdict: "violated", detail: text, violations: [{ ...violation, text }], steps: result?.steps ?? 0 };
+function violated(violation: Violation, steps: number): PartialDecision {
+  return { verdict: "violated", detail: violation.text, violations: [violation], steps };
+}
+
+/** Tells whether the values alone would be linearizable; "" if the search does not decide that. */
+function remarkOnValues(history: CompactHistory, stepsMax: number): string {
+  const result = history.orderedCount > stepsMax / 4 ? undefined : searchWithoutRevisions(history, stepsMax);
+  if (result?.type === "order") return "; the data alone would be linearizable, so the revision is wrong";
+  return result?.type === "impossible" ? "; the data is wrong too, not only the revision" : "";
 }
 
 const holdsText = (count: number, by: string): string => `${count} operations fit one legal order, found by ${by}`;
@@ -176,9 +184,7 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
   const { op, other, revision, expected, actual } = found;
   const calls = idsOf([other, op]);
   const tried = found.choices > 0 ? ", whatever the writes without a reply did" : "";
-  const violation = (text: string): Violation => {
-    return { rule: found.rule, text: text + tried, calls, watches: [], order: longestOrder(history, found, text) };
-  };
+  const violation = (text: string): Violation => ({ rule: found.rule, text: text + tried, calls, watches: [] });
   switch (found.rule) {
     case "real-time":
       return violation(
@@ -202,27 +208,13 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
   }
 }
 
-function longestOrder({ ops }: CompactHistory, found: Contradiction, reason: string): LongestOrder {
-  const { op, placed, revision, expected, rule } = found;
-  const described = (one: Op | undefined): CallText =>
-    one === undefined
-      ? { call: 0, text: "a revision without a call" }
-      : { call: one.id, text: operationText(one.step.source) };
-  return {
-    length: placed.length,
-    last: placed.last.map((entry) => described(ops[entry])),
-    state: rule === "wrong-answer" ? `at revision ${revision}: ${expected}` : `revision ${revision} is next`,
-    rejected: op === undefined ? [] : [{ ...described(op), reason }],
-  };
-}
-
 function withoutWriter(history: CompactHistory, revision: number): string {
   const claims = collectClaims(history);
   const facts = isClaimFault(claims) ? [] : (claims.facts.get(revision) ?? []);
   const fact = facts[0];
   if (fact === undefined) return `revision ${revision} exists, but no operation can have written it`;
   const key = fact.kv?.key ?? history.keys[fact.key] ?? "?";
-  const what = fact.kv === undefined ? `deleted ${JSON.stringify(key)}` : `put ${JSON.stringify(fact.kv.value)}`;
+  const what = fact.kv === undefined ? "deleted" : `put ${JSON.stringify(fact.kv.value)} at`;
   const refused = history.ops.find(
     (op) => op.outcome === "failed" && mayWrite(op.step) && fact.kv !== undefined && puts(op.step, fact.kv.value),
   );
@@ -230,7 +222,7 @@ function withoutWriter(history: CompactHistory, revision: number): string {
     refused === undefined
       ? "no operation without a reply can have done that"
       : `only ${opText(refused)} would have done that, and it was refused`;
-  return `revision ${revision} ${what} at ${JSON.stringify(key)} (observed by ${fact.source}), but ${hint}`;
+  return `revision ${revision} ${what} ${JSON.stringify(key)} (observed by ${fact.source}), but ${hint}`;
 }
 
 const puts = (step: Step, value: string): boolean =>

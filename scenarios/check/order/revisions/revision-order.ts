@@ -12,7 +12,6 @@ import { ColumnBuffer } from "../../../history/columns.ts";
 import type { HistoryKeyValue } from "../../../history/history.ts";
 import { type CompactHistory, mayWrite, never, type Op, type Step } from "../../../history/operations.ts";
 import { showsState } from "../../stale-reads.ts";
-import { orderShownMax } from "../../verdict.ts";
 import { sameKv } from "../key-values.ts";
 import { otherClient, ReplayStore } from "../replay-store.ts";
 import type { Order } from "../verify-order.ts";
@@ -41,8 +40,6 @@ export interface Contradiction {
   readonly actual: string;
   /** Number of choices that were tried and failed. */
   readonly choices: number;
-  /** The length of the order before the failure, and its last entries. */
-  readonly placed: { readonly length: number; readonly last: readonly number[] };
 }
 export type Placement =
   | { readonly type: "order"; readonly order: Order; readonly steps: number }
@@ -208,10 +205,7 @@ class Placer {
 
   /** Keeps the failure at the highest revision. */
   #failed(what: Pick<Contradiction, "rule" | "revision" | "op" | "other"> & Partial<Contradiction>): void {
-    // A failure that shows only after a write has that write as the last entry.
-    const length = this.#entries.length - (what.op !== undefined && this.#entries.at(-1) === what.op.index ? 1 : 0);
-    const placed = { length, last: this.#entries.slice(Math.max(0, length - orderShownMax), length) };
-    this.#last = { expected: "", actual: "", choices: this.#choices.made, placed, ...what };
+    this.#last = { expected: "", actual: "", choices: this.#choices.made, ...what };
     if (this.#settled || (this.#deepest !== undefined && this.#deepest.revision > what.revision)) return;
     this.#deepest = this.#last;
   }
