@@ -10,8 +10,11 @@ import type { Request, StreamRequest } from "./request.ts";
 export type StreamKind = "watch" | "leaseKeepAlive";
 
 export type Input =
-  /** One tickMs has passed. */
-  | { readonly type: "tick"; readonly nowMs: number }
+  /**
+   * One tickMs has passed. `delivering` names the members to which earlier messages are still on their way over a link
+   * that makes progress. Snapshot chunks are not repeated to them.
+   */
+  | { readonly type: "tick"; readonly nowMs: number; readonly delivering?: readonly MemberId[] }
   | { readonly type: "peerMessage"; readonly nowMs: number; readonly message: PeerMessage }
   /**
    * The connection to that member was established or lost. The checks before a membership change use this, and so do

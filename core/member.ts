@@ -13,7 +13,7 @@ import type { Applied, StateMachine } from "./apply/state-machine.ts";
 import { unreachable } from "./assert.ts";
 import type { MemberConfig } from "./config.ts";
 import { reached } from "./coverage/reached.ts";
-import type { WriteId } from "./ids.ts";
+import type { MemberId, WriteId } from "./ids.ts";
 import type { Input } from "./input.ts";
 import { createModules, type MemberOptions } from "./member/modules.ts";
 import { MemberView } from "./member/view.ts";
@@ -170,7 +170,7 @@ export class Member extends MemberView {
     this.#raft.noteNow(this.#nowMs);
     switch (input.type) {
       case "tick":
-        this.#tick();
+        this.#tick(input.delivering);
         break;
       case "peerMessage":
         this.#receive(input.message);
@@ -226,7 +226,7 @@ export class Member extends MemberView {
 
   // ---- inputs ------------------------------------------------------------------------------------------------
 
-  #tick(): void {
+  #tick(delivering: readonly MemberId[] | undefined): void {
     this.#raft.tick();
     this.#machine.tick();
     this.#quota.tick(this.#nowMs);
@@ -239,7 +239,7 @@ export class Member extends MemberView {
     this.#hub.tick(this.#nowMs);
     this.#streamHandler.tick();
     this.#leadershipTransfers.settle(this.#nowMs);
-    this.#snapshots.tick();
+    this.#snapshots.tick(delivering);
     this.#memberRemoval.tick();
     if (this.#corruption.mayServe) this.#attributePublisher.tick(this.#nowMs);
     this.#leaderTasks.tick(this.#nowMs);

@@ -43,7 +43,7 @@ export interface LoopOptions {
   readonly backend: LmdbBackend;
   readonly disk: Pick<LogDisk, "write">;
   readonly reserve: Pick<DiskReserve, "explains" | "noteFull" | "beforeGrowth" | "isFull">;
-  readonly network: Pick<PeerNetwork, "send">;
+  readonly network: Pick<PeerNetwork, "send" | "delivering">;
   readonly callBridge: Pick<CallBridge, "reply" | "streamReply" | "streamEnded">;
   readonly passwords: Pick<Passwords, "hash" | "check">;
   readonly points?: Pick<FaultPoints, "slowSyncMs">;
@@ -89,7 +89,8 @@ export class Loop {
   /** Carries out the outputs of the start, then starts ticks and commits. */
   start(outputs: readonly Output[]): void {
     this.#guarded(() => this.#carryOut(outputs));
-    this.#ticking = this.#options.clock.startTicks(this.#options.tickMs, () => this.step({ type: "tick" }));
+    const { clock, tickMs, network } = this.#options;
+    this.#ticking = clock.startTicks(tickMs, () => this.step({ type: "tick", delivering: network.delivering() }));
     this.#commitTimer = setInterval(() => this.#guarded(() => this.#commit()), this.#options.commitMs);
   }
 

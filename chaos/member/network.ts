@@ -1,7 +1,7 @@
 /*
  * The peer network of a member: one link to each other member for sending, and one reader for each incoming connection.
- * Nothing is acknowledged or repeated, because Raft tolerates losses. peers/link.ts keeps connections alive,
- * peers/reader.ts validates messages, peers/stream.ts defines the protocol.
+ * Nothing is acknowledged or repeated, because Raft tolerates losses. peers/link.ts chooses the connection,
+ * peers/channel.ts keeps it alive, peers/reader.ts validates messages, peers/stream.ts defines the protocol.
  *
  * The members change while the network runs. An unknown member that connects may have been added a moment ago, and may
  * need an answer before this member learns of the change. This member therefore connects back to the URLs in its
@@ -107,6 +107,11 @@ export class PeerNetwork implements Protocol {
     let count = 0;
     for (const link of this.#links.values()) if (link.connected) count += 1;
     return count;
+  }
+
+  /** Returns the members to which a large amount of data is still on its way. */
+  delivering(): readonly MemberId[] {
+    return [...this.#links.values()].filter((link) => link.isDelivering).map((link) => link.memberId);
   }
 
   stop(): void {

@@ -291,6 +291,7 @@ export class MemberProcess {
           if (message.type === "heartbeat") this.#metrics.noteHeartbeat(message.to);
           this.#network.send(message);
         },
+        delivering: () => this.#network.delivering(),
       },
       callBridge: this.#callBridge,
       passwords: this.#passwords,

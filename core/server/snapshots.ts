@@ -139,8 +139,8 @@ export class Snapshots {
     this.#out.stop();
   }
 
-  tick(): void {
-    const { messages, aborted } = this.#out.tick(this.#raft.term);
+  tick(delivering?: readonly MemberId[]): void {
+    const { messages, aborted } = this.#out.tick(this.#raft.term, delivering);
     for (const message of messages) this.#outbox.send(message);
     for (const to of aborted) this.#raft.snapshotAborted(to);
   }

@@ -52,7 +52,7 @@ interface Transfer {
   bucket: number;
   from: Uint8Array;
   viewOpen: boolean;
-  /** Ticks since a new chunk was acknowledged. */
+  /** Ticks since a new chunk was acknowledged, without those in which chunks were on their way. */
   idleTicks: number;
   /** The newest chunk that the receiver has acknowledged. */
   lastTaken: SnapshotChunk | undefined;
@@ -131,12 +131,21 @@ export class SnapshotOutbox {
     return this.#fillWindow(transfer);
   }
 
-  /** Handles one tick: returns the chunks to repeat, and the transfers that were given up. */
-  tick(term: Term): { readonly messages: readonly SnapshotChunk[]; readonly aborted: readonly MemberId[] } {
+  /**
+   * Handles one tick: returns the chunks to repeat, and the transfers that were given up.
+   *
+   * @param delivering followers whose chunks are still on their way. On a slow link, one chunk may take longer than any
+   *   timeout, and a repetition would only delay the next.
+   */
+  tick(
+    term: Term,
+    delivering?: readonly MemberId[],
+  ): { readonly messages: readonly SnapshotChunk[]; readonly aborted: readonly MemberId[] } {
     if (this.#transfers.length === 0) return quiet;
     const messages: SnapshotChunk[] = [];
     const aborted: MemberId[] = [];
     for (const transfer of this.#transfers) {
+      if (transfer.term === term && delivering?.includes(transfer.to) === true) continue;
       transfer.idleTicks += 1;
       const timeouts = transfer.window.length === 0 ? installTimeouts : giveUpTimeouts;
       const spent = transfer.idleTicks >= timeouts * this.#config.electionTicks;

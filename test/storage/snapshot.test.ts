@@ -181,6 +181,17 @@ describe("sending a snapshot", () => {
     expect(outbox.tick(term)).toEqual({ messages: [], aborted: [] });
   });
 
+  it("chunks that are still on their way are not sent again, and their transfer continues", () => {
+    const { outbox } = begin(manyEntries(100));
+    const sent = outbox.start(followerId, term);
+    for (let tick = 0; tick < 1_000; tick++) {
+      expect(outbox.tick(term, [followerId])).toEqual({ messages: [], aborted: [] });
+    }
+    outbox.tick(term, [leaderId]);
+    expect(outbox.tick(term, [leaderId]).messages).toEqual(sent);
+    expect(outbox.tick(termOf(term + 1), [followerId]).aborted).toEqual([followerId]);
+  });
+
   it("the transfer ends at once if the receiver lost the earlier chunks", () => {
     const { outbox, inbox, target } = begin(manyEntries(100));
     const chunks = outbox.start(followerId, term);

@@ -27,8 +27,8 @@ export class PeerTraffic {
   noteSent(to: MemberId, bytes: number): void {
     add(this.sentBytes, to, bytes);
   }
-  noteUnsent(to: MemberId): void {
-    add(this.unsent, to, 1);
+  noteUnsent(to: MemberId, messages: number): void {
+    add(this.unsent, to, messages);
   }
   noteReceived(from: MemberId, bytes: number): void {
     add(this.receivedBytes, from, bytes);

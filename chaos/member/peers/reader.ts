@@ -1,7 +1,8 @@
 /*
  * Reads messages from a connection that another member opened: a greeting, then frames. An invalid greeting is refused
  * and logged, for example one from another cluster, an incompatible release or an unknown member. Afterwards the first
- * invalid frame closes the connection, and so does silence.
+ * invalid frame closes the connection, and so does silence. While bytes arrive, the reader reports progress: on a slow
+ * link, the next probe may be seconds away.
  */
 import type { Socket } from "node:net";
 import { hexOf, type MemberId, type PeerMessage } from "../../../core/index.ts";
@@ -15,6 +16,7 @@ import {
   greetingBytesMin,
   type PeerSelf,
   probeAnswer,
+  progressReport,
   readGreeting,
   refusalOf,
   releaseIn,
@@ -37,6 +39,8 @@ export interface PeerReaderOptions extends PeerSelf {
 
 const otherGreeting = "unknown format of the greeting; run the same release of this program on all members";
 const frameBytesMax = 256 * 1024 * 1024;
+/** Minimum time between two reports of progress. */
+const reportMs = 250;
 
 /** Reports the sender of a greeting. Returns false if it is unknown and cannot be connected to. */
 export type OnGreeting = (memberId: MemberId, peerUrls: readonly string[]) => boolean;
@@ -60,6 +64,7 @@ export class PeerReader {
   #wanted = greetingBytesMin;
   #from: MemberId | undefined;
   #ended = false;
+  #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(socket: Socket, options: PeerReaderOptions, context: PeerReaderContext) {
     this.#socket = socket;
@@ -70,8 +75,26 @@ export class PeerReader {
   }
 
   start(): void {
-    this.#socket.on("data", (piece: Buffer) => this.#take(piece));
-    this.#socket.setTimeout(this.#options.readTimeoutMs ?? peerTimeoutLeastMs, () => this.#timedOut());
+    const socket = this.#socket;
+    socket.on("data", (piece: Buffer) => {
+      this.#take(piece);
+      this.#maybeReportProgress();
+    });
+    socket.setTimeout(this.#options.readTimeoutMs ?? peerTimeoutLeastMs);
+    socket.on("timeout", () => {
+      // After a pause of this process, timers run before the waiting bytes are read.
+      const { bytesRead } = socket;
+      setImmediate(() => {
+        if (socket.bytesRead === bytesRead) this.#timedOut();
+      });
+    });
+  }
+
+  #maybeReportProgress(): void {
+    const nowMs = performance.now();
+    if (this.#ended || this.#from === undefined || nowMs - this.#reportedMs < reportMs) return;
+    this.#reportedMs = nowMs;
+    this.#socket.write(progressReport);
   }
 
   #take(piece: Buffer): void {

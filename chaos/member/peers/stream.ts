@@ -5,7 +5,9 @@
  *     dialler → acceptor   preface, cluster id, from, to (8 bytes each), text (preceded by its length in 2 bytes) with the
  *                          dialler's release and URLs, one per line, then frames: length (4 bytes), messages, each preceded
  *                          by its length (4 bytes); an empty frame is a probe. Little-endian.
- *     acceptor → dialler   1: answer to a probe; 2 and a text up to the end: refused
+ *     acceptor → dialler   1: answer to a probe; 1 3: more bytes have arrived; 2 and a text up to the end: refused
+ *
+ * The first releases send no report of progress. They look only at the first byte of a read, and take it for an answer.
  */
 import { type ClusterId, clusterIdOf, type MemberId, memberIdOf } from "../../../core/index.ts";
 import { etcdVersion } from "../version.ts";
@@ -30,11 +32,13 @@ export const greetingBytesMin = peerPreface.length + greetingBytes;
 
 export const probeAnswer = 1;
 export const refused = 2;
+export const progressMark = 3;
 /** This refusal ends the member that receives it. */
 export const removedText = "the member has been permanently removed from the cluster";
 
 /** A probe. */
 export const probeFrame = Buffer.alloc(4);
+export const progressReport = Buffer.of(probeAnswer, progressMark);
 
 export const releaseIn = ({ release = etcdVersion }: PeerSelf): string => release;
 
@@ -73,8 +77,20 @@ export function readGreeting(bytes: Buffer): { readonly end: number; readonly gr
   return { end, greeting: { clusterId, from, to, release, peerUrls } };
 }
 
-/** @param sizeBytes total size of the messages */
-export function frameOf(messages: readonly Uint8Array[], sizeBytes: number): Buffer {
+/** A frame of one message of this size refers to the message instead of copying it. */
+const uncopiedBytesMin = 16 * 1024;
+
+/**
+ * @param sizeBytes total size of the messages
+ * @returns the pieces of the frame
+ */
+export function frameOf(messages: readonly Uint8Array[], sizeBytes: number): readonly Uint8Array[] {
+  if (messages.length === 1 && sizeBytes >= uncopiedBytesMin) {
+    const lengths = Buffer.allocUnsafe(8);
+    lengths.writeUInt32LE(4 + sizeBytes, 0);
+    lengths.writeUInt32LE(sizeBytes, 4);
+    return [lengths, ...messages];
+  }
   const frame = Buffer.allocUnsafe(4 + 4 * messages.length + sizeBytes);
   frame.writeUInt32LE(frame.length - 4, 0);
   let position = 4;
@@ -83,5 +99,5 @@ export function frameOf(messages: readonly Uint8Array[], sizeBytes: number): Buf
     frame.set(bytes, position + 4);
     position += 4 + bytes.length;
   }
-  return frame;
+  return [frame];
 }

@@ -14,6 +14,12 @@ import { queryAsSoleVoter } from "../recovery/divergence.ts";
 import type { RaftState } from "../state.ts";
 import type { Progress } from "./progress.ts";
 
+/**
+ * A probe with more bytes of entries is sent without them. A probe may be rejected, and it is repeated after each reply to
+ * a heartbeat. On a slow link, copies of a large probe would fill the queue.
+ */
+const probeBytesMax = 4_096;
+
 /** Sends what is due. Nothing leaves before the leader's term is durable: candidate.ts explains this for sole voters. */
 export function flushLeader(state: RaftState, leadership: Leadership): void {
   if (state.durableTerm < state.term) return;
@@ -116,7 +122,8 @@ function sendAppend(state: RaftState, leadership: Leadership, progress: Progress
     return false;
   }
   const lastIndex = withEntries ? log.lastIndex : prevIndex;
-  const entries = log.slice(progress.nextIndex, lastIndex, state.config.appendBytesMax);
+  let entries = log.slice(progress.nextIndex, lastIndex, state.config.appendBytesMax);
+  if (progress.state === "probe" && bytesOf(entries) > probeBytesMax) entries = [];
   const commitIndex = log.commitIndex;
   const lastSent = indexOf(prevIndex + entries.length);
   state.messages.push({
@@ -133,9 +140,13 @@ function sendAppend(state: RaftState, leadership: Leadership, progress: Progress
   progress.sentCommitIndex = indexOf(Math.max(progress.sentCommitIndex, Math.min(commitIndex, lastSent)));
   if (progress.state === "replicate" && entries.length > 0) {
     progress.nextIndex = indexOf(lastSent + 1);
-    let sizeBytes = 0;
-    for (let position = 0; position < entries.length; position++) sizeBytes += entryBytes(entries[position] as Entry);
-    progress.inflight.add(lastSent, sizeBytes);
+    progress.inflight.add(lastSent, bytesOf(entries));
   }
   return true;
+}
+
+function bytesOf(entries: readonly Entry[]): number {
+  let sizeBytes = 0;
+  for (let position = 0; position < entries.length; position++) sizeBytes += entryBytes(entries[position] as Entry);
+  return sizeBytes;
 }

@@ -42,7 +42,7 @@ export class End {
 
   async start(
     addresses: ReadonlyMap<MemberId, string>,
-    more: Partial<Pick<PeerNetworkOptions, "clusterId" | "log" | "queuedBytesMax">> = {},
+    more: Partial<Pick<PeerNetworkOptions, "clusterId" | "log" | "queuedBytesMax" | "writeTimeoutMs">> = {},
   ): Promise<void> {
     this.received = [];
     const network = new PeerNetwork({

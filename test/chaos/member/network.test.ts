@@ -18,7 +18,7 @@ import {
 } from "../../../core/index.ts";
 import { networkSuite } from "../../contract/network.suite.ts";
 import { answerTo, frameOf, greetingOf, uint32 } from "../../kit/peer-frames.ts";
-import { waitUntil } from "../../kit/wait-until.ts";
+import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 import { End, quietMs, RealNetwork, sleep } from "../drill/real-network.ts";
 
 networkSuite({ name: "TCP links", open: () => new RealNetwork().open() });
@@ -267,10 +267,13 @@ describe("links", () => {
     silent.on("connection", (socket) => accepted.push(socket));
     const one = new End(first);
     ends.push(one);
-    await one.start(new Map([[second, `127.0.0.1:${port}`]]), { queuedBytesMax: 1024 * 1024 });
+    await one.start(new Map([[second, `127.0.0.1:${port}`]]), {
+      queuedBytesMax: 1024 * 1024,
+      writeTimeoutMs: waitMsMax,
+    });
     one.dial();
     try {
-      await waitUntil(() => one.connected === 1 && accepted.length === 1, "connection");
+      await waitUntil(() => one.connected === 1 && accepted.length >= 2, "connections");
       const chunk = (number: number): PeerMessage => ({
         type: "snapshotChunk",
         from: first,
@@ -290,15 +293,17 @@ describe("links", () => {
         one.send(chunk(number));
         await new Promise((resolve) => setImmediate(resolve));
       }
-      const pieces: Buffer[] = [];
-      const socket = accepted[0] as Socket;
-      socket.on("data", (piece: Buffer) => pieces.push(piece));
-      socket.resume();
+      const streams = accepted.map((socket) => {
+        const pieces: Buffer[] = [];
+        socket.on("data", (piece: Buffer) => pieces.push(piece)).resume();
+        return pieces;
+      });
+      const arrived = (): number[] => streams.flatMap((pieces) => chunksIn(Buffer.concat(pieces)));
       await waitUntil(
-        () => chunksIn(Buffer.concat(pieces)).at(-1) === last,
+        () => arrived().at(-1) === last,
         () => `chunk ${last}`,
       );
-      const chunks = chunksIn(Buffer.concat(pieces));
+      const chunks = arrived();
       expect(chunks.length).toBeLessThan(last);
       expect(chunks).toEqual([...chunks].sort((a, b) => a - b));
       // There is a gap between the first sent messages and those that waited last.

@@ -78,9 +78,8 @@ describe("a connection", () => {
 
   test("that the other side does not read is closed, and its queue is dropped", async () => {
     const listening = createServer({ pauseOnConnect: true }, (socket) => {
-      // No further connection is accepted, and this one is never read.
-      listening.close();
-      taken.push(socket);
+      // Only the two connections of the link are accepted, and they are never read.
+      if (taken.push(socket) === 2) listening.close();
     });
     await new Promise<void>((resolve) => listening.listen(0, "127.0.0.1", resolve));
     const address = listening.address();
@@ -115,11 +114,11 @@ test("a connection without answers is replaced at growing intervals, because a b
   await begin({}, `127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`);
   network?.start();
   await waitUntil(
-    () => acceptedMs.length === 3,
-    () => `three connections, not ${acceptedMs.length}`,
+    () => acceptedMs.length === 6,
+    () => `three pairs of connections, not ${acceptedMs.length} connections`,
   );
   listening.close();
-  const [first = 0, second = 0, third = 0] = acceptedMs;
+  const [first = 0, , second = 0, , third = 0] = acceptedMs;
   expect(second - first).toBeGreaterThan(1_900);
   expect(third - second).toBeGreaterThan(3_900);
 });

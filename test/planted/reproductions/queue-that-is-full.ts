@@ -17,7 +17,8 @@ class StuckSocket extends EventEmitter {
     this.written.push(bytes);
     return false;
   }
-  setTimeout(): void {}
+  cork(): void {}
+  uncork(): void {}
   destroy(): void {
     this.emit("close");
   }
@@ -37,7 +38,9 @@ const heartbeat = (number: number): PeerMessage => ({
 const immediate = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export async function reproduce(): Promise<void> {
+  // The first connection of a link carries its heartbeats.
   const socket = new StuckSocket();
+  const sockets = [socket];
   const network = new PeerNetwork({
     memberId: from,
     clusterId: clusterIdOf(77n),
@@ -46,8 +49,12 @@ export async function reproduce(): Promise<void> {
     decode: () => ({ malformed: "nothing is sent back" }),
     onMessage: () => {},
     log: silentLog,
-    // The network uses an event emitter's methods of a socket, and these three.
-    connect: () => ({ socket: socket as unknown as Socket, ready: "connect", explain: () => undefined }),
+    // The network uses an event emitter's methods of a socket, and those of the class.
+    connect: () => ({
+      socket: (sockets.shift() ?? new StuckSocket()) as unknown as Socket,
+      ready: "connect",
+      explain: () => undefined,
+    }),
   });
   try {
     network.start();
