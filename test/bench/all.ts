@@ -114,6 +114,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   commands: versusEtcd("commands.ts"),
   recovery: versusEtcd("recovery.ts"),
   "catch-up": versusEtcd("catch-up.ts"),
+  "slow link": versusEtcd("slow-link.ts"),
   "API v2": versusEtcd("api-v2.ts"),
   failover: versusEtcd("failover.ts"),
   snapshot: versusEtcd("snapshot.ts"),

@@ -1,31 +1,28 @@
 /*
  * A stopped follower restarts after the leader has compacted its log, so it needs a snapshot, while a client keeps
  * writing. Measures how long the follower takes to catch up, the longest pause of writes, and whether the leader
- * changed.
+ * changed. Each round starts a new cluster, ours and the stock one in turns.
  *
- *     npx tsc -b && node --import tsx test/bench/catch-up.ts [--megabytes 100]
- *
- * A heartbeat gap of an election timeout causes an election and a new term, so the terms before and after are compared.
- * The two clusters run one after the other.
+ *     npm run build && node --import tsx test/bench/catch-up.ts [--megabytes 100] [--rounds 3]
  */
 import { parseArgs } from "node:util";
+import { catchUp, missWrites, outrunLog, shortLogFlags } from "./returning-follower.ts";
 import {
   BenchClient,
   type Cluster,
-  leaderOf,
+  median,
   ours,
   pause,
   print,
   putOf,
-  type Server,
   startCluster,
   stock,
   type Target,
 } from "./servers.ts";
 
-const { values } = parseArgs({ options: { megabytes: { type: "string", default: "100" } } });
-/** More than the entries that etcd and Faultline keep for slow followers, so that the follower needs a snapshot. */
-const writesAfterwards = 12_000;
+const { values } = parseArgs({
+  options: { megabytes: { type: "string", default: "100" }, rounds: { type: "string", default: "3" } },
+});
 
 interface Figures {
   readonly caughtUpMs: number;
@@ -33,19 +30,8 @@ interface Figures {
   readonly elections: number;
 }
 
-async function statusOf(server: Server): Promise<{ readonly term: number; readonly applied: number }> {
-  const client = new BenchClient(server.clientPort);
-  try {
-    const { answer } = await client.ask({ type: "status" }, 2_000);
-    if (answer.type !== "status") throw new Error("status answers a status");
-    return { term: answer.raftTerm, applied: answer.appliedIndex };
-  } finally {
-    client.close();
-  }
-}
-
 async function measure(target: Target): Promise<Figures> {
-  const cluster = await startCluster(target, 3, ["--snapshot-count", "1000"]);
+  const cluster = await startCluster(target, 3, shortLogFlags);
   try {
     return await figuresOf(cluster);
   } finally {
@@ -54,23 +40,9 @@ async function measure(target: Target): Promise<Figures> {
 }
 
 async function figuresOf(cluster: Cluster): Promise<Figures> {
-  const leader = await leaderOf(cluster);
-  const away = cluster.servers.find((server) => server !== leader);
-  if (away === undefined) throw new Error("there are three members");
-  await away.kill("SIGKILL");
-  const client = new BenchClient(leader.clientPort);
-  const writes = async (count: number, bytes: number, prefix: string): Promise<void> => {
-    const value = new Uint8Array(bytes).fill(0x76);
-    let next = 0;
-    await Promise.all(
-      Array.from({ length: 32 }, async () => {
-        for (let number = next++; number < count; number = next++) await client.ask(putOf(`${prefix}${number}`, value));
-      }),
-    );
-  };
-  await writes(Number(values.megabytes) * 10, 100_000, "large/");
-  await writes(writesAfterwards, 8, "small/");
-  const before = await statusOf(leader);
+  const absence = await missWrites(cluster, Number(values.megabytes) * 10, 100_000);
+  await outrunLog(absence);
+  const client = new BenchClient(absence.leader.clientPort);
   let longestPauseMs = 0;
   let running = true;
   const writer = (async () => {
@@ -82,31 +54,27 @@ async function figuresOf(cluster: Cluster): Promise<Figures> {
       await pause(2);
     }
   })();
-  const startedMs = performance.now();
-  away.start();
-  for (;;) {
-    try {
-      if ((await statusOf(away)).applied >= before.applied) break;
-    } catch {
-      // The member does not serve yet.
-    }
-    await pause(20);
-  }
-  const caughtUpMs = performance.now() - startedMs;
+  const { ms, elections } = await catchUp(absence);
   running = false;
   await writer;
-  const after = await statusOf(leader);
   client.close();
-  return { caughtUpMs, longestPauseMs, elections: after.term - before.term };
+  return { caughtUpMs: ms, longestPauseMs, elections };
 }
 
-const own = await measure(ours);
-const reference = await measure(stock);
+const own: Figures[] = [];
+const reference: Figures[] = [];
+for (let round = 0; round < Number(values.rounds); round++) {
+  own.push(await measure(ours));
+  reference.push(await measure(stock));
+}
 const of = `follower back after ${values.megabytes} MB, caught up by a snapshot`;
-const row = (what: string, unit: string, field: keyof Figures): void =>
-  print({ what: `${of}: ${what}`, unit, ours: own[field], reference: reference[field], better: "less" });
+function row(what: string, unit: string, field: keyof Figures, summary = median): void {
+  const figure = (rounds: readonly Figures[]): number => summary(rounds.map((each) => each[field]));
+  print({ what: `${of}: ${what}`, unit, ours: figure(own), reference: figure(reference), better: "less" });
+}
 row("from its start to caught up", "ms", "caughtUpMs");
 row("longest pause of a client's writes meanwhile", "ms", "longestPauseMs");
-if (own.elections + reference.elections > 0) row("elections meanwhile", "terms", "elections");
-else process.stderr.write("the leader did not change\n");
+if ([...own, ...reference].some(({ elections }) => elections > 0)) {
+  row("elections meanwhile", "terms", "elections", (counts) => Math.max(...counts));
+} else process.stderr.write("the leader did not change\n");
 process.exit(0);

@@ -1,21 +1,22 @@
 /*
  * Measures saving a snapshot of a large key space and restoring it to a new data directory. Our tool restores the
- * snapshot of our member, the stock etcdctl that of a stock etcd.
+ * snapshot of our member, the stock tool that of a stock etcd. The stock tools are those beside `FAULTLINE_ETCD`, or in
+ * `PATH`. Since etcd 3.6 only etcdutl can restore; etcd 3.4 has only etcdctl.
  *
- *     npx tsc -b && node --import tsx test/bench/snapshot.ts [--keys 500000] [--value 256] [--rounds 2]
+ *     npm run build && node --import tsx test/bench/snapshot.ts [--keys 400000] [--value 256] [--rounds 3]
  */
 import { spawn } from "node:child_process";
-import { rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, rmSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { type Cluster, fillByTransactions, median, ours, print, root } from "./servers.ts";
+import { type Cluster, fillByTransactions, median, ours, print, root, stock, stockRelease } from "./servers.ts";
 import { onlyServer, sideBySide } from "./side-by-side.ts";
 
 const { values } = parseArgs({
   options: {
     keys: { type: "string", default: "400000" },
     value: { type: "string", default: "256" },
-    rounds: { type: "string", default: "2" },
+    rounds: { type: "string", default: "3" },
   },
 });
 
@@ -28,11 +29,18 @@ async function run(command: readonly string[]): Promise<number> {
   return performance.now() - startedMs;
 }
 
+function stockTool(name: string): string {
+  const beside = join(dirname(stock.command[0] ?? ""), name);
+  return existsSync(beside) ? beside : name;
+}
+
+const save = [stockTool("etcdctl"), "snapshot", "save"];
+const stockRestorer = stockTool(stockRelease().startsWith("etcd 3.4.") ? "etcdctl" : "etcdutl");
 const node = [process.execPath, join(root, "dist/faultline.js")];
 const tools = {
   // Saving measures the member, so both members are called with the same client.
-  ours: { save: ["etcdctl", "snapshot", "save"], restore: [...node, "etcdutl", "snapshot", "restore"] },
-  etcd: { save: ["etcdctl", "snapshot", "save"], restore: ["etcdctl", "snapshot", "restore"] },
+  ours: { save, restore: [...node, "etcdutl", "snapshot", "restore"] },
+  etcd: { save, restore: [stockRestorer, "snapshot", "restore"] },
 };
 
 interface Round {
