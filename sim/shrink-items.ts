@@ -2,8 +2,6 @@
  * Removes items from a list as long as a failure remains. Source: delta debugging (Zeller, Hildebrandt 2002).
  */
 
-import type { ShrinkOptions } from "./scope.ts";
-
 interface Shrinking<Item> {
   /** True when the failure remains with only these items. */
   readonly fails: (items: readonly Item[]) => Promise<boolean>;
@@ -21,23 +19,4 @@ export async function shrinkItems<Item>(items: readonly Item[], shrinking: Shrin
       else from += size;
     }
   }
-}
-
-/** Removes items of one list of a plan as long as the plan still fails. */
-export async function shrinkList<Kind, Item>(
-  plan: Kind,
-  options: ShrinkOptions<Kind>,
-  items: readonly Item[],
-  rebuild: (items: readonly Item[]) => Kind,
-): Promise<Kind> {
-  let smallest = plan;
-  const fails = async (fewer: readonly Item[]): Promise<boolean> => {
-    const candidate = rebuild(fewer);
-    if (!(await options.fails(candidate))) return false;
-    smallest = candidate;
-    options.onSmaller?.(smallest);
-    return true;
-  };
-  await shrinkItems(items, { fails, mayGoOn: options.mayGoOn });
-  return smallest;
 }

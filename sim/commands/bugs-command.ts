@@ -54,7 +54,7 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option(
         "--budget-cpu-s <n>",
-        "also limit the CPU seconds of random seeds for each bug, for comparable results on a busy machine",
+        "also limit the CPU seconds of random seeds for each bug, and count --shrink-s in CPU seconds, for comparable results on a busy machine",
         wholeNumber({ min: 1, max: 86_400 }),
       )
       .option(

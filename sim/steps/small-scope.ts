@@ -25,6 +25,10 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   finishText(setup: Setup): string;
   /** Setups that differ from this one by one setting less, for shrinking. */
   simplerSetups(setup: Setup): readonly Setup[];
+  /** A random valid setup that differs little from this one, for shrinking. It may make steps unnecessary. */
+  similarSetup?(setup: Setup, random: Random): Setup;
+  /** The same step with smaller amounts, the smallest first, for shrinking. */
+  simplerSteps?(step: Step): readonly Step[];
   /** A random step that may have the effect of these steps together, for shrinking. The list may be empty. */
   standIn?(steps: readonly Step[], setup: Setup, random: Random): Step;
   /** The content of a log entry in a few words. */

@@ -1,6 +1,6 @@
 /*
- * Measures how far the default shrinking reduces the failures of planted bugs, and how long it takes. It needs
- * `npm run build`.
+ * Measures how far the default shrinking reduces the failures of planted bugs, and how long it takes. Its limits
+ * count CPU time, so a busy machine gives about the same result. It needs `npm run build`.
  *
  *     node --import tsx test/bench/shrinking.ts [--every 4] [--from 0]      every fourth bug, in the order of names
  */
@@ -21,7 +21,7 @@ const names = readBugs()
   .filter(({ isSimulated }) => isSimulated)
   .filter((_bug, position) => position % Number(values.every) === Number(values.from))
   .map(({ name }) => name);
-const flags = ["--by", "seeds", "--jobs", "1", "--budget-s", "600", "--shrink-s", `${shrinkSDefault}`, "--json"];
+const flags = `--by seeds --jobs 1 --budget-s 600 --budget-cpu-s 60 --shrink-s ${shrinkSDefault} --json`.split(" ");
 const output = execFileSync(process.execPath, [join(checkout, "dist/faultline.js"), "bugs", ...names, ...flags], {
   encoding: "utf8",
   stdio: ["ignore", "pipe", "inherit"],
@@ -35,6 +35,10 @@ const parts = ascending(reports.flatMap(({ planSize }) => planSize ?? []));
 const seconds = ascending(reports.map(({ shrinkCpuMs = 0 }) => shrinkCpuMs / 1_000));
 const medianOf = (figures: readonly number[]): number => figures[figures.length >> 1] ?? Number.NaN;
 
+for (const { bug, scope, planSize } of reports) {
+  if (planSize !== null && planSize > partsGoal)
+    process.stderr.write(`large    ${bug}: ${planSize} parts in ${scope}\n`);
+}
 const short = parts.filter((count) => count <= partsGoal).length;
 printFigure({
   what: `failures of ${reports.length} planted bugs that shrink to at most ${partsGoal} parts`,
@@ -48,5 +52,6 @@ printFigure({
   what: "shrinking one failure, longest",
   unit: "CPU seconds",
   value: Math.max(...seconds),
-  atMost: shrinkSDefault,
+  // The limit ends the shrinking only between two runs.
+  atMost: shrinkSDefault + 1,
 });

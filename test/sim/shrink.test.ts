@@ -1,10 +1,14 @@
 import { expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { shrinkFailure } from "../../sim/campaign/shrink-failure.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { shrinkPlan, sizeOf } from "../../sim/cluster/shrink.ts";
+import { raftScope } from "../../sim/raft/scope.ts";
 import { defaultMode } from "../../sim/scope.ts";
+import { runSeed } from "../../sim/steps/run-steps.ts";
+import { shrinkSteps } from "../../sim/steps/shrink-steps.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 function planFor(name: string, seed: number): Plan {
@@ -63,4 +67,27 @@ test("shrinking a lack of progress keeps half of the failed writes", async () =>
   });
   const { plan } = await shrinkFailure(failed, { mode: defaultMode, mayGoOn: () => true });
   expect(plan).toHaveProperty("clients.0.calls.length", 4);
+});
+
+test("a failure that needs a snapshot shrinks to few calls, because the threshold is lowered with them", async () => {
+  const fails = ({ members, clients }: Plan): boolean =>
+    clients.flatMap(({ calls }) => calls).length > Number(members[0]?.config["snapshotEntries"] ?? 10_000);
+  const smallest = await shrinkPlan(planFor("absent-while-replaced", 1), { fails, mayGoOn: () => true });
+  expect(smallest.members[0]?.config).toEqual({ snapshotEntries: 1 });
+  expect(smallest.clients.map(({ calls }) => calls.length)).toEqual([2]);
+});
+
+test("the steps of a small scope are merged, their amounts are lowered, and no plan is run twice", async () => {
+  const tried: string[] = [];
+  const ticksOf = (step: unknown): number =>
+    Number(/^{"step":"run","ticks":(\d+)}$/.exec(JSON.stringify(step))?.[1] ?? 0);
+  const fails = (plan: StepPlan): boolean => {
+    tried.push(JSON.stringify(plan));
+    return plan.steps.reduce((sum: number, step) => sum + ticksOf(step), 0) >= 20;
+  };
+  const plan = { ...runSeed(raftScope, 1).plan, steps: Array.from({ length: 30 }, () => ({ step: "run", ticks: 1 })) };
+  const { steps } = await shrinkSteps(raftScope, plan, { fails, mayGoOn: () => true });
+  expect(steps.length).toBeLessThanOrEqual(6);
+  expect(steps.reduce((sum: number, step) => sum + ticksOf(step), 0)).toBe(20);
+  expect(new Set(tried).size).toBe(tried.length);
 });

@@ -18,6 +18,7 @@ export interface SearchOrder {
   /** The search ends at the limit that it reaches first. */
   readonly wallMs: number;
   readonly cpuMs: number | undefined;
+  /** CPU time if `cpuMs` is given. */
   readonly shrinkMs: number;
 }
 
@@ -49,10 +50,8 @@ export async function run([text = ""]: readonly string[]): Promise<number> {
       const failure = { scope: task.scope, checks, plan };
       await print({ ...status, failure });
       const shrinking = stopwatch();
-      const shrunk = await shrinkFailure(
-        { ...result, plan },
-        { mode, mayGoOn: () => shrinking().wallMs < order.shrinkMs },
-      );
+      const mayGoOn = timeLimit(order.shrinkMs, () => shrinking()[order.cpuMs === undefined ? "wallMs" : "cpuMs"]);
+      const shrunk = await shrinkFailure({ ...result, plan }, { mode, mayGoOn });
       status = { ...status, shrinkCpuMs: shrinking().cpuMs, failure: { ...failure, plan: shrunk.plan } };
       break;
     }
@@ -68,6 +67,17 @@ export async function run([text = ""]: readonly string[]): Promise<number> {
 /** Waits until the line is written, because the bug may cause an endless loop in the next run. */
 const print = (status: SearchStatus): Promise<unknown> =>
   new Promise((resolve) => process.stdout.write(`${JSON.stringify(status)}\n`, resolve));
+
+/** Returns a function that is true until the limit. Reading the CPU time costs as much as a short run, so it is rare. */
+function timeLimit(limitMs: number, usedMs: () => number): () => boolean {
+  let nextReadMs = 0;
+  return () => {
+    if (performance.now() < nextReadMs) return true;
+    if (usedMs() >= limitMs) return false;
+    nextReadMs = performance.now() + 20;
+    return true;
+  };
+}
 
 function stopwatch(): () => Pick<SearchStatus, "wallMs" | "cpuMs"> {
   const startedMs = performance.now();
