@@ -79,6 +79,11 @@ export class LmdbBackend implements Backend {
   #size: { readonly allocatedBytes: number; readonly usedBytes: number } | undefined;
   /** Writes committed since a rewrite began, to be added to its copy. Bounded by the duration of the rewrite. */
   #sinceRewrite: Write[] | undefined;
+  /**
+   * True from the rename of a new backend until that is durable. If it stays true, the next start may open either one. A
+   * commit to the old one would let the log be truncated beyond the end of the new one.
+   */
+  #isReplacing = false;
 
   constructor(directory: string, number: number, environment: Environment) {
     this.#directory = directory;
@@ -141,6 +146,7 @@ export class LmdbBackend implements Backend {
    */
   commit(): void {
     if (this.pendingWrites === 0) return;
+    if (this.#isReplacing) throw new BackendError("its replacement failed halfway");
     const { root, databases } = this.#environment;
     try {
       root.transactionSync(() => {
@@ -197,8 +203,8 @@ export class LmdbBackend implements Backend {
         `the copy needs ${usedBytes} bytes, but only ${free} are free; free some disk space first`,
       );
     }
-    const view = this.openView();
     const install = this.#beginInstall();
+    const view = this.openView();
     const since: Write[] = [];
     this.#sinceRewrite = since;
     const checkOpen = (): void => {
@@ -231,6 +237,7 @@ export class LmdbBackend implements Backend {
   }
 
   #beginInstall(): Install {
+    if (this.#isReplacing) throw new BackendError("an earlier replacement of the backend failed halfway");
     this.#install?.abort();
     this.#sinceRewrite = undefined;
     const number = this.#number + 1;
@@ -238,8 +245,10 @@ export class LmdbBackend implements Backend {
     rmSync(directory, { recursive: true, force: true });
     const install = new Install(openAt(directory, true), (environment) => {
       const finished = join(this.#directory, `db-${number}`);
+      this.#isReplacing = true;
       renameSync(directory, finished);
       syncDirectory(this.#directory);
+      this.#isReplacing = false;
       const previous = this.#environment;
       this.#environment = { ...environment, directory: finished };
       this.#number = number;
