@@ -9,10 +9,13 @@ import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
 const tailBytes = 256 * 1024;
 const quotedMax = 300;
 
-/** @returns one line; undefined when the log is missing or empty */
-export function crashReason(logFile: string): string | undefined {
+/**
+ * @param offset where the process began to write; earlier lines are those of previous processes
+ * @returns one line; undefined when the log is missing or empty
+ */
+export function crashReason(logFile: string, offset = 0): string | undefined {
   if (!existsSync(logFile)) return undefined;
-  const lines = tailOf(logFile)
+  const lines = tailOf(logFile, offset)
     .split("\n")
     .map((line) => line.trim())
     .filter((line) => line !== "");

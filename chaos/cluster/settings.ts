@@ -32,6 +32,7 @@ const spellings: { readonly [field: string]: Spell | undefined } = {
   preVote: flag("pre-vote"),
   snapshotEntries: flag("snapshot-count"),
   snapshotCatchUpEntries: flag("snapshot-catchup-entries"),
+  segmentBytesMax: flag("wal-segment-bytes"),
   requestBytesMax: flag("max-request-bytes"),
   txnOperationsMax: flag("max-txn-ops"),
   quotaBytes: flag("quota-backend-bytes"),

@@ -82,7 +82,11 @@ export function run(argv: readonly string[]): Promise<number> {
         wholeNumber({ min: 0, max: 86_400 }),
       )
       .option("--shard <i/n>", "search: run only the seeds of shard i of n (default: from the CI runner's variables)")
-      .option("--jobs <n>", "search: clusters that run at the same time (default: 1)", wholeNumber({ min: 1, max: 16 }))
+      .option(
+        "--jobs <n>",
+        "search: clusters that run at the same time (default: 2, or 1 on one core or with netns)",
+        wholeNumber({ min: 1, max: 16 }),
+      )
       .option("--plan <file>", "run this plan.json instead of a scenario")
       .option(
         "--network <kind>",

@@ -10,7 +10,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { type ClusterCertificates, makeCertificates } from "../cluster/certificates.ts";
-import { tailOf } from "../cluster/crash-reason.ts";
+import { crashReason, tailOf } from "../cluster/crash-reason.ts";
 import { freePorts } from "../cluster/link/free-ports.ts";
 import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
@@ -36,8 +36,6 @@ import { commandOf, type Target } from "./target.ts";
 const diskExitCode = 74;
 /** What other programs log when they stop because of their disk. */
 const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
-/** etcd waits seven seconds for open watches, which would delay the next faults. */
-const shutdownMsMax = 2_000;
 
 type Program = MemberProgram | ServerTarget;
 
@@ -207,6 +205,11 @@ export class MemberProcesses {
     return this.#supervisor.lastEndOf(name)?.how ?? "it was never started";
   }
 
+  /** The last panic or fatal line of the member's last process, or else its last line. */
+  crashReason(name: string): string | undefined {
+    return crashReason(this.logFileOf(name), this.#logOffsets.get(name));
+  }
+
   get target(): OwnClusterOptions["target"]["kind"] {
     return this.#options.target.kind;
   }
@@ -278,6 +281,10 @@ export class MemberProcesses {
     return this.disks.repair(name);
   }
 
+  get hasServedDisks(): boolean {
+    return this.disks instanceof ServedDisks;
+  }
+
   /** For faults that need the ability `fileCalls`. */
   get servedDisks(): ServedDisks {
     if (this.disks instanceof ServedDisks) return this.disks;
@@ -345,15 +352,14 @@ export class MemberProcesses {
     await Promise.all([this.#supervisor.kill(name), this.disks.afterKill(name)]);
   }
 
-  /** Asks the member to shut down, and kills it if that takes too long. Returns how it ended, as a phrase. */
-  async terminate(name: string): Promise<string> {
+  /** Asks the member to shut down. Returns its end, or undefined if it took too long and was killed. */
+  async terminate(name: string, withinMs: number): Promise<ProcessEnd | undefined> {
     this.expectEnd(name, true);
     this.resume(name);
     this.#supervisor.signal(name, "SIGTERM");
-    const end = await Promise.race([this.ended(name), pause(shutdownMsMax, undefined, { ref: false })]);
-    if (end !== undefined) return `it ended (${end.how})`;
-    await this.kill(name);
-    return `it was killed after ${shutdownMsMax} ms`;
+    const end = await Promise.race([this.ended(name), pause(withinMs, undefined, { ref: false })]);
+    if (end === undefined) await this.kill(name);
+    return end;
   }
 
   /**

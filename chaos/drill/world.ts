@@ -13,7 +13,6 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { Cluster } from "./cluster.ts";
 import { Faults } from "./faults/faults.ts";
@@ -184,7 +183,7 @@ class DrillRun {
     this.#roles?.note(name, "down");
     // A member must stop when the drill makes its disk fail, or at a failpoint.
     if (expected || this.#cluster?.processes?.isCausedByFault(end) === true) return;
-    const words = crashReason(this.#options.logFileOf(name));
+    const words = this.#cluster?.processes?.crashReason(name);
     const quoted = words === undefined ? "; its log is empty" : `; last log message: ${words}`;
     this.#unexpectedEnds.push(`${name} ended by itself at ${Math.round(this.#nowMs())} ms (${how})${quoted}`);
   }

@@ -48,6 +48,15 @@ export const shutdowns: FaultClass = {
   generate: ({ fromMs, untilMs }, context) => [at(fromMs).terminate(anyMember(context)), at(untilMs).restart("all")],
 };
 
+/** etcd needs up to a request timeout, because it waits for its open watches. */
+export const orderlyShutdowns: FaultClass = {
+  name: "orderlyShutdowns",
+  generate: ({ fromMs, untilMs }, context) => [
+    at(fromMs).shutDown(anyMember(context), { withinMs: 3 * context.config.requestTimeoutMs }),
+    at(untilMs).restart("all"),
+  ],
+};
+
 /** Makes one of these events happen at a member, which fails at a random step of its work on it. */
 export const faultsAtEvents: FaultClass = {
   name: "faultsAtEvents",
@@ -75,6 +84,26 @@ export const faultsAtEvents: FaultClass = {
   },
 };
 type Moments = readonly [CriticalMoment, ...CriticalMoment[]];
+
+/** The steps with which a member replaces its backend, and those with which it changes its log. */
+const backendSteps = ["snapshotWritten", "snapshotSynced", "renameStarted", "renamed", "directorySyncStarted"] as const;
+const logSteps = ["segmentsChanged", "fileRemoved", "backendSyncStarted", "backendSynced", "logSyncStarted"] as const;
+const fileSteps = [...backendSteps, ...logSteps];
+
+/** Crashes at each step in turn, from a random one on. Random choices would need several runs to meet all of them. */
+export function everyFileStep(context: GenerationContext): PlannedFault[] {
+  const { random, safetyMs } = context;
+  const faults: PlannedFault[] = [];
+  let turn = random.below(fileSteps.length);
+  for (let fromMs = 200; fromMs < safetyMs; fromMs += between(random, { min: 200, max: 300 })) {
+    const position = turn++ % fileSteps.length;
+    const by = oneOf(random, ["kill", "powerLoss", "powerLoss"]);
+    faults.push(at(fromMs).interrupt({ after: fileSteps[position] ?? "renamed", by, forMs: 1 }));
+    if (position < backendSteps.length) faults.push(at(fromMs).defragment(anyMember(context)));
+    faults.push(at(fromMs + 100).restart("all"));
+  }
+  return faults;
+}
 
 /** Kills the member at a random time in the first part of its next compaction. */
 export const crashesInCompactions: FaultClass = {

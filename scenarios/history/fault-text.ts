@@ -48,6 +48,7 @@ const phrases: { readonly [fault: string]: Phrase } = {
   changeRelease: (member) => `${member} restarts with another release`,
   enableDowngrade: () => "an operator enables a downgrade",
   terminate: (member) => `${member} is shut down`,
+  shutDown: (member) => `${member} is shut down`,
   slowFile: (member) => `the disk of ${member} is slow`,
   failFile: (member) => `the disk of ${member} fails`,
   slowLinks: (members) => `the links of ${members} are slow`,

@@ -55,6 +55,7 @@ export const interruptKinds = [
   "powerLossOfAll",
   "terminate",
   "stallDisk",
+  "failDisk",
   "defragment",
 ] as const;
 

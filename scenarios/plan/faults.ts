@@ -273,7 +273,8 @@ const rows = {
       delayMs: milliseconds,
       /**
        * Time from the fault to its repair. A repair of links heals all links. `slowDisk` delays each sync by this time,
-       * but at most by 500 ms. With `stallDisk`, the disk answers no call until the repair.
+       * but at most by 500 ms. With `stallDisk`, the disk answers no call until the repair. With `failDisk`, its next
+       * call fails with EIO: at a moment before a call, that call. The member may stop, and stays down then.
        */
       forMs: milliseconds,
     },
@@ -300,6 +301,14 @@ const rows = {
   terminate: row({
     meaning: "A member is asked to shut down (SIGTERM).",
     fields: { target },
+    needs: "processes",
+    repair: "restart",
+    mayStop: true,
+  }),
+  /** A drill fails if the member takes longer, or reports an error. The simulator kills it at once. */
+  shutDown: row({
+    meaning: "A member is asked to shut down (SIGTERM), and must end in order within a time limit.",
+    fields: { target, withinMs: milliseconds },
     needs: "processes",
     repair: "restart",
     mayStop: true,

@@ -36,6 +36,11 @@ export function faultsOfInterrupt(
         fault: { fault: "slowFile", target, call: "any", file: "any", byMs: forMs },
         repair: { fault: "mendDisk", target },
       };
+    case "failDisk":
+      return {
+        fault: { fault: "failFile", target, call: "any", file: "any", error: "EIO", persistent: false },
+        repair: { fault: "mendDisk", target },
+      };
     case "defragment":
       return { fault: { fault: by, target } };
     default:

@@ -58,6 +58,8 @@ function methodsAt(atMs: number) {
     changeRelease: (target: FaultTarget, version: string) => planned({ fault: "changeRelease", target, version }),
     enableDowngrade: (version: string) => planned({ fault: "enableDowngrade", version }),
     terminate: (target: FaultTarget) => planned({ fault: "terminate", target }),
+    shutDown: (target: FaultTarget, { withinMs }: Options<"shutDown", "withinMs">) =>
+      planned({ fault: "shutDown", target, withinMs }),
     /** By default all calls on all files. */
     slowFile: (target: FaultTarget, how: Options<"slowFile", "byMs">) =>
       planned({ fault: "slowFile", target, call: "any", file: "any", ...how }),

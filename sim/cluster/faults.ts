@@ -99,6 +99,7 @@ export class Faults {
           return undefined;
         });
       case "terminate":
+      case "shutDown":
         return this.#make({ fault: "kill", target: fault.target, powerLoss: false });
       case "slowLinks":
       case "failpoint":

@@ -107,7 +107,7 @@ describe("over some seeds mixed-everything", () => {
   test("contains every fault except those that would leave nothing to check", () => {
     const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault as string)));
     // Healing only a quorum belongs to the end of a run and is not a planned fault.
-    const never = ["flipValue", "terminate", "slowFile", "failFile", "slowLinks", "failpoint", "healCore"];
+    const never = ["flipValue", "terminate", "shutDown", "slowFile", "failFile", "slowLinks", "failpoint", "healCore"];
     expect(faultNames.filter((name) => !made.has(name))).toEqual(never);
   });
 

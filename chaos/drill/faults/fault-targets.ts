@@ -12,6 +12,8 @@ export interface FaultResult {
   readonly skipped?: boolean;
   /** The fault was tried, and the member went on as before. */
   readonly wasIgnored?: boolean;
+  /** The rule that the member broke in its reaction to the fault. */
+  readonly brokenRule?: string;
 }
 
 /** What a fault acts on. */

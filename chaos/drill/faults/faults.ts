@@ -28,6 +28,7 @@ import { makeNodeFault } from "./node-faults.ts";
 import { makeMembershipFault } from "./operator.ts";
 import { makeProcessFault, resumePaused, startDown } from "./process-faults.ts";
 import { changeRelease, enableDowngrade } from "./releases.ts";
+import { checkShutdowns } from "./shutdowns.ts";
 
 export interface FaultOptions {
   readonly cluster: Cluster;
@@ -77,9 +78,9 @@ export class Faults {
     return this.#interrupts.cancel();
   }
 
-  /** The check `faults`, if the run lacks the effect of its faults. */
+  /** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */
   check(): readonly CheckResult[] {
-    return checkEffect(this.#outcomes);
+    return [...checkEffect(this.#outcomes), ...checkShutdowns(this.#outcomes)];
   }
 
   #record(fault: Fault, result: FaultResult): void {
@@ -112,6 +113,7 @@ export class Faults {
       case "kill":
       case "killAll":
       case "terminate":
+      case "shutDown":
       case "restart":
       case "pause":
       case "resume":

@@ -6,9 +6,10 @@ import { unreachable } from "../../../core/index.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 import { hasMajority, replaceMember } from "./operator.ts";
+import { shutDown } from "./shutdowns.ts";
 
 export async function makeProcessFault(
-  fault: FaultOf<"kill" | "killAll" | "terminate" | "restart" | "pause" | "resume">,
+  fault: FaultOf<"kill" | "killAll" | "terminate" | "shutDown" | "restart" | "pause" | "resume">,
   context: FaultContext,
 ): Promise<FaultResult> {
   const { cluster, processes } = context;
@@ -18,11 +19,12 @@ export async function makeProcessFault(
     case "killAll":
       return kill(processes.names, context, fault);
     case "terminate":
-      return withMember(fault.target, cluster, async (name) => {
-        if (processes.stateOf(name) === "down") return skipped("it is down already", [name]);
-        const detail = `SIGTERM${roleNote(fault.target)}; ${await processes.terminate(name)}`;
-        return ifSilent({ members: [name], detail }, context);
-      });
+    case "shutDown":
+      return withMember(fault.target, cluster, async (name) =>
+        processes.stateOf(name) === "down"
+          ? skipped("it is down already", [name])
+          : ifSilent(await shutDown(name, fault, processes), context),
+      );
     case "restart":
       if (fault.target === "all") return startDown(context, processes.names, { waitsForMajority: false });
       return withMember(fault.target, cluster, (name) => startDown(context, [name], { waitsForMajority: false }));
@@ -47,7 +49,9 @@ async function kill(
   note = "",
 ): Promise<FaultResult> {
   const { processes } = context;
-  const members = names.filter((name) => processes.stateOf(name) !== "down");
+  // A process that has ended leaves its unsynced data behind. Only disks that the drill serves still know that data.
+  const losesData = (name: string) => powerLoss && processes.hasServedDisks && processes.membershipOf(name) === "now";
+  const members = names.filter((name) => processes.stateOf(name) !== "down" || losesData(name));
   if (members.length === 0) return skipped(names.length === 1 ? "it is down already" : "all are down already", names);
   if (powerLoss) {
     const losses = await processes.losePower(members);

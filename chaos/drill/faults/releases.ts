@@ -7,6 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { type Versions, versionsAt } from "../../cluster/releases.ts";
 import type { Cluster } from "../cluster.ts";
 import { type FaultContext, type FaultResult, skipped } from "./fault-targets.ts";
+import { terminateWithinMs } from "./shutdowns.ts";
 
 /** The leader changes the cluster version some seconds after the last member has changed, or a downgrade is enabled. */
 const allowedWithinMs = 10_000;
@@ -25,7 +26,7 @@ export async function changeRelease(name: string, version: string, context: Faul
   if (processes.programOf(name) === release.program) return skipped(`it runs ${release.version} already`, [name]);
   const objection = await waitUntilAllowed(name, release.version, context);
   if (objection !== undefined) return skipped(objection, [name]);
-  await processes.terminate(name);
+  await processes.terminate(name, terminateWithinMs);
   await processes.start(name, release.program);
   return { members: [name], detail: `shut down and started with ${release.version}` };
 }

@@ -1,6 +1,7 @@
 /*
  * Turns the command line of `faultline drill --search-s` into a search, before any process starts.
  */
+import { availableParallelism } from "node:os";
 import { type Shard, shardOfFlag } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { KnownFailures } from "../../../reports/files/known-failures.ts";
@@ -34,6 +35,8 @@ export interface Search {
 }
 
 export const shrinkSDefault = 120;
+/** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
+const jobsDefaultMax = 2;
 
 /**
  * @param whyNotDrilled why the target cannot run a scenario
@@ -80,7 +83,7 @@ export async function chooseSearch(
     planOf,
     searchMs: searchS * 1_000,
     shrinkMs: (shrinkS ?? shrinkSDefault) * 1_000,
-    jobs: jobs ?? 1,
+    jobs: jobs ?? (flags.network === "proxy" ? Math.min(jobsDefaultMax, availableParallelism()) : 1),
     known: known === undefined ? undefined : new KnownFailures(known),
     shard,
   };

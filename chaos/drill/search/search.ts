@@ -1,6 +1,9 @@
 /*
  * The search on real processes: runs generated plans until its time is over, and groups their findings by cause. It
  * continues after a finding, and keeps the directories of the first runs of each cause.
+ *
+ * A member that hangs only misses a time limit, which proves nothing while the machine is busy. The search itself keeps
+ * the machine busy, so it repeats such a plan once, with no other cluster beside it.
  */
 import { explainedSummaryOf } from "../../../reports/files/run-directory.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -57,8 +60,11 @@ export async function search(
   let undecided = 0;
   let failedStarts = failedStartsMax - 1;
 
-  const runOne = async (number: number, onFinalReads: () => void): Promise<void> => {
-    const plan = planOf(number);
+  const doubtful: Plan[] = [];
+  const hasTime = (): boolean => !signal.aborted && performance.now() - beganMs < searchMs;
+
+  /** @returns whether the machine was too busy for a verdict */
+  const runOne = async (plan: Plan, onFinalReads: () => void): Promise<boolean> => {
     let findings: readonly Finding[] = [];
     let isKept = false;
     const keeps = (checked: RunResult): boolean => {
@@ -70,7 +76,7 @@ export async function search(
       return isKept;
     };
     const { run, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
-    if (signal.aborted && findings.length === 0) return;
+    if (signal.aborted && findings.length === 0) return false;
     failedStarts = failure === undefined ? 0 : failedStarts + 1;
     if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
     const searched = searchedRunOf(run, { directory: isKept ? directory : undefined, findings });
@@ -84,15 +90,21 @@ export async function search(
         events.onCause(found);
       }
     }
+    return run.tooBusy !== undefined;
+  };
+
+  const runNext = async (onFinalReads: () => void): Promise<void> => {
+    const plan = planOf(next++);
+    if (await runOne(plan, onFinalReads)) doubtful.push(plan);
   };
 
   /** The next cluster starts while the previous run is read and checked. Network namespaces have room for only one. */
   const work = async (): Promise<void> => {
     let previous = Promise.resolve();
-    while (!signal.aborted && performance.now() - beganMs < searchMs) {
+    while (hasTime() && doubtful.length === 0) {
       let current = previous;
       const finalReads = new Promise<void>((resolve) => {
-        current = runOne(next++, resolve).catch((error: unknown) => failing.abort(error));
+        current = runNext(resolve).catch((error: unknown) => failing.abort(error));
       });
       await (options.machine.network === "proxy" ? Promise.race([finalReads, current]) : current);
       await previous;
@@ -100,7 +112,10 @@ export async function search(
     }
     await previous;
   };
-  await Promise.all(Array.from({ length: jobs }, work));
+  while (hasTime()) {
+    await Promise.all(Array.from({ length: jobs }, work));
+    for (const plan of doubtful.splice(0)) if (hasTime()) await runOne(plan, () => undefined);
+  }
   failing.signal.throwIfAborted();
 }
 

@@ -354,6 +354,11 @@ export const flagTable = {
     "5m",
     "Not in etcd. Interval between checkpoints of a lease. Leases with less time left have none.",
   ),
+  "wal-segment-bytes": used(
+    "whole",
+    "64000000",
+    "Not in etcd. Size at which the log begins a new file. Drills use small files, so that faults meet their creation and removal.",
+  ),
   "peer-dial": used(
     "list",
     "",

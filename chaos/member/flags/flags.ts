@@ -170,6 +170,7 @@ function interpret(given: Given): MemberFlags {
     leaseAllowanceTicks: whole("lease-allowance-ticks"),
     snapshotEntries: whole("snapshot-count"),
     snapshotCatchUpEntries: whole("snapshot-catchup-entries"),
+    segmentBytesMax: whole("wal-segment-bytes"),
     requestBytesMax: whole("max-request-bytes"),
     txnOperationsMax: whole("max-txn-ops"),
     requestTimeoutMs: 5_000 + 2 * electionTimeoutMs,

@@ -5,12 +5,14 @@ import {
   crashes,
   crashesAfterDefragment,
   crashesInCompactions,
+  everyFileStep,
   faultsAtEvents,
   inSuccession,
   slowDisksThroughout,
 } from "../../generate/load-faults.ts";
 import { closeCompactions, slowTxns } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
+import { lastingLeases } from "../../generate/workload/lease.ts";
 import { deletes, gets, oldGets, puts } from "../../generate/workload/register.ts";
 import { compareAndSets } from "../../generate/workload/txn.ts";
 import { fromTheCompaction } from "../../generate/workload/watch-kinds.ts";
@@ -66,11 +68,11 @@ export const crashesAtEvents: SearchTopic = {
   why: "A member must survive a crash at each step of a snapshot, a defragmentation, a compaction or an election.",
   generate: (random) => ({
     voters: 3,
-    config: { snapshotEntries: 20, snapshotCatchUpEntries: 5 },
+    config: { snapshotEntries: 20, snapshotCatchUpEntries: 5, segmentBytesMax: 4_096 },
     workload: grouped({
       keys: oneOf(random, [5, 50]),
       groups: [
-        { clients: 6, callsPerSecond: 300, sources: [puts(6), deletes(1), gets(2)] },
+        { clients: 6, callsPerSecond: 300, sources: [puts(6), deletes(1), gets(2), lastingLeases(2)] },
         { clients: 1, callsPerSecond: 3, sources: [closeCompactions(1, { backMax: 50 })] },
       ],
     }),
@@ -104,10 +106,27 @@ export const crashesInDefragment: SearchTopic = {
       keys: 10,
       groups: [
         { clients: 6, callsPerSecond: oneOf(random, [200, 600]), sources: [puts(4), compareAndSets(1), gets(1)] },
+        { clients: 2, callsPerSecond: 60, sources: [lastingLeases(1)] },
       ],
     }),
     faults: inSuccession([crashesAfterDefragment({ powerLoss: withProbability(random, 40) })], rapid),
     durationMs: 6_000,
+  }),
+};
+
+export const crashesAtFileSteps: SearchTopic = {
+  name: "crashes-at-file-steps",
+  why: "A member must survive a crash between any two steps with which it creates, replaces and removes its files.",
+  generate: (random) => ({
+    // One member restarts fastest, and no other hides its losses.
+    voters: 1,
+    config: { snapshotEntries: 20, snapshotCatchUpEntries: 5, segmentBytesMax: oneOf(random, [2_048, 8_192]) },
+    workload: grouped({
+      keys: 10,
+      groups: [{ clients: 6, callsPerSecond: 400, sources: [puts(6), deletes(1), lastingLeases(2)] }],
+    }),
+    faults: everyFileStep,
+    durationMs: 12_000,
   }),
 };
 

@@ -5,15 +5,17 @@ import type { Scenario } from "../../plan/scenario.ts";
 import { everyOperation, kubernetesTraffic, lockServices, usersAndSnapshots } from "./applications.ts";
 import {
   crashesAtEvents,
+  crashesAtFileSteps,
   crashesInApply,
   crashesInCompaction,
   crashesInDefragment,
   crashesInLongCompaction,
   crashesInSync,
 } from "./crashes.ts";
-import { largestRequests, lateMessages, manySnapshots, snapshotsUnderFlood } from "./replication.ts";
+import { changingMembers, failingDisks, gracefulStops } from "./operations.ts";
+import { largestRequests, lateMessages, manySnapshots, snapshotsUnderFlood, stalledPeers } from "./replication.ts";
 import { type SearchTopic, searchScenario } from "./search-scenario.ts";
-import { slowWatchers, watchEdges } from "./watches.ts";
+import { longResponses, slowWatchers, watchEdges } from "./watches.ts";
 
 export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
   everyOperation,
@@ -21,11 +23,17 @@ export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
   crashesInCompaction,
   manySnapshots,
   crashesInSync,
+  longResponses,
+  crashesAtFileSteps,
   slowWatchers,
+  gracefulStops,
   crashesInApply,
   snapshotsUnderFlood,
   crashesInDefragment,
+  changingMembers,
+  stalledPeers,
   crashesInLongCompaction,
+  failingDisks,
   crashesAtEvents,
   lateMessages,
   kubernetesTraffic,

@@ -12,11 +12,14 @@ import {
   slowWhileCatchingUp,
   undisturbed,
 } from "../../generate/load-faults.ts";
+import { stalledFollowers } from "../../generate/resource-faults.ts";
 import { transfers } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
 import { type ClientGroup, grouped } from "../../generate/workload/groups.ts";
+import { lastingLeases } from "../../generate/workload/lease.ts";
 import { deletes, gets, puts, serializableGets } from "../../generate/workload/register.ts";
 import { fromTheFarFuture } from "../../generate/workload/watch-kinds.ts";
+import { at } from "../../plan/timeline.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 import { type SearchTopic, times } from "./search-scenario.ts";
 
@@ -50,7 +53,11 @@ export const manySnapshots: SearchTopic = {
       workload: grouped({
         keys: 20,
         groups: [
-          { clients: 6, callsPerSecond: 300, sources: [puts(6), deletes(1), gets(2), serializableGets(2)] },
+          {
+            clients: 6,
+            callsPerSecond: 300,
+            sources: [puts(6), deletes(1), gets(2), serializableGets(2), lastingLeases(2)],
+          },
           { clients: 1, callsPerSecond: 5, sources: [largePuts(4, { min: 1, max: bytesMax })] },
         ],
         watchers: times(3, () => fromTheFarFuture),
@@ -93,6 +100,34 @@ export const lateMessages: SearchTopic = {
       lengthMs: { min: 3_000, max: 4_200 },
     }),
     durationMs: 12_500,
+  }),
+};
+
+export const stalledPeers: SearchTopic = {
+  name: "stalled-peers",
+  why: "A follower whose connections were full must catch up as soon as it reads again.",
+  generate: (random, world) => ({
+    voters: 3,
+    config: { tickMs: 50 },
+    workload: grouped({
+      keys: 4,
+      groups: [
+        {
+          clients: 4,
+          callsPerSecond: 20,
+          sources: [largePuts(1, { min: 1, max: world === "sim" ? 20_000 : oneOf(random, [800_000, 1_400_000]) })],
+        },
+        { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 10 })] },
+      ],
+      isWatched: false,
+    }),
+    faults: (context) => [
+      at(0).transferLeader(context.members[0] ?? "follower"),
+      ...inSuccession([stalledFollowers], { quietMs: { min: 200, max: 400 }, lengthMs: { min: 1_000, max: 2_000 } })(
+        context,
+      ),
+    ],
+    durationMs: 5_000,
   }),
 };
 

@@ -35,6 +35,7 @@ const commonConfig = (random: Random): Partial<MemberConfig> => ({
   electionTicks: 10,
   preVote: withProbability(random, 80),
   snapshotEntries: oneOf(random, [50, 1_000, 10_000]),
+  ...(withProbability(random, 50) ? { segmentBytesMax: 65_536 } : undefined),
 });
 
 export function variantOf(topic: SearchTopic, random: Random, world: World) {

@@ -1,11 +1,11 @@
 /*
- * Search topics for watches.
+ * Search topics for watches and other long responses.
  */
 import { crashes, inSuccession } from "../../generate/load-faults.ts";
 import { defragments, isolation, pauses } from "../../generate/swarm.ts";
-import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
+import { bulkPuts, closeCompactions, largePuts } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
-import { rangeDeletes } from "../../generate/workload/range.ts";
+import { rangeDeletes, ranges } from "../../generate/workload/range.ts";
 import { deletes, puts } from "../../generate/workload/register.ts";
 import { wideTxns } from "../../generate/workload/txn.ts";
 import {
@@ -75,4 +75,26 @@ export const slowWatchers: SearchTopic = {
       }),
     };
   },
+};
+
+export const longResponses: SearchTopic = {
+  name: "long-responses",
+  why: "Revisions and responses with many keys or large values must stay whole, and in order with the short ones.",
+  generate: (random, world) => ({
+    voters: oneOf(random, [1, 1, 3]),
+    workload: grouped({
+      keys: world === "sim" ? 40 : 100,
+      groups: [
+        { clients: 8, callsPerSecond: 400, burstEveryMs: 50, sources: [puts(30), bulkPuts(2), rangeDeletes(1)] },
+        { clients: 2, callsPerSecond: 40, sources: [largePuts(2, { min: 1_000, max: 20_000 }), ranges(1)] },
+        { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 200 })] },
+      ],
+      watchers: [fromThePast, slowReader],
+    }),
+    faults: inSuccession([crashes({ powerLoss: false }), pauses], {
+      quietMs: { min: 300, max: 900 },
+      lengthMs: { min: 10, max: 200 },
+    }),
+    durationMs: 5_000,
+  }),
 };

@@ -4,7 +4,7 @@
  */
 import { valueOfSize } from "../../history/large-values.ts";
 import type { PlannedCompare } from "../../plan/plan.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
+import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { keysEnd, keysFrom, type OperationSource } from "./source.ts";
 
 export const largePuts = (weight: number, bytes: { readonly min: number; readonly max: number }): OperationSource => ({
@@ -16,6 +16,24 @@ export const largePuts = (weight: number, bytes: { readonly min: number; readonl
       op: "put",
       key: oneOf(random, keys),
       value: valueOfSize(`v${callId}`, between(random, bytes)),
+    }),
+});
+
+/** Puts up to all keys in one revision. Its entry takes many writes of the backend, and its watch reply is long. */
+export const bulkPuts = (weight: number): OperationSource => ({
+  name: "bulkPuts",
+  weight,
+  begin:
+    ({ keys }) =>
+    ({ callId, random }) => ({
+      op: "txn",
+      compares: [],
+      success: someOf(random, keys, 1 + random.below(keys.length)).map((key) => ({
+        op: "put",
+        key,
+        value: `v${callId}${key}`,
+      })),
+      failure: [],
     }),
 });
 

@@ -28,6 +28,8 @@ export interface GroupOptions {
   readonly groups: readonly ClientGroup[];
   /** Watchers in addition to the one of all keys at each member. They are spread over the members. */
   readonly watchers?: readonly WatchKind[];
+  /** False: no watcher of all keys, because it would copy each large value once more. */
+  readonly isWatched?: boolean;
   /** Another workload that runs at the same time, with its own watchers. The groups then act as this user. */
   readonly beside?: { readonly workload: Workload; readonly user: string };
 }
@@ -37,7 +39,7 @@ const simulatedCallsPerSecondMax = 120;
 const simulatedClientsMax = 6;
 
 export const grouped =
-  ({ keys: keyCount, groups, watchers = [], beside }: GroupOptions): Workload =>
+  ({ keys: keyCount, groups, watchers = [], isWatched = true, beside }: GroupOptions): Workload =>
   (context) => {
     const keys = keyNames(keyCount);
     const { members, safetyMs, callsUntilMs } = context;
@@ -66,7 +68,7 @@ export const grouped =
     const probes = { clients: 2, callsPerSecond: context.world === "sim" ? 4 : 40 };
     addGroup({ ...probes, sources: [puts(1)] }, { fromMs: safetyMs, untilMs: callsUntilMs });
     if (beside !== undefined) return { clients, watches: other.watches };
-    const kinds: readonly WatchKind[] = [...members.map(() => () => ({})), ...watchers];
+    const kinds: readonly WatchKind[] = [...(isWatched ? members : []).map(() => () => ({})), ...watchers];
     const watches = kinds.map((kind, number) => ({
       ...watchOfAll,
       client: nextClient + number,

@@ -54,6 +54,33 @@ export const leases = (options: LeaseOptions): OperationSource => ({
   },
 });
 
+/** A client uses its newest leases of this number, whether they are revoked or not. */
+const rememberedLeases = 6;
+
+/**
+ * Leases that outlast the run. A client returns to them again and again, also after it has revoked them. So it notices a
+ * member that has lost a lease, or has a revoked one again.
+ */
+export const lastingLeases = (weight: number): OperationSource => ({
+  name: "lastingLeases",
+  weight,
+  begin: () => {
+    const granted: string[] = [];
+    return (call) => {
+      const choice = call.random.below(100);
+      const lease = granted.at(-1 - call.random.below(rememberedLeases));
+      if (lease === undefined || choice < 4) {
+        const id = String(firstLeaseId + BigInt(call.callId));
+        granted.push(id);
+        return { op: "leaseGrant", lease: id, ttlSeconds: 600 };
+      }
+      if (choice < 10) return { op: "leaseRevoke", lease };
+      if (choice < 25) return { op: "leaseKeepAlive", lease };
+      return { op: "put", key: leasedKey(lease, 1 + call.random.below(3)), value: uniqueValue(call), lease };
+    };
+  },
+});
+
 function useOf(held: HeldLease, call: CallContext): PlannedOperation {
   const lease = held.id;
   const keyAt = (position: number): string => leasedKey(lease, (position * held.keyStep) % 99);

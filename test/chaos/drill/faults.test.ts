@@ -116,3 +116,39 @@ test.skipIf(whyNoFuse !== undefined)(
     expect(hasAll(run)).toBe(true);
   },
 );
+
+test.skipIf(whyNoFuse !== undefined).each(["defragmentStarted", "renamed"] as const)(
+  `Faultline's member survives a disk error after the moment %s ${whyNoFuse ?? ""}`,
+  async (after) => {
+    const faults = [
+      at(0).interrupt({ after, by: "failDisk" }),
+      at(0).defragment("n1"),
+      at(1_500).kill("n1"),
+      at(1_500).restart("all"),
+    ];
+    const plan = drillPlanOf(faults, 1_600, 1);
+    // The log is truncated soon, so a start from an outdated backend fails.
+    const config = { snapshotEntries: 5, snapshotCatchUpEntries: 0, segmentBytesMax: 1_024 };
+    const run = await atMachineSpeed(plan, (timed) => {
+      const members = timed.members.map((member) => ({ ...member, config: { ...member.config, ...config } }));
+      return drill({ ...timed, members }, { kind: "faultline" });
+    });
+    expect(failedChecks(run)).toEqual([]);
+    expect(madeIn(run)).toContain("failFile");
+  },
+);
+
+describe("the check shutdowns", () => {
+  const plan = drillPlanOf([at(100).shutDown("n1", { withinMs: 300 }), at(200).restart("all")], 300, 1);
+  const server = stockEtcd.kind === "etcd" ? stockEtcd.binary : "";
+
+  test.skipIf(whyNoStockEtcd !== undefined).each([
+    ["shutdown-late", "trap '' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
+    ["shutdown-error", "trap 'exit 3' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
+  ])(`reports %s ${whyNoStockEtcd ?? ""}`, async (rule, script) => {
+    const binary = join(files.temporaryDirectory("faultline-faulttest-"), "etcd");
+    writeFileSync(binary, `#!/bin/sh\n${script.replace("SERVER", () => `${server} "$@"`)}\n`, { mode: 0o755 });
+    const { checks } = await drill(plan, { kind: "etcd", binary });
+    expect(checks.find(({ name }) => name === "shutdowns")?.violations).toMatchObject([{ rule }]);
+  });
+});
