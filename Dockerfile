@@ -9,7 +9,7 @@ COPY package*.json ./
 # The script "prepare" needs the compiler, which this stage does not have.
 RUN npm pkg delete scripts && npm install --omit=dev --ignore-scripts --no-audit --no-fund
 COPY dist dist
-COPY reports/cli/bin reports/cli/bin
+COPY entry/bin entry/bin
 RUN find . -type f \( -name '*.map' -o -name '*.d.ts' \) -delete \
  && chmod -R a+rX . \
  && npm install --global --prefix /opt --ignore-scripts --no-audit --no-fund .

@@ -1,5 +1,6 @@
 /*
  * Copies the declarations that the entry points need to `dist/bundles/types`, so that the package has no others.
+ * They count as CommonJS there. An ES module can import those, so one copy serves `import` and `require`.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -23,4 +24,6 @@ export function copyDeclarations(
     mkdirSync(dirname(join(to, path)), { recursive: true });
     writeFileSync(join(to, `${path}.d.ts`), text);
   }
+  writeFileSync(join(to, "package.json"), '{ "type": "commonjs" }\n');
+  for (const entry of entries) writeFileSync(join(to, `${entry}.d.mts`), `export * from "./${entry}.js";\n`);
 }

@@ -8,9 +8,17 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "nod
 import { dirname, join, relative, sep } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
-import { build, type Plugin } from "esbuild";
+import { brotliCompressSync, constants } from "node:zlib";
+import { type BuildOptions, build, type Plugin } from "esbuild";
 import { copyDeclarations } from "./bundle-types.ts";
-import { bundledModules, bundlePath, bundlesFolder, bytecodePath, isCurrent } from "./reports/cli/bundles.ts";
+import {
+  bundledModules,
+  bundlePath,
+  bundlesFolder,
+  bytecodePath,
+  compressedPath,
+  isCurrent,
+} from "./reports/cli/bundles.ts";
 import { scriptFiles } from "./reports/page/scripts.ts";
 import { bundleForBrowser, packScript } from "./sim/browser-bundle.ts";
 import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
@@ -19,6 +27,8 @@ const dist = import.meta.dirname;
 
 /** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
 const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;
+/** The same for the library. The fake timers must see the global object of the test, which Jest replaces. */
+const libraryPackages = /^(?:@bufbuild\/protobuf|@sinonjs\/fake-timers|seedrandom)(?:\/|$)/;
 /** Optional or rarely used dependencies of the bundled packages. */
 const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
 
@@ -26,12 +36,41 @@ const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
  * Packages that are large when installed, and of which little code runs. A bundle that does not contain one loads it from
  * a file of its own in `packages`, so none of them is a dependency of the package.
  */
-const packedPackages = ["@grpc/grpc-js", "commander", "jose", "pino", "prom-client", "selfsigned", "ws"];
-const packedFile = (name: string): string => `./packages/${name.replace(/.*\//, "")}.cjs`;
+const packedPackages = [
+  "@grpc/grpc-js",
+  "commander",
+  "jose",
+  "pino",
+  "prom-client",
+  "selfsigned",
+  "ws",
+  "yaml",
+  "zx/core",
+];
+const packedFile = (name: string): string => `./packages/${name.replace("@", "").replace("/", "-")}.cjs`;
 
 /** The modules that the library's users import, and those that run as a thread or process of their own. */
 const entryPoints = ["index", "sim", "check"];
 const programs = { "proxy-worker": "chaos/cluster/link/proxy-worker", "disk-server": "chaos/drill/disk/fuse/server" };
+/** The files in `entry/` import this folder. The error for a missing import quotes its name. */
+const forwardersFolder = join(bundlesFolder, "missing-if-faultline-was-not-built--install-its-packed-file");
+
+/** Names stay, so that the stacks in logs and errors can be read. */
+const commonOptions = {
+  bundle: true,
+  platform: "node",
+  target: "node20.19",
+  minifyWhitespace: true,
+  lineLimit: 120,
+  metafile: true,
+} as const satisfies BuildOptions;
+/** Neither Jest's CommonJS nor code that node:vm runs can use `import()`. */
+const commonJsOptions = {
+  ...commonOptions,
+  format: "cjs",
+  supported: { "dynamic-import": false },
+  logOverride: { "empty-import-meta": "error" },
+} as const satisfies BuildOptions;
 
 /** The folder of an ES module at run time. Jest 29 has no `import.meta.dirname`. */
 const libraryFolder = 'process.getBuiltinModule("node:url").fileURLToPath(new URL(".", import.meta.url))';
@@ -48,7 +87,7 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
     });
     // The names are listed, because a dynamic import of CommonJS code would have only a default export.
     onLoad({ filter: /^/, namespace: "packed" }, async ({ path }) => {
-      const names = Object.keys(await import(path)).filter((name) => /^\w+$/.test(name) && name !== "default");
+      const names = Object.keys(await import(path)).filter((name) => /^[\w$]+$/.test(name) && name !== "default");
       return {
         contents: `const all = require("${packedFile(path)}"); export default all; export const { ${names} } = all;`,
       };
@@ -60,6 +99,8 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
       const atRunTime = (to: string): string =>
         `process.getBuiltinModule("node:path").join(${folder}, ${JSON.stringify(relative(bundlesFolder, to).replaceAll(sep, "/"))})`;
       const contents = readFileSync(path, "utf8")
+        // esbuild finds the packages that are loaded on demand only in this form.
+        .replaceAll('createRequire(import.meta.url)("', 'require("')
         .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`)
         .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
       return { contents };
@@ -74,20 +115,15 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
  */
 async function writeLibrary(): Promise<readonly string[]> {
   const { metafile } = await build({
+    ...commonOptions,
     entryPoints: [...entryPoints.map((name) => [name, name] as const), ...Object.entries(programs)].map(
       ([out, module]) => ({ in: join(dist, `${module}.js`), out }),
     ),
     outdir: bundlesFolder,
-    bundle: true,
-    splitting: true,
-    minifyWhitespace: true,
-    lineLimit: 120,
-    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
-    platform: "node",
     format: "esm",
-    target: "node20.19",
-    plugins: [projectRules(/^@bufbuild\/protobuf/, libraryFolder)],
-    metafile: true,
+    splitting: true,
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
+    plugins: [projectRules(libraryPackages, libraryFolder)],
   });
   return Object.keys(metafile.inputs);
 }
@@ -99,43 +135,29 @@ async function writeLibrary(): Promise<readonly string[]> {
 async function writeCommonJsLibrary(): Promise<void> {
   const contents = entryPoints.map((name) => `exports.${name} = () => require("./${name}.js");`).join("\n");
   await build({
+    ...commonJsOptions,
     stdin: { contents, resolveDir: dist },
     outfile: join(bundlesFolder, "library.cjs"),
-    bundle: true,
-    minifyWhitespace: true,
-    lineLimit: 120,
-    platform: "node",
-    format: "cjs",
-    target: "node20.19",
-    supported: { "dynamic-import": false },
-    logOverride: { "empty-import-meta": "error" },
-    plugins: [projectRules(/^@bufbuild\/protobuf/, "__dirname")],
+    plugins: [projectRules(libraryPackages, "__dirname")],
   });
+}
+
+function writeForwarders(): void {
+  mkdirSync(forwardersFolder);
   for (const name of entryPoints) {
-    writeFileSync(join(bundlesFolder, `${name}-entry.cjs`), `module.exports = require("./library.cjs").${name}();\n`);
+    writeFileSync(join(forwardersFolder, `${name}.js`), `export * from "../${name}.js";\n`);
+    writeFileSync(join(forwardersFolder, `${name}.cjs`), `module.exports = require("../library.cjs").${name}();\n`);
   }
-  const types = join(bundlesFolder, "types-cjs");
-  copyDeclarations(entryPoints, { from: dist, to: types });
-  writeFileSync(join(types, "package.json"), '{ "type": "commonjs" }\n');
 }
 
 /** @returns the files in the bundle */
 async function writeBundle(name: string, module: string): Promise<readonly string[]> {
   const { metafile } = await build({
+    ...commonJsOptions,
     entryPoints: [join(dist, module)],
     outfile: bundlePath(name),
-    bundle: true,
-    platform: "node",
-    format: "cjs",
-    target: "node20.19",
-    // Names stay, so that the stacks in logs and errors can be read.
-    minifyWhitespace: true,
-    lineLimit: 120,
     // Shell scripts call etcdctl in loops.
     minifySyntax: name === "etcdctl",
-    // Code that node:vm runs cannot use `import()`.
-    supported: { "dynamic-import": false },
-    logOverride: { "empty-import-meta": "error" },
     banner: { js: '(function (module, require, __dirname) { "use strict";' },
     footer: { js: "return module.exports; })" },
     external,
@@ -143,24 +165,21 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
       ...(module.startsWith("sim/") || name === "real" ? [recordingPlugin] : []),
       projectRules(bundledPackages, "__dirname"),
     ],
-    metafile: true,
   });
   writeFileSync(bytecodePath(name), bytecodeOf(bundlePath(name)));
+  // Higher qualities save little and make the build slow.
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 5 };
+  writeFileSync(compressedPath(name), brotliCompressSync(readFileSync(bundlePath(name)), { params }));
   return Object.keys(metafile.inputs);
 }
 
 /** @returns the files in the bundle */
 async function writePackage(name: string): Promise<readonly string[]> {
   const { metafile } = await build({
+    ...commonOptions,
     stdin: { contents: `module.exports = require(${JSON.stringify(name)});`, resolveDir: dist },
     outfile: join(bundlesFolder, packedFile(name)),
-    bundle: true,
-    platform: "node",
-    target: "node20.19",
-    minifyWhitespace: true,
-    lineLimit: 200,
     external,
-    metafile: true,
   });
   return Object.keys(metafile.inputs);
 }
@@ -201,6 +220,7 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   await writePageScripts();
   const library = await writeLibrary();
   await writeCommonJsLibrary();
+  writeForwarders();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
   const packages = await Promise.all(packedPackages.map(writePackage));
   copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });

@@ -24,6 +24,8 @@ export type BundleName = keyof typeof bundledModules;
 const dist = join(import.meta.dirname, "../..");
 export const bundlesFolder = join(dist, "bundles");
 export const bundlePath = (name: string): string => join(bundlesFolder, `${name}.cjs`);
+/** The package has only this form. The bundles share much code, and would otherwise be half of its size. */
+export const compressedPath = (name: string): string => `${bundlePath(name)}.br`;
 /** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
 export const bytecodePath = (name: string): string => join(bundlesFolder, `${name}.${process.version}.bytecode`);
 
@@ -34,7 +36,7 @@ export async function loadBundled<Module>(name: BundleName, importModule: () => 
 
 /** False if the bundle is missing, or if the compiler has run in this checkout after the bundle was written. */
 export function isCurrent(name: string): boolean {
-  const writtenMs = statSync(bundlePath(name), { throwIfNoEntry: false })?.mtimeMs;
+  const writtenMs = statSync(compressedPath(name), { throwIfNoEntry: false })?.mtimeMs;
   if (writtenMs === undefined) return false;
   const builds = join(dist, "../.tsbuild");
   const files = existsSync(builds) ? readdirSync(builds).filter((file) => file.endsWith(".tsbuildinfo")) : [];
@@ -45,6 +47,13 @@ export function isCurrent(name: string): boolean {
 function runBundle<Module>(name: string): Module {
   const filename = bundlePath(name);
   const cachedData = existsSync(bytecodePath(name)) ? readFileSync(bytecodePath(name)) : undefined;
-  const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });
+  const script = new Script(sourceOf(name), { filename, cachedData });
   return script.runInThisContext()({}, createRequire(filename), dirname(filename));
+}
+
+function sourceOf(name: string): string {
+  if (existsSync(bundlePath(name))) return readFileSync(bundlePath(name), "utf8");
+  const { brotliDecompressSync } = process.getBuiltinModule("node:zlib");
+  // With the default size of a chunk, the result would be joined from a hundred parts.
+  return brotliDecompressSync(readFileSync(compressedPath(name)), { chunkSize: 4 << 20 }).toString();
 }

@@ -26,10 +26,10 @@ test("a loader without ES modules, such as Jest's, gets the same exports and can
     require("faultline/sim").simulate({ members: 1 }, ({ spawn }) => spawn("worker", () => 7).result).then(async ([run]) => {
       const imported = await Promise.all(names.map((name) => import(name)));
       require("node:assert").deepStrictEqual(keys(names.map((name) => require(name))), keys(imported));
-      console.log(require.resolve("faultline/sim").slice(-13), run.result);
+      console.log(require.resolve("faultline/sim").slice(-7), run.result);
     });`;
   const args = ["--no-experimental-require-module", "-e", script];
-  expect(execFileSync(process.execPath, args, { cwd: root, encoding: "utf8" })).toBe("sim-entry.cjs 7\n");
+  expect(execFileSync(process.execPath, args, { cwd: root, encoding: "utf8" })).toBe("sim.cjs 7\n");
 });
 
 // install.long.test.ts gives publint the packed file, which takes several seconds to create.

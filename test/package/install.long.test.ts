@@ -58,7 +58,7 @@ test("the manual has examples of every kind", () => {
 
 test("publint and attw find nothing in the packed file", async () => {
   expect(await run(root, ["publint", "run", "--strict", packed])).toContain("All good");
-  expect(await run(root, ["attw", "--profile", "esm-only", packed])).toContain("faultline/check");
+  expect(await run(root, ["attw", packed])).toContain("faultline/check");
 });
 
 const commit = execFileSync("git", ["rev-parse", "HEAD"], { cwd: root, encoding: "utf8" }).trim();
@@ -82,6 +82,10 @@ describe.each([
   test("the entry points load, and the manifests are included", async () => {
     await run(project, ["node", "-e", 'for (const entry of ["", "/sim", "/check"]) import("faultline" + entry)']);
     expect(readdirSync(join(project, "node_modules/faultline/sim/campaign/manifests"))).toContain("github.yaml");
+  });
+
+  test.runIf(process.platform === "linux")("the installation needs at most 53.3 MB of the disk", async () => {
+    expect(Number.parseInt(await run(project, ["du", "-sk", "node_modules"]), 10)).toBeLessThanOrEqual(54_600);
   });
 
   test("a scenario file runs as a drill", async () => {

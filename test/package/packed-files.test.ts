@@ -5,9 +5,10 @@
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
+import { bundledModules } from "../../reports/cli/bundles.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { root } from "../tidy/sources.ts";
 
@@ -21,8 +22,12 @@ const expanded = (pattern: string): string[] =>
     .exec(pattern)?.[1]
     ?.split(",")
     .map((part) => pattern.replace(/\{.*\}/, part)) ?? [pattern];
-const code: string[] = manifest.files.filter((path: string) => /^(?:dist|reports\/cli)\//.test(path)).flatMap(expanded);
-for (const path of [...code, "package.json"]) cpSync(join(root, path), join(installed, path), { recursive: true });
+const listed: string[] = manifest.files.flatMap(expanded);
+const filter = (path: string): boolean =>
+  !path.endsWith(".bytecode") && !listed.includes(`!${relative(root, path).replaceAll(sep, "/")}`);
+for (const path of [...listed.filter((each) => /^(?:dist|entry)\b/.test(each)), "package.json"]) {
+  cpSync(join(root, path), join(installed, path), { recursive: true, filter });
+}
 for (const name of Object.keys(manifest.dependencies)) {
   mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
   symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
@@ -69,11 +74,27 @@ test("the shipped types import only dependencies", () => {
   expect(imported).toContain("fast-check");
 });
 
-test("a copy that was not built says so, and names the remedy", async () => {
-  const unbuilt = temporaryFolder({});
-  cpSync(join(root, "reports/cli/bin"), join(unbuilt, "reports/cli/bin"), { recursive: true });
-  await expect(node(join(unbuilt, manifest.bin.faultline), "sim")).rejects.toMatchObject({
-    code: 3,
-    stderr: expect.stringMatching(/^faultline: this copy was not built.*install the packed file/),
-  });
+test("the package has the bundles of the commands only in their compressed form", () => {
+  const files = readdirSync(join(installed, "dist/bundles"));
+  for (const name of Object.keys(bundledModules)) {
+    expect(files.filter((file) => file.startsWith(`${name}.cjs`))).toEqual([`${name}.cjs.br`]);
+  }
+});
+
+test("a member reads its configuration file without the package yaml", async () => {
+  writeFileSync(join(project, "wrong.yaml"), "snapshot-count: many\n");
+  await expect(program("faultline-etcd", "--config-file", "wrong.yaml")).rejects.toThrow(/wrong\.yaml.*snapshot-count/);
+});
+
+test.each([
+  [manifest.bin.faultline, "sim"],
+  ["--input-type=module", "-e", 'import { simulate } from "faultline/sim"'],
+  ["-e", 'require("faultline/check")'],
+  ["--no-experimental-require-module", "-e", 'require("faultline")'],
+])("a copy that was not built says so, and names the remedy: %s %s", async (...args) => {
+  const cwd = temporaryFolder({ "package.json": JSON.stringify(manifest) });
+  cpSync(join(root, "entry"), join(cwd, "entry"), { recursive: true });
+  await expect(promisify(execFile)(process.execPath, args, { cwd })).rejects.toThrow(
+    /was.not.built.*install.(?:the|its).packed.file/,
+  );
 });

@@ -14,9 +14,8 @@ import { refuse } from "./flag-error.ts";
 import { formProblem, type Given, goneWarning } from "./flag-sources.ts";
 import { type FlagName, flagTable, formerFlags, goneFlags, isFlagName } from "./flag-table.ts";
 
-const load = createRequire(import.meta.url);
 /** Loaded on demand: the module is large, and most members have no configuration file. */
-const yaml = (): typeof Yaml => load("yaml");
+const yaml = (): typeof Yaml => createRequire(import.meta.url)("yaml");
 
 export interface FileRead {
   readonly given: Given;
