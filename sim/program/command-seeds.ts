@@ -9,10 +9,11 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { CommandRun, type CommandTrial } from "./command-run.ts";
 import { MisuseError } from "./errors.ts";
 import { type Failure, failureOf } from "./failure.ts";
-import { faultsOf, planOf, type Settings } from "./options.ts";
+import type { Settings } from "./options.ts";
+import { planOf, selectedFaultsOf, selectionOf } from "./plans.ts";
 import type { RealWorld } from "./real-run.ts";
 import type { TrialResult } from "./run-program.ts";
-import { positionsOf, shrinkSeed } from "./shrink-failure.ts";
+import { shrinkSeed } from "./shrink-failure.ts";
 
 export interface CommandCampaign {
   readonly settings: Settings;
@@ -31,12 +32,7 @@ export interface CommandCampaign {
 export async function runCommandSeeds(campaign: CommandCampaign): Promise<ProgramFailure | undefined> {
   const { settings } = campaign;
   for (const seed of settings.seeds) {
-    const all = faultsOf(settings, seed);
-    const done = await runTrial(
-      campaign,
-      seed,
-      all.filter((_fault, at) => settings.selected?.includes(at) ?? true),
-    );
+    const done = await runTrial(campaign, seed, selectedFaultsOf(settings, seed));
     const first = failureOf(done);
     if (first === undefined) {
       campaign.onPassed(done.run);
@@ -48,12 +44,11 @@ export async function runCommandSeeds(campaign: CommandCampaign): Promise<Progra
     }
     const shrinks = campaign.shrinkMs > 0 && settings.selected === undefined && first.faults.length > 0;
     const failure = shrinks ? await shrink(campaign, first) : first;
-    const positions = failure === first ? settings.selected : positionsOf(failure.faults, all);
     return {
       ...failure,
       faultsBefore: first.faults.length,
       shrinking: failure === first ? "off" : "done",
-      selection: positions === undefined ? `${seed}` : `${seed}:${positions.join(",") || "none"}`,
+      selection: selectionOf(settings, seed, failure === first ? undefined : failure.faults),
     };
   }
   return undefined;

@@ -1,18 +1,9 @@
 /*
- * The options of `simulate`: their validation, their defaults, and the plan that they give for a seed.
+ * The options of `simulate`: their validation and their defaults.
  */
-import {
-  generateProgramFaults,
-  type ProgramFaultKind,
-  programFaultKinds,
-} from "../../scenarios/generate/program-faults.ts";
-import { standardChecks } from "../../scenarios/plan/checks.ts";
-import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
-import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { isMemberFault, type ProgramFault } from "../../scenarios/program/faults.ts";
-import { programScenario } from "../../scenarios/program/program-cluster.ts";
+import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/generate/program-faults.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import type { Users } from "../../scenarios/program/users.ts";
-import { oneOf } from "../../scenarios/random-values.ts";
 import {
   aFunction,
   either,
@@ -26,10 +17,10 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../scenarios/shape.ts";
-import { SimRandom } from "../random.ts";
 import { MisuseError } from "./errors.ts";
-import { dayMs, duration, durationProblemOf, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
-import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
+import { duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
+import { type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
+import { assertPlan, planOf } from "./plans.ts";
 import { chooseSeeds, type Progress, progressPrinter, type SeedChoice, seedsMax } from "./seeds.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -80,6 +71,11 @@ type Defaulted = "budgetMs" | "members" | "memberSettings" | "faultsForMs" | "li
 export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, SeedChoice {
   readonly kinds: readonly ProgramFaultKind[];
   readonly planned: readonly ProgramFault[];
+  /**
+   * True: each seed first runs with only the basic kinds. A regression test that names its seed and `"all"` thus keeps
+   * its faults, however many kinds `"all"` has. Further faults would change the timing, and mostly hide its bug.
+   */
+  readonly alsoRunsBasic: boolean;
   readonly progress: (progress: Progress) => void;
   readonly signal: AbortSignal | undefined;
 }
@@ -125,8 +121,10 @@ export function settingsOf(options: SimulateOptions): Settings {
   const { members = 3, limitMs = 600_000, target = "sim", shrink = true, out = "reports/out" } = options;
   const { budgetMs, progress = true } = options;
   const faults = options.faults === "all" ? programFaultKinds : (options.faults ?? []);
+  const choice = chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax));
   const settings: Settings = {
-    ...chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax)),
+    ...choice,
+    alsoRunsBasic: choice.areNamed && choice.selected === undefined && options.faults === "all" && target === "sim",
     members,
     limitMs,
     target,
@@ -146,49 +144,4 @@ export function settingsOf(options: SimulateOptions): Settings {
   }
   assertPlan(planOf(settings, 1, []), settings.planned, "options.faults");
   return settings;
-}
-
-/** Checks what the shapes cannot: the names of members, and the limits of their settings. @throws MisuseError */
-export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: string): void {
-  const [problem] = faults.flatMap((fault) => durationProblemOf(fault) ?? []);
-  if (problem !== undefined) throw new MisuseError(`${place}: ${problem}`);
-  const reading = checkPlan({ ...plan, faults: memberFaultsOf(faults) });
-  if (reading.ok) return;
-  const named = reading.error.replace(/^plan\.faults\S*:/, `${place}:`);
-  throw new MisuseError(named.replace(/^plan\.members\S*\.config/, "options.memberSettings"));
-}
-
-const namesOf = ({ members }: Settings): string[] => Array.from({ length: members }, (_none, slot) => `n${slot + 1}`);
-
-const memberFaultsOf = (faults: readonly ProgramFault[]): Plan["faults"] =>
-  faults.flatMap(({ atMs, fault }) => (isMemberFault(fault) ? [{ atMs, fault }] : [])).sort((a, b) => a.atMs - b.atMs);
-
-/** Returns all faults of the seed. They are the same for all targets. */
-export function faultsOf(settings: Settings, seed: number, { isComplete = false } = {}): readonly ProgramFault[] {
-  const { kinds, planned, faultsForMs: untilMs } = settings;
-  const random = new SimRandom(seed).fork("program/faults");
-  return generateProgramFaults(random, { seed, kinds, members: namesOf(settings), untilMs, planned, isComplete });
-}
-
-/** Links lose nothing, so only the listed faults can explain a failure. */
-export function planOf(settings: Settings, seed: number, faults: readonly ProgramFault[]): Plan {
-  const random = new SimRandom(seed).fork("program/cluster");
-  const isSimulated = settings.target === "sim";
-  const [minDelayMs, maxDelayMs] = isSimulated ? [1, oneOf(random, [2, 5, 10, 20])] : [0, 0];
-  const config = configOf(settings.memberSettings);
-  return {
-    format: planFormat,
-    version: planVersion,
-    scenario: programScenario,
-    seed,
-    members: namesOf(settings).map((member) => ({ name: member, config, clockOffsetMs: 0, clockDriftPpm: 0 })),
-    link: { minDelayMs, maxDelayMs, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
-    syncMs: { min: 0, max: isSimulated ? oneOf(random, [1, 3, 10, 20]) : 0 },
-    faults: memberFaultsOf(faults),
-    clients: [],
-    watches: [],
-    // The fault phase lasts until the program ends. Its watches end with it, so none needs time to catch up.
-    phases: { safetyMs: dayMs, progressBoundMs: Math.max(20_000, 200 * Number(config["tickMs"] ?? 0)), settleMs: 0 },
-    checks: [...standardChecks, "locks"],
-  };
 }

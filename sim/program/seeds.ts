@@ -23,6 +23,8 @@ export interface Progress {
 
 export interface SeedChoice {
   readonly seeds: readonly number[];
+  /** True: the user has named each seed. False: they come from a number or a range. */
+  readonly areNamed: boolean;
   /** Positions of the faults that the environment selects; undefined: all. */
   readonly selected: readonly number[] | undefined;
 }
@@ -33,21 +35,22 @@ const range = (first: number, last: number): number[] =>
 /** A list of seeds is a regression test, so only `FAULTLINE_SEED` replaces it. @throws MisuseError */
 export function chooseSeeds(seeds: number | readonly number[]): SeedChoice {
   const one = process.env[seedVariable]?.trim() ?? "";
-  if (one !== "") return selectionOf(one);
+  if (one !== "") return choiceOf(one);
   if (typeof seeds !== "number") {
     if (seeds.length === 0) throw new MisuseError("options.seeds: the list is empty; give at least one seed");
-    return { seeds, selected: undefined };
+    return { seeds, areNamed: true, selected: undefined };
   }
   const many = process.env[seedsVariable]?.trim() ?? "";
-  return { seeds: many === "" ? range(1, seeds) : rangeOf(many), selected: undefined };
+  return { seeds: many === "" ? range(1, seeds) : rangeOf(many), areNamed: false, selected: undefined };
 }
 
-function selectionOf(text: string): SeedChoice {
+function choiceOf(text: string): SeedChoice {
   const [, seed, positions] = /^(\d{1,16})(?::(none|\d+(?:,\d+)*))?$/.exec(text) ?? [];
   if (seed === undefined) {
     throw new MisuseError(`${seedVariable}=${text} is not a seed; write 17, or 17:2,5 as a failure prints it`);
   }
-  return { seeds: [Number(seed)], selected: positions === "none" ? [] : positions?.split(",").map(Number) };
+  const selected = positions === "none" ? [] : positions?.split(",").map(Number);
+  return { seeds: [Number(seed)], areNamed: true, selected };
 }
 
 function rangeOf(text: string): readonly number[] {

@@ -4,7 +4,6 @@
  * The removal of a fault changes the program's later timing and random choices, so a failure can depend on faults that
  * do not explain it. If many faults remain, the search therefore continues with the same failure in later seeds.
  */
-import { isDeepStrictEqual } from "node:util";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { shrinkItems } from "../shrink-items.ts";
 import type { Failure } from "./failure.ts";
@@ -68,13 +67,4 @@ export async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => 
     await shrinkItems(smallest.faults, { fails, mayGoOn });
   }
   return { failure: smallest, faultsBefore: failure.faults.length };
-}
-
-/** Returns the position of each fault in the whole plan. Two generated faults can be equal, and each then has a position of its own. */
-export function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] {
-  const positions: number[] = [];
-  for (const fault of some) {
-    positions.push(all.findIndex((other, at) => !positions.includes(at) && isDeepStrictEqual(fault, other)));
-  }
-  return positions.sort((a, b) => a - b);
 }

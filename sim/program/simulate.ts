@@ -3,6 +3,7 @@
  */
 import { assert, type Request } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
+import { basicFaultKinds } from "../../scenarios/generate/program-faults.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
@@ -12,12 +13,13 @@ import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { MisuseError, PlanError, SimulationFailure } from "./errors.ts";
 import { type Failure, failureOf } from "./failure.ts";
-import { faultsOf, planOf, type Settings, type SimulateOptions, settingsOf } from "./options.ts";
+import { type Settings, type SimulateOptions, settingsOf } from "./options.ts";
+import { faultsOf, planOf, selectedFaultsOf, selectionOf } from "./plans.ts";
 import { type RealWorld, runReal } from "./real-run.ts";
 import type { Trial } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
 import { seedsMax } from "./seeds.ts";
-import { positionsOf, type Rerun, shrinkFailure } from "./shrink-failure.ts";
+import { type Rerun, shrinkFailure } from "./shrink-failure.ts";
 import { runSimulated } from "./simulated-run.ts";
 import type { Program, Simulation } from "./simulation.ts";
 
@@ -98,14 +100,10 @@ async function runSeeds<Result>(
   code: Pick<Trial<Result>, "prepare" | "userRequests">,
   histories: number,
 ): Promise<readonly SimulatedRun<Result>[]> {
-  const { seeds, limitMs, budgetMs, signal, selected } = settings;
+  const { seeds, limitMs, budgetMs, signal } = settings;
   const { withServices, release } = environment;
   const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);
-  const faultsOfSeed = (seed: number) =>
-    faultsOf(settings, seed, { isComplete: selected !== undefined }).filter(
-      (_fault, at) => selected?.includes(at) ?? true,
-    );
-  const runTrial = async (seed: number, faults: readonly ProgramFault[] = faultsOfSeed(seed)) => {
+  const runTrial = async (seed: number, faults = selectedFaultsOf(settings, seed)) => {
     signal?.throwIfAborted();
     const trial = { ...code, plan: planOf(settings, seed, faults), faults, limitMs, signal, withServices };
     const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
@@ -114,14 +112,17 @@ async function runSeeds<Result>(
   };
   const rerun: Rerun = (seed, faults) => runTrial(seed, faults).then(failureOf);
   const runs: SimulatedRun<Result>[] = [];
+  const runOrThrow = async (seed: number, faults?: readonly ProgramFault[]) => {
+    const done = await runTrial(seed, faults);
+    const failure = failureOf(done);
+    if (failure === undefined) return done;
+    if (await isPlainMisuse(failure, runs.length, real === undefined ? rerun : undefined)) throw failure.cause;
+    throw await errorOf(environment, settings, failure, rerun);
+  };
   const startMs = performance.now();
   for (const seed of seeds) {
-    const done = await runTrial(seed);
-    const failure = failureOf(done);
-    if (failure !== undefined) {
-      if (await isPlainMisuse(failure, runs.length, real === undefined ? rerun : undefined)) throw failure.cause;
-      throw await errorOf(environment, settings, failure, rerun);
-    }
+    if (settings.alsoRunsBasic) await runOrThrow(seed, faultsOf({ ...settings, kinds: basicFaultKinds }, seed));
+    const done = await runOrThrow(seed);
     assert("result" in done.outcome, "a run without a failure has a result");
     const history = runs.length < histories ? done.run.history : [];
     runs.push({ ...done.run, history, result: done.outcome.result, faults: done.faults });
@@ -149,9 +150,7 @@ async function errorOf(environment: Environment, settings: Settings, first: Fail
   const laterSeeds = seeds.slice(seeds.indexOf(first.run.seed) + 1);
   const shrunk = shrinks ? await shrinkFailure(first, laterSeeds, rerun) : undefined;
   const { run, text, faults, made, endedMs, cause } = shrunk?.failure ?? first;
-  const positions =
-    shrunk === undefined ? selected : positionsOf(faults, faultsOf(settings, run.seed, { isComplete: true }));
-  const selection = positions === undefined ? `${run.seed}` : `${run.seed}:${positions.join(",") || "none"}`;
+  const selection = selectionOf(settings, run.seed, shrunk?.failure.faults);
   const shrinking = !shrinks ? "off" : shrunk === undefined ? "unrepeatable" : "done";
   const faultsBefore = shrunk?.faultsBefore ?? faults.length;
   const failure = { run, text, faults, made, endedMs, faultsBefore, shrinking, selection } as const;

@@ -11,7 +11,7 @@ import type { Clients } from "./client/clients.ts";
 import { MisuseError } from "./errors.ts";
 import { duration, faultShape, timing } from "./fault-shapes.ts";
 import { sleep } from "./operator-client.ts";
-import { assertPlan } from "./options.ts";
+import { assertPlan } from "./plans.ts";
 import { currentIncarnation, outside } from "./process/incarnation.ts";
 import type { Processes, SpawnedProcess } from "./process/processes.ts";
 import type { ProgramProcess, Simulation } from "./simulation.ts";

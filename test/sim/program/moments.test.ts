@@ -4,7 +4,8 @@
 import { Etcd3 } from "etcd3";
 import { expect, test } from "vitest";
 import { momentKinds, rotationSeeds } from "../../../scenarios/generate/moment-faults.ts";
-import { faultsOf, settingsOf } from "../../../sim/program/options.ts";
+import { settingsOf } from "../../../sim/program/options.ts";
+import { faultsOf } from "../../../sim/program/plans.ts";
 import { type MessageMoment, type ProgramFault, simulate } from "../../../sim.ts";
 import { failureOf, stepsOf } from "./kit.ts";
 
@@ -116,16 +117,6 @@ test("all generated faults end within faultsForMs, and are valid as a plan", () 
     expect(Math.max(...endsMs)).toBeLessThanOrEqual(15_000);
     expect(settingsOf({ faults }).planned).toEqual(faults);
   }
-});
-
-test("the positions in FAULTLINE_SEED mean the same faults with and without the further kinds", () => {
-  const basic = faultsOf(settingsOf({ faults: ["partitions", "crashes", "pauses", "lostReplies", "compactions"] }), 25);
-  expect(basic[4]).toEqual({
-    atMs: 5_348,
-    fault: { fault: "cutOff", client: expect.any(Number) },
-    forMs: expect.any(Number),
-  });
-  expect(faultsOf(settingsOf({ faults: "all" }), 25).slice(0, basic.length)).toEqual(basic);
 });
 
 test.each<[object, string]>([
