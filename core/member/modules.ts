@@ -27,6 +27,7 @@ import { LeaseCalls } from "../server/requests/lease-calls.ts";
 import { Quota } from "../server/requests/quota.ts";
 import { RequestHandler } from "../server/requests/request-handler.ts";
 import { StreamRequestHandler } from "../server/requests/stream-request-handler.ts";
+import { Streams } from "../server/requests/streams.ts";
 import { Snapshots } from "../server/snapshots.ts";
 import { StatusEvents } from "../server/status-events.ts";
 import type { OpenedLog } from "../storage/open-log.ts";
@@ -90,7 +91,8 @@ export function createModules(
     promotions: forwardedProposals,
   });
   const reads = new Reads({ raft, config });
-  const leaseCalls = new LeaseCalls({ raft, reads, config, outbox, proposals, incarnation, state: machine });
+  const streams = new Streams(config);
+  const leaseCalls = new LeaseCalls({ raft, reads, config, outbox, proposals, streams, incarnation, state: machine });
   const hub = new WatchHub({
     source: machine.store,
     config,
@@ -99,7 +101,16 @@ export function createModules(
   const applier = new Applier({ machine, hub, config, onApplied });
   const leadershipTransfers = new LeadershipTransfers({ raft, outbox, config });
   const authenticator = new Authenticator({ machine, config });
-  const streamHandler = new StreamRequestHandler({ raft, authenticator, machine, hub, leaseCalls, outbox, config });
+  const streamHandler = new StreamRequestHandler({
+    raft,
+    authenticator,
+    machine,
+    hub,
+    leaseCalls,
+    streams,
+    outbox,
+    config,
+  });
   const authHandler = new AuthRequestHandler({
     machine,
     config,

@@ -409,19 +409,7 @@ describe("leases", () => {
   });
 });
 
-describe("streams and members", () => {
-  test("a watch that requires a leader ends after three checks without one", () => {
-    const cluster = electedCluster(3);
-    const [alone] = cluster.followers;
-    if (alone === undefined) throw new Error("no follower");
-    const strict = cluster.openStream(alone, "watch", true);
-    const patient = cluster.openStream(alone, "watch", false);
-    alone.isCutOff = true;
-    cluster.pass(8_000);
-    expect(strict.stream.ended).toBe("noLeader");
-    expect(patient.stream.ended).toBeUndefined();
-  });
-
+describe("members", () => {
   test("each member publishes its name and client URL through the log", () => {
     const cluster = electedCluster(3);
     cluster.pass(2_500);

@@ -26,6 +26,7 @@ import type { Proposals } from "../proposals.ts";
 import type { LeaseQuery, Read, Reads } from "../reads.ts";
 import { unappliedRevokes } from "../unapplied-leases.ts";
 import { LeaseQueries, type LeaseState } from "./lease-queries.ts";
+import type { Streams } from "./streams.ts";
 
 type Caller =
   | { readonly type: "stream"; readonly streamId: StreamId }
@@ -64,6 +65,7 @@ interface LeaseCallsOptions {
   readonly config: MemberConfig;
   readonly outbox: Outbox;
   readonly proposals: Proposals;
+  readonly streams: Streams;
   readonly incarnation: number;
   /** The state machine's lessor and revision. Read at each use, because a snapshot replaces them. */
   readonly state: {
@@ -361,6 +363,8 @@ export class LeaseCalls {
   }
 
   #endStream(streamId: StreamId, refusal: RefusalName): void {
-    if (this.#streams.delete(streamId)) this.#options.outbox.endStream(streamId, refusal);
+    if (!this.#streams.delete(streamId)) return;
+    this.#options.streams.close(streamId);
+    this.#options.outbox.endStream(streamId, refusal);
   }
 }

@@ -20,7 +20,7 @@ import type { WatchHub, WatchRequest } from "../../watch/hub.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Authenticator } from "./authentication.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
-import { Streams } from "./streams.ts";
+import type { Streams } from "./streams.ts";
 
 type StreamOpened = Extract<Input, { readonly type: "streamOpened" }>;
 
@@ -30,6 +30,7 @@ interface StreamRequestHandlerOptions {
   readonly machine: StateMachine;
   readonly hub: WatchHub;
   readonly leaseCalls: LeaseCalls;
+  readonly streams: Streams;
   readonly outbox: Outbox;
   readonly config: MemberConfig;
 }
@@ -43,7 +44,7 @@ export class StreamRequestHandler {
 
   constructor(options: StreamRequestHandlerOptions) {
     this.#options = options;
-    this.#streams = new Streams(options.config);
+    this.#streams = options.streams;
   }
 
   open(opened: StreamOpened): void {
