@@ -159,6 +159,14 @@ export const differences: readonly Difference[] = [
         : undefined,
   },
   {
+    name: "campaign-whose-key-went",
+    reason: "etcd reports a win to a candidate whose key was deleted while it waited; another candidate may lead then",
+    asStock: ({ ours, stock, step }) =>
+      step.includes(" Campaign (") && textIn(ours) === "election: not leader" && textIn(stock) === ""
+        ? stock
+        : undefined,
+  },
+  {
     name: "negative-watch-start",
     reason: "3.6 refuses a watch with a negative start revision; 3.4 creates it and then cancels it as compacted",
     asStock: ({ ours, stock, step }) => {

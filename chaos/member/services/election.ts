@@ -17,6 +17,7 @@ import {
   ResignResponseSchema,
 } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { headerToWire, keyValueToWire } from "../../../core/wire/key-value.ts";
+import { plainRange } from "../../client/plain-range.ts";
 import { type CallTarget, type LocalService, unknownStatus } from "../calls/call-router.ts";
 import { CallFailure, type OwnClient } from "./client.ts";
 import { streamService, unaryService } from "./local-service.ts";
@@ -82,6 +83,9 @@ async function campaign(client: OwnClient, request: Parameters<typeof join>[1]):
       if (!answer.succeeded) throw notLeader();
     }
     await waitForTurn(client, request.name, revision);
+    // If the lease ended during the wait, the next candidate leads. etcd tells both that they have won.
+    const { answer } = await client.call<"range">({ ...plainRange, key });
+    if (answer.keyValues[0]?.createRevision !== revision) throw notLeader();
   } catch (error) {
     // Remove the key so that it does not block later candidates. The original error is returned even if this fails.
     await client.forCleanUp.call<"txn">(whileCreatedAt(key, revision, deletionOf(key))).catch(() => {});

@@ -107,6 +107,17 @@ describe("lock and election", () => {
     });
   });
 
+  test("a candidate whose lease ends while it waits does not win", async () => {
+    const [first, second] = [await grant(), await grant()];
+    const name = base64("vacant");
+    await post("/v3/election/campaign", { name, lease: first });
+    const expired = send("/v3/election/campaign", { name, lease: second });
+    await waitersBelow("vacant/", 2);
+    await post("/v3/lease/revoke", { ID: second });
+    await post("/v3/lease/revoke", { ID: first });
+    expect(await expired).toEqual({ status: 500, body: { code: 2, message: "election: not leader" } });
+  });
+
   test("a campaign is won when no older key is left; the leader proclaims, resigns, and is followed", async () => {
     const [first, second] = [await grant(), await grant()];
     const name = base64("seat");
