@@ -2,7 +2,9 @@
  * Generates a plan from a scenario and a seed. Every random decision of a run is made here, before the run starts. Each
  * decision uses a random stream with a name of its own, so a new one does not change the others.
  */
+
 import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../../core/index.ts";
+import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
 import type { GenerationContext, Scenario, World } from "../plan/scenario.ts";
@@ -163,8 +165,7 @@ function generateCore(
   run: { readonly members: readonly string[]; readonly faults: Plan["faults"]; readonly config: MemberConfig },
 ): readonly string[] | undefined {
   const { members, faults, config } = run;
-  // A member whose disk may be an old copy waits for more members than a quorum.
-  if (config.distrustDisk || faults.some(({ fault }) => fault.fault === "restoreDisk")) return undefined;
+  if (mayDoubtDisk([config], faults)) return undefined;
   if (typeof allAtOnce === "function" ? allAtOnce(faults) : allAtOnce === true) return undefined;
   if (members.length < 3 || withProbability(random, 50)) return undefined;
   return someOf(random, members, Math.floor(members.length / 2) + 1);

@@ -149,6 +149,7 @@ export interface Plan {
     readonly safetyMs: number;
     /**
      * The members that are healed first. The others stay as they are until progress was seen. Absent: all are healed.
+     * So they are in a plan in which a member may doubt its disk, because that member waits for more than a quorum.
      */
     readonly core?: readonly string[];
     /** Time limit for the first successful write after healing. */

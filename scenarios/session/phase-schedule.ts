@@ -7,6 +7,7 @@
  */
 import { unreachable } from "../../core/index.ts";
 import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history/history.ts";
+import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Recorder } from "./recorder.ts";
@@ -33,6 +34,8 @@ export class PhaseSchedule {
   readonly #recorder: Recorder;
   readonly #wakeTimer = new WakeTimer();
   readonly #faults: readonly PlannedFault[];
+  /** The members that are healed first; undefined: all. */
+  readonly #core: readonly string[] | undefined;
   #nextFault = 0;
   /** End of the fault phase. */
   #safetyMs: number;
@@ -51,6 +54,8 @@ export class PhaseSchedule {
     this.#plan = options.plan;
     this.#recorder = options.recorder;
     this.#safetyMs = options.plan.phases.safetyMs;
+    const configs = options.plan.members.map(({ config }) => config);
+    this.#core = mayDoubtDisk(configs, options.plan.faults) ? undefined : options.plan.phases.core;
     this.#faults = options.plan.faults.toSorted((a, b) => a.atMs - b.atMs);
   }
 
@@ -111,7 +116,7 @@ export class PhaseSchedule {
   }
 
   #heal(outputs: PhaseOutput[], nowMs: number): void {
-    const { core } = this.#plan.phases;
+    const core = this.#core;
     outputs.push({
       type: "fault",
       fault: core === undefined ? { fault: "healAll" } : { fault: "healCore", members: core },
@@ -127,9 +132,9 @@ export class PhaseSchedule {
       const event = history[this.#searchedUntil];
       if (event !== undefined) this.#checkForWrite(event);
     }
-    const { progressBoundMs, settleMs, core } = this.#plan.phases;
+    const { progressBoundMs, settleMs } = this.#plan.phases;
     if (this.#progressAfterMs === undefined && nowMs < this.#healedAtMs + progressBoundMs) return;
-    if (core !== undefined) outputs.push({ type: "fault", fault: { fault: "healAll" } });
+    if (this.#core !== undefined) outputs.push({ type: "fault", fault: { fault: "healAll" } });
     outputs.push({ type: "stopClients" });
     this.#phase = "settling";
     this.#settledAtMs = nowMs + settleMs;

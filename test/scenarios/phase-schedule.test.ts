@@ -94,6 +94,15 @@ describe("phases", () => {
     ]);
   });
 
+  test("all members are healed at once if one may doubt its disk, although a plan of an earlier release names a core", () => {
+    const faults = [at(10).copyDisk("n1", "old"), at(20).restoreDisk("old")];
+    const done = conduct({ ...plan, faults, phases: { ...plan.phases, core: ["n1", "n3"] } });
+    expect(done.slice(2, 4)).toEqual([
+      [1_000, { type: "fault", fault: { fault: "healAll" } }],
+      [3_000, { type: "stopClients" }],
+    ]);
+  });
+
   test("a write that was called before healing is no progress, even if it is answered later", () => {
     let called = false;
     let answered = false;
