@@ -3,7 +3,6 @@
  * the faults, and returns the history with the verdicts of the checks. Each event goes to the sink as it happens.
  */
 import type { Random } from "../../core/index.ts";
-import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
@@ -14,6 +13,7 @@ import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
+import { checkUntilInterrupted } from "./check-history.ts";
 import { Cluster } from "./cluster.ts";
 import { Faults } from "./faults/faults.ts";
 import { withoutUnpromised } from "./faults/unpromised.ts";
@@ -247,7 +247,7 @@ class DrillRun {
     }
   }
 
-  #resultOf(outcome: PlanOutcome): RunResult {
+  async #resultOf(outcome: PlanOutcome): Promise<RunResult> {
     const others = this.#cluster?.nodes?.otherWrites;
     if (others !== undefined && others.revisions.length > 0) {
       // The checks take the time of the last event as the end of the run.
@@ -258,7 +258,7 @@ class DrillRun {
     const [problem, laterProblem] = [this.#stalls.problem, this.#laterStalls?.problem];
     const logs = this.#logs?.read();
     const situations = situationsOf(history, logs?.snapshots);
-    const planned = withoutOtherWriters(checkRun(history, this.#plan), others?.problem);
+    const planned = withoutOtherWriters(await checkUntilInterrupted(history, this.#plan), others?.problem);
     const { meets } = this.#plan;
     const all = [
       ...planned,

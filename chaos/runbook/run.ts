@@ -3,7 +3,6 @@
  * After an unexpected answer the run waits with its members as they are, and can continue later.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { checkRun } from "../../scenarios/check/check-run.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -20,6 +19,7 @@ import { type Site, workstationVariables } from "../../scenarios/runbooks/site.t
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
+import { checkUntilInterrupted } from "../drill/check-history.ts";
 import { checkOf } from "../drill/world.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
@@ -222,7 +222,7 @@ export class RunbookRun {
     const skipped = this.#skipped === 0 ? "" : `, and the user skipped ${this.#skipped}`;
     const checks = [
       checkOf("steps", wrong, `${passed} steps gave the expected answer${skipped}`, passed),
-      ...checkRun(this.history, plan),
+      ...(await checkUntilInterrupted(this.history, plan)),
       checkOf("members-stay-up", this.crashes, "no member's process ended by itself", plan.members.length),
     ];
     // etcd drops proposals while it transfers leadership.

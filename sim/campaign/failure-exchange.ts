@@ -6,9 +6,9 @@
  * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
  */
 
-import { setImmediate } from "node:timers/promises";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
+import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { causeOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -36,6 +36,7 @@ export class FailureExchange {
     for (const name of this.knownNames) {
       if (signal.aborted) return;
       const result = await this.#runSmallest(name);
+      if (result === undefined) return;
       const signature = signatureOf(result);
       // A plan that now breaks another rule must not be replaced by plans of that rule.
       if (signature !== undefined && name.startsWith(signature)) this.#names.set(signature, name);
@@ -62,7 +63,7 @@ export class FailureExchange {
       if (!mayGoOn()) return;
       onStart(name);
       const failed = await this.#runSmallest(name);
-      if (signatureOf(failed) !== signature) continue;
+      if (failed === undefined || signatureOf(failed) !== signature) continue;
       this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn })).plan);
     }
   }
@@ -73,11 +74,10 @@ export class FailureExchange {
     return name;
   }
 
-  /** Lets the process handle signals before the run. */
-  async #runSmallest(name: string): Promise<RunResult<AnyPlan>> {
-    await setImmediate();
+  /** Returns undefined after Ctrl-C. */
+  #runSmallest(name: string): Promise<RunResult<AnyPlan> | undefined> {
     const plan = readPlan(this.#known.smallest(name));
-    return scopeOf(plan).run(plan, this.#mode);
+    return unlessInterrupted(() => scopeOf(plan).run(plan, this.#mode));
   }
 }
 

@@ -3,9 +3,9 @@
  * is fixed. So neither the output nor a guided search depends on the number of threads, or on which one finishes first.
  */
 
-import { setImmediate } from "node:timers/promises";
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
+import { unlessInterrupted } from "../../reports/interruptible.ts";
 import type { RunMode } from "../scope.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
@@ -67,13 +67,14 @@ export class Pool {
 
   /** @returns a function that waits for the outcome. An error is thrown there, so abandoned batches report none. */
   #submit(batch: Batch): () => Promise<BatchOutcome> {
-    // The pause lets the process handle signals between two batches.
-    if (this.#threads === undefined) return () => setImmediate(batch).then(runBatch);
+    const { signal } = this.#options;
+    if (this.#threads === undefined)
+      return async () => (await unlessInterrupted(() => (signal.aborted ? [] : runBatch(batch)))) ?? [];
     const settled = Promise.allSettled([this.#threads.run(batch)]);
     return async () => {
       const [outcome] = await settled;
       if (outcome.status === "fulfilled") return outcome.value;
-      if (this.#options.signal.aborted) return [];
+      if (signal.aborted) return [];
       throw outcome.reason;
     };
   }

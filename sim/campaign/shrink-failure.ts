@@ -2,8 +2,8 @@
  * Shrinks the plan of a failed run of any scope, as long as it fails for the same cause.
  */
 
-import { setImmediate } from "node:timers/promises";
 import { groupOf } from "../../reports/explain/causes.ts";
+import { unlessInterrupted } from "../../reports/interruptible.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
@@ -35,10 +35,9 @@ export async function shrinkFailure(
   const scope = scopeOf(failed.plan);
   let tries = 0;
   const fails = async (candidate: AnyPlan): Promise<boolean> => {
-    // Lets the process handle signals.
-    await setImmediate();
     tries += 1;
-    const result = scope.run(candidate, mode);
+    const result = await unlessInterrupted(() => scope.run(candidate, mode));
+    if (result === undefined) return false;
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
     return groupOf(result) === groupOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
   };

@@ -61,7 +61,11 @@ function violations(file: SourceFile): string[] {
         ? []
         : [`${file.path} imports ${target}`];
     }
-    if (target === "core/text.ts" || (folder === "chaos" && target === "reports/native-library.ts")) return [];
+    if (
+      target === "core/text.ts" ||
+      (folder === "chaos" && /^reports\/(native-library|interruptible)\.ts$/.test(target))
+    )
+      return [];
     const other = target.split("/")[0] as string;
     const allowed = other === folder || rule.may.includes(other) || (isCli(file) && rule.cliMay.includes(other));
     return allowed ? [] : [`${file.path} imports ${target}`];

@@ -1,0 +1,31 @@
+import { spawnSync } from "node:child_process";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, test } from "vitest";
+import { builtProgram } from "../kit/build.ts";
+
+const module = pathToFileURL(join(dirname(builtProgram), "reports/interruptible.js")).href;
+
+function runScript(lines: string) {
+  const script = `import { unlessInterrupted } from ${JSON.stringify(module)};
+    const endless = () => { process.kill(process.pid, "SIGINT"); for (;;); };
+    ${lines}`;
+  const options = { encoding: "utf8", timeout: 60_000, killSignal: "SIGKILL" } as const;
+  return spawnSync(process.execPath, ["--input-type=module", "--eval", script], options);
+}
+
+test("SIGINT stops a computation that would never end, and reaches the handler once each time", () => {
+  const { stdout } = runScript(`process.on("SIGINT", () => console.log("handled"));
+    for (const work of [endless, () => 1, endless]) console.log(await unlessInterrupted(work));`);
+  expect(stdout.split("\n")).toEqual(["handled", "undefined", "1", "handled", "undefined", ""]);
+});
+
+test("without a handler, SIGINT still ends the process", () => {
+  expect(runScript("await unlessInterrupted(endless);").signal).toBe("SIGINT");
+});
+
+test("an error of the computation reaches the caller", () => {
+  const { stdout } = runScript(`process.on("SIGINT", () => {});
+    await unlessInterrupted(() => { throw new RangeError("mine"); }).catch((error) => console.log(String(error)));`);
+  expect(stdout).toBe("RangeError: mine\n");
+});
