@@ -50,6 +50,13 @@ export function tooDeepAt(json: string): number | undefined {
   return undefined;
 }
 
+/** Names the first line of a text that nests deeper than {@link nestingMax}. */
+export function nestingProblem(text: string): string | undefined {
+  const tooDeep = tooDeepAt(text);
+  if (tooDeep === undefined) return undefined;
+  return `line ${text.slice(0, tooDeep).split("\n").length} nests deeper than the limit of ${nestingMax} levels`;
+}
+
 /** Counts up to one more than {@link nestingMax}. */
 function countOf(character: string, text: string): number {
   let count = 0;

@@ -13,7 +13,8 @@ const certificatesBytesMax = 64 * 2 ** 20;
 const gunzip = (bytes: Uint8Array, maxOutputLength: number): Uint8Array => gunzipSync(bytes, { maxOutputLength });
 
 /** Decodes bytes that were read from `file`, whose name appears in errors. */
-export const textOfFile = (file: string, bytes: Uint8Array): DecodedText => decodeText(file, bytes, gunzip);
+export const textOfFile = (file: string, bytes: Uint8Array, bytesMax: number): DecodedText =>
+  decodeText(file, bytes, gunzip, bytesMax);
 
 /** Reads a file of settings. @throws the error of the file system for a file that cannot be read */
 export const readText = (path: string): DecodedText =>

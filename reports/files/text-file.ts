@@ -13,12 +13,12 @@ import { UsageError } from "../exit-code.ts";
  * @throws UsageError with file, line and column for invalid bytes, or for a file that is too large; the error of the
  * file system for a file that cannot be read
  */
-export function readTextFile(path: string): string {
+export function readTextFile(path: string, bytesMax: number = textBytesMax): string {
   const file = openSync(path, "r");
   try {
     const read = (into: Uint8Array): number => readSync(file, into);
     const gunzip = (bytes: Uint8Array, maxOutputLength: number): Uint8Array => gunzipSync(bytes, { maxOutputLength });
-    const decoded = readDecoded(path, { read, gunzip }, textBytesMax);
+    const decoded = readDecoded(path, { read, gunzip }, bytesMax);
     if (!decoded.ok) throw new UsageError(decoded.error);
     return decoded.text;
   } finally {

@@ -3,7 +3,7 @@
  * reader reports each mistake with its place and remedy. It corrects nothing: a plan runs as written or not at all.
  */
 
-import { nestingMax, tooDeepAt } from "../../core/text.ts";
+import { nestingMax, nestingProblem } from "../../core/text.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./fault-fields.ts";
@@ -27,7 +27,7 @@ export function parsePlan(text: string): PlanReading {
 
 /** Validates a value parsed from JSON: its shape, and the references between its parts. */
 export function checkPlan(value: unknown): PlanReading {
-  const firstIssue = originIssue(value) ?? planShape(value, "plan");
+  const firstIssue = originIssue(value) ?? depthIssue(value) ?? planShape(value, "plan");
   if (firstIssue !== undefined) return { ok: false, error: issueText(firstIssue) };
   const plan = value as Plan; // the shape was checked above
   const issue = membersIssue(plan) ?? numbersIssue(plan) ?? faultsIssue(plan) ?? otherIssue(plan);
@@ -37,10 +37,9 @@ export function checkPlan(value: unknown): PlanReading {
 type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly issue: ValidationIssue };
 
 export function parseJson(text: string): Parsed {
-  const tooDeep = tooDeepAt(text);
+  const tooDeep = nestingProblem(text);
   if (tooDeep !== undefined) {
-    const problem = `line ${text.slice(0, tooDeep).split("\n").length} nests deeper than the limit of ${nestingMax} levels`;
-    return { ok: false, issue: { place: "plan", problem, remedy: "use fewer brackets within brackets" } };
+    return { ok: false, issue: { place: "plan", problem: tooDeep, remedy: "use fewer brackets within brackets" } };
   }
   try {
     return { ok: true, value: JSON.parse(text) };
@@ -63,6 +62,17 @@ function validTokensEnd(text: string): number {
   let end = 0;
   while (end < text.length && token.test(text)) end = token.lastIndex;
   return end;
+}
+
+/** A scenario can build a plan that no reader of files would accept again. */
+function depthIssue(value: unknown): ValidationIssue | undefined {
+  const fits = (part: unknown, levels: number): boolean =>
+    typeof part !== "object" ||
+    part === null ||
+    (levels > 0 && Object.values(part).every((each) => fits(each, levels - 1)));
+  if (fits(value, nestingMax)) return undefined;
+  const problem = `nests deeper than the limit of ${nestingMax} levels`;
+  return { place: "plan", problem, remedy: "use fewer transactions within transactions" };
 }
 
 /** Reports a file of another kind or version first, because its fields would otherwise all be reported as unknown. */

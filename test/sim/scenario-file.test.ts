@@ -6,6 +6,8 @@ import { run as runDrill } from "../../chaos/drill/drill-command.ts";
 import { compileScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile } from "../../reports/files/scenario-file/load.ts";
 import cloggedLinks from "../../scenarios/catalog/network/clogged-links.ts";
+import type { PlannedKvOperation } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 import { builtProgram } from "../kit/build.ts";
 import { printedBy } from "../kit/printed.ts";
@@ -85,12 +87,30 @@ test.each([
   [/"crash" is not one of partitions, crashes/, scenarioText('faults: faults(["crash"])')],
   [/workload\.clients: 0 is not an integer/, scenarioText("workload: workload({ clients: 0 })")],
   [/5000 ms is not before the end.*raise durationMs/, scenarioText("faults: [at(5_000).killAll()]")],
+  [/mine\.ts: line 3 nests deeper than the limit of 100/, scenarioText(`why: ${"[".repeat(2e4)}${"]".repeat(2e4)}`)],
+  [/mine\.ts:3:\d+: a function calls itself without end/, scenarioText("why: (function deeper() { deeper(); })()")],
+  [/mine\.ts is too large: the limit .* is 16 MiB/, " ".repeat(2 ** 24 + 1)],
   [/reaches\[0\].* is not a coverage point; did you mean lease\/expired/, scenarioText(`reaches: ["lease/expird"]`)],
 ])("sim and drill refuse a wrong file with %s", async (message, text) => {
   const { folder, file, sim } = projectWith(text);
   const refused = { code: 2, stderr: expect.stringMatching(message) };
   expect(await sim()).toMatchObject(refused);
   expect(await printedBy(() => runDrill(["--from", file, "--seed", "1", "--out", folder]))).toMatchObject(refused);
+});
+
+test("a file may be saved as UTF-16, as PowerShell does", async () => {
+  const { file, sim } = projectWith("");
+  writeFileSync(file, `\ufeff${scenarioText()}`, "utf16le");
+  expect(await sim()).toMatchObject({ code: 0 });
+});
+
+test("a plan that a program builds may nest no deeper than one in a file", () => {
+  let operation: PlannedKvOperation = { op: "range", key: "k" };
+  for (let level = 0; level < 50; level++) operation = { op: "txn", compares: [], success: [operation], failure: [] };
+  const client = { client: 1, home: 0, timeoutMs: 1_000, failover: false, calls: [{ id: 1, atMs: 0, operation }] };
+  expect(checkPlan({ ...planOf(cloggedLinks, 1), clients: [client] })).toMatchObject({
+    error: expect.stringContaining("nests deeper than the limit of 100 levels"),
+  });
 });
 
 test("a missing file, a name that is used twice, and a file without --from are refused", async () => {

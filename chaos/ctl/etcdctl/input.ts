@@ -5,15 +5,24 @@
  */
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import { tooLargeText } from "../../../core/wire/text-file.ts";
 import { textOfFile } from "../../client/text-file.ts";
 import { badArguments, CtlError, ctlExit } from "../failure.ts";
 
 const lineFeed = 10;
+/** Lines are commands. A value in them may need four characters for each byte. */
+const commandsBytesMax = 64 * 2 ** 20;
+/** No member accepts a larger request. */
+const valueBytesMax = 512 * 2 ** 20;
+
+const tooLarge = (bytesMax: number): CtlError =>
+  new CtlError(tooLargeText("standard input", bytesMax), ctlExit.invalidInput);
 
 export class InputLines {
   readonly #input: AsyncIterator<Buffer>;
   #pending: Buffer = Buffer.alloc(0);
   #lines = 0;
+  #bytes = 0;
 
   constructor(input: AsyncIterable<Buffer> = process.stdin) {
     this.#input = input[Symbol.asyncIterator]();
@@ -23,12 +32,15 @@ export class InputLines {
    * Returns the next line without its end; undefined at the end of the input.
    *
    * @param last whether a last line without a line end counts too
-   * @throws CtlError with line and column of an invalid byte
+   * @throws CtlError with line and column of an invalid byte, and for too much input
    */
   async next(last: "complete" | "any" = "complete"): Promise<string | undefined> {
     if (this.#lines === 0) await this.#decodeFile();
     let end = this.#pending.indexOf(lineFeed);
-    while (end < 0 && (await this.#read())) end = this.#pending.indexOf(lineFeed);
+    if (end < 0) {
+      await this.#readUntil((piece) => piece.includes(lineFeed));
+      end = this.#pending.indexOf(lineFeed);
+    }
     if (end < 0 && (last === "complete" || this.#pending.length === 0)) return undefined;
     const length = end < 0 ? this.#pending.length : end + 1;
     const line = this.#pending.subarray(0, length);
@@ -42,38 +54,49 @@ export class InputLines {
     await this.#input.return?.();
   }
 
-  async #read(): Promise<boolean> {
-    const { done, value } = await this.#input.next();
-    if (done === true) return false;
-    this.#pending = Buffer.concat([this.#pending, value]);
-    return true;
+  /** Adds pieces to the pending bytes, up to the first one that is enough, or to the end of the input. */
+  async #readUntil(isEnough: (piece: Buffer) => boolean): Promise<void> {
+    const pieces = [this.#pending];
+    for (let next = await this.#input.next(); next.done !== true; next = await this.#input.next()) {
+      this.#bytes += next.value.length;
+      if (this.#bytes > commandsBytesMax) throw tooLarge(commandsBytesMax);
+      pieces.push(next.value);
+      if (isEnough(next.value)) break;
+    }
+    this.#pending = Buffer.concat(pieces);
   }
 
   async #decodeFile(): Promise<void> {
-    while (this.#pending.length < 2 && !this.#pending.includes(lineFeed) && (await this.#read()));
+    await this.#readUntil((piece) => this.#bytes >= 2 || piece.includes(lineFeed));
     const [first = 0, second = 0] = this.#pending;
     const isUtf16 = this.#pending.length > 1 && (first === 0 || second === 0 || first >= 0xfe);
     if (!isUtf16 && !(first === 0x1f && second === 0x8b)) return;
-    while (await this.#read());
+    await this.#readUntil(() => false);
     this.#pending = Buffer.from(this.#decoded(this.#pending));
   }
 
   #decoded(bytes: Buffer): string {
-    const decoded = textOfFile("standard input", bytes);
+    const decoded = textOfFile("standard input", bytes, commandsBytesMax);
     if (decoded.ok) return decoded.text;
     // Decoded again below the earlier lines, so that the error has the right line.
     const placed = textOfFile(
       "standard input",
       Buffer.concat([Buffer.alloc(Math.max(0, this.#lines - 1), "\n"), bytes]),
+      commandsBytesMax,
     );
     throw new CtlError(placed.ok ? decoded.error : placed.error, ctlExit.invalidInput);
   }
 }
 
-/** Reads all bytes of standard input. */
-export async function readInput(): Promise<Buffer> {
+/** Reads all bytes of standard input. @throws CtlError as soon as they are too many for a value */
+export async function readInput(input: AsyncIterable<Buffer> = process.stdin): Promise<Buffer> {
   const pieces: Buffer[] = [];
-  for await (const piece of process.stdin) pieces.push(piece as Buffer);
+  let bytes = 0;
+  for await (const piece of input) {
+    bytes += piece.length;
+    if (bytes > valueBytesMax) throw tooLarge(valueBytesMax);
+    pieces.push(piece);
+  }
   return Buffer.concat(pieces);
 }
 

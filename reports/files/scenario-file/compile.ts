@@ -4,10 +4,12 @@
  * also works outside a project that has the package installed.
  */
 import { statSync } from "node:fs";
-import { resolve } from "node:path";
+import { resolve, sep } from "node:path";
 import type { BuildFailure, Message, Plugin } from "esbuild";
+import { nestingProblem } from "../../../core/text.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import { UsageError } from "../../exit-code.ts";
+import { readTextFile } from "../text-file.ts";
 
 /** Plain data, so that it can be sent to a thread. */
 export interface CompiledScenario {
@@ -31,6 +33,23 @@ const runningProgram: Plugin = {
   },
 };
 
+/** The file runs again for each seed. */
+const sourceBytesMax = 16 * 2 ** 20;
+
+/** Reads the user's own files as other text files are read: in the same encodings, and with limits. */
+const usersFiles: Plugin = {
+  name: "users-files",
+  setup({ onLoad }) {
+    onLoad({ filter: /\.([cm]?[jt]s|json)$/, namespace: "file" }, ({ path }) => {
+      if (path.split(sep).includes("node_modules")) return undefined;
+      const contents = readTextFile(path, sourceBytesMax);
+      const problem = nestingProblem(contents);
+      if (problem !== undefined) throw new UsageError(`${path}: ${problem}; use fewer brackets within brackets`);
+      return { contents, loader: "default" };
+    });
+  },
+};
+
 /** @throws UsageError with file, line and column when the file does not compile */
 export async function compileScenario(path: string): Promise<CompiledScenario> {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
@@ -51,12 +70,14 @@ export async function compileScenario(path: string): Promise<CompiledScenario> {
       write: false,
       logLevel: "silent",
       logOverride: { "empty-import-meta": "error" },
-      plugins: [runningProgram],
+      plugins: [runningProgram, usersFiles],
     });
     const textOf = (ending: string) => outputFiles.find((file) => file.path.endsWith(ending))?.text ?? "";
     return { path, code: textOf(".cjs"), sourceMap: textOf(".map") };
   } catch (error) {
     if (!isBuildFailure(error)) throw error;
+    const unreadable = error.errors.find(({ detail }) => detail instanceof UsageError);
+    if (unreadable !== undefined) throw unreadable.detail;
     throw new UsageError([`${path} does not compile; correct these errors:`, ...error.errors.map(lineOf)].join("\n"));
   }
 }

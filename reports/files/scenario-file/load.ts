@@ -6,6 +6,7 @@
 import { createRequire, SourceMap } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
+import { nestingMax } from "../../../core/text.ts";
 import { scenarioOfValue } from "../../../scenarios/authoring/define-scenario.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -78,12 +79,15 @@ function evaluate({ path, code }: CompiledScenario): Scenario {
   return scenarioOfValue(module.exports.default);
 }
 
+const tooDeep = `a function calls itself without end, or a value nests far deeper than the limit of ${nestingMax} levels`;
+
 function withPlace<Result>(compiled: CompiledScenario, prefix: string, body: () => Result): Result {
   try {
     return body();
   } catch (cause) {
     const { message, stack = "" } = cause instanceof Error ? cause : new Error(String(cause));
-    throw new UsageError(`${placeOf(compiled, stack)}: ${prefix}${message}`, { cause });
+    const problem = message.startsWith("Maximum call stack size") ? tooDeep : message;
+    throw new UsageError(`${placeOf(compiled, stack)}: ${prefix}${problem}`, { cause });
   }
 }
 
