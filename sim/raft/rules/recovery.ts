@@ -128,7 +128,12 @@ export class RecoveryRules {
     const { member, raft, history } = this.#subject;
     const isReliable = ({ from, isRecovering }: RegisterReply): boolean =>
       !isRecovering || !history.of(from).member.hasLostState;
-    if (member.hasLostState && !this.#haveRegisteredTwice(this.#registerReplies.filter(isReliable)))
+    const { state, committedTerms, highestLeaderTerm } = history;
+    // Members that have all lost state may confirm each other. That excuses the run only if something is lost for good.
+    const isLost =
+      raft.term < highestLeaderTerm ||
+      !history.of(supported).member.disk.holds(state.index, committedTerms[state.index]);
+    if (isLost && member.hasLostState && !this.#haveRegisteredTwice(this.#registerReplies.filter(isReliable)))
       throw new LimitReached("too many voters have old copies of their disks");
     checkLimitsOfSupport(this.#subject, history.of(supported).member, {
       index: indexOf(Math.max(raft.appliedIndex, this.#reported?.index ?? 0)),
