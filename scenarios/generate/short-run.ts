@@ -43,7 +43,8 @@ function workloadOf(topics: readonly Topic[], random: Random): Workload {
   const operationsPerSecond = oneOf(random, [5, 5, 8, 8, 14, 30]);
   const own = topics.flatMap(({ sources = [] }) => sources);
   const sources = [...own, ...combinedSources];
-  const workload = combinedMix({ operationsPerSecond, keys: 6, watchers: random.below(3), sources });
+  const watchers = topics.find((topic) => topic.watchers !== undefined)?.watchers ?? random.below(3);
+  const workload = combinedMix({ operationsPerSecond, keys: 6, watchers, sources });
   if (!topics.some(({ keepsClients }) => keepsClients) && withProbability(random, 50)) return workload;
   // Most clients stay with their member, so that it gets requests while it is isolated and right after a restart.
   return (context) => {

@@ -9,7 +9,7 @@ import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/
 import type { LinkParameters, PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext, Scenario } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
+import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
 import {
   crashLoops,
@@ -51,6 +51,8 @@ export interface Topic {
   readonly hasUsers?: boolean;
   /** True: most clients stay with their member when it fails. Otherwise they do so in half of the runs. */
   readonly keepsClients?: boolean;
+  /** Absent: up to two. */
+  readonly watchers?: number;
   readonly classes?: readonly FaultClass[];
   /** Adds or removes faults that depend on each other. */
   readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
@@ -273,6 +275,40 @@ const overload: TopicOf = (random) => ({
   classes: [isolation, slowDisks],
 });
 
+/** A member is cut off for longer than a keep-alive waits, and than a stream that requires a leader may stay. */
+const streams: TopicOf = (random) => ({
+  config: { requestTimeoutMs: 400, watchProgressMs: 200, streamsMax: oneOf(random, [4, 8]) },
+  sources: [leases({ weight: 300, ttlSeconds: { min: 5, max: 10 }, uses: { min: 5, max: 20 } })],
+  keepsClients: true,
+  watchers: 3,
+  editFaults: (faults, context) => {
+    const electionMs = electionMsOf(context);
+    const target = oneOf(context.random.fork("isolated"), ["leader", "follower"]);
+    return [at(3 * electionMs).isolate(target), ...faults.filter(({ atMs }) => atMs > 9 * electionMs)];
+  },
+  safetyMsMin: 10_000,
+});
+
+/** The operator asks for changes of a cluster in which half of the voters are down, or just fewer. */
+const riskyChanges: TopicOf = () => ({
+  config: { ...withoutLimits, strictReconfig: true },
+  cluster: { voters: [3, 3, 4, 5], spares: 1 },
+  editFaults: (_faults, { members: voters, spares: [spare = ""], random }) => {
+    const own = random.fork("risky");
+    // The strict checks refuse changes until members have been connected for 5 s.
+    const asked = at(6_000);
+    const [target = ""] = someOf(own, voters, 1);
+    const requests = [
+      asked.addVoter(spare),
+      asked.addLearner(spare),
+      asked.removeMember(target),
+      asked.changeMembers({ add: [spare], remove: [target] }),
+    ] as const;
+    return [...someOf(own, voters, voters.length >> 1).map((name) => at(5_500).kill(name)), oneOf(own, requests)];
+  },
+  safetyMsMin: 7_000,
+});
+
 /** These topics leave the assumptions of all others intact. */
 const combinable = [
   crashes,
@@ -298,6 +334,8 @@ const exclusive = [
   users,
   stateLoss,
   overload,
+  streams,
+  riskyChanges,
 ] as const;
 
 /** Selects one or two topics. The settings of the second override those of the first. */

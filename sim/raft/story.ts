@@ -29,7 +29,7 @@ const finalDuties: { readonly [Check in FinalCheck]: string } = {
   "minority-down": "the faults end, and the cluster must work while a minority is down",
   requests: "the faults end, and the cluster must elect a leader and answer requests",
   transfer: "the faults end, and the cluster must work and then transfer leadership",
-  disturbance: "the faults end, and the leader must stay in office when a member rejoins",
+  disturbance: "the faults end, and the leader must stay in office while links outside its quorum fail",
   "lost-leader": "the faults end, and the cluster must work and then replace a leader that is cut off",
   "stalled-disk": "the faults end, and the cluster must work while one disk stalls",
   removal: "the faults end, and the cluster must work and then remove a member",

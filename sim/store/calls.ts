@@ -3,7 +3,7 @@
  * log. Permissions are checked where core checks them: for a write when it is applied, for other calls at once.
  */
 
-import { bytesOfText, type RefusalName } from "../../core/index.ts";
+import { bytesOfText, type RefusalName, type Request } from "../../core/index.ts";
 import {
   type Identity,
   memberItself,
@@ -13,12 +13,13 @@ import {
   refusalOfShownKeys,
   refusalOfWatch,
 } from "../../core/store-only.ts";
-import type { LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history/history.ts";
+import type { KvOperation, LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history/history.ts";
 import { keysOfLease } from "../../scenarios/model/kv.ts";
-import { keyRangeOf } from "../../scenarios/session/convert.ts";
+import { keyRangeOf, requestOf } from "../../scenarios/session/convert.ts";
 import { replyOf } from "./context.ts";
 import type { StoreMember } from "./member.ts";
 import { refusalOfAccess } from "./model/access.ts";
+import { invalidityOf } from "./model/validity.ts";
 import type { Command, KeyRead, Query } from "./operations.ts";
 import type { Caller, CallStep, Fill, StepOperation, WatchOptions } from "./plan.ts";
 import { commandRequestOf, idOfLease, readRequestOf } from "./requests.ts";
@@ -116,13 +117,14 @@ export function txnOfFill({ prefix, keys, value, lease }: Fill): TxnOperation {
 function read(member: StoreMember, caller: Identity, operation: KeyRead): void {
   const { auth, lessor } = member.machine;
   const request = readRequestOf(operation);
-  if (!passes(member, refusalOfRequest(request, member.config))) return;
+  const keys = operation.op === "filteredRange" ? operation.range : operation;
+  if (keys.op !== "hashKv" && !isValid(member, keys, request)) return;
   if (isAllowed(member, caller, operation, refusalOfCall(auth, lessor, caller, request)))
     member.reads.begin(operation, request);
 }
 
 function write(member: StoreMember, caller: Identity, command: Command): void {
-  const { machine, cluster, config, space } = member;
+  const { machine, cluster, space } = member;
   const request = commandRequestOf(command);
   switch (request.type) {
     case "memberAdd":
@@ -135,8 +137,8 @@ function write(member: StoreMember, caller: Identity, command: Command): void {
       return;
     default: {
       // All other writes carry their caller into the log.
-      const hasKeys = request.type === "put" || request.type === "deleteRange" || request.type === "txn";
-      if (hasKeys && !passes(member, refusalOfRequest(request, config))) return;
+      const hasKeys = command.op === "put" || command.op === "deleteRange" || command.op === "txn";
+      if (hasKeys && !isValid(member, command, requestOf(command))) return;
       if (space.admits(command, request)) cluster.log.append(command, caller, request);
     }
   }
@@ -157,6 +159,14 @@ function renew(leader: StoreMember, lease: string): void {
     });
   }
   leader.leaseTimers.renew(lease);
+}
+
+/** Compares core's static checks of a request with those of the model. */
+function isValid(member: StoreMember, operation: KvOperation, request: Request): boolean {
+  const refusal = refusalOfRequest(request, member.config);
+  const expected = invalidityOf(operation, member.config.txnOperationsMax) ?? "valid";
+  expectSame(member, "wrong-validation", { of: operation, expected, actual: refusal ?? "valid" });
+  return passes(member, refusal);
 }
 
 /** Compares core's decision about the permission with that of the model. */

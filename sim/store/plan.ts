@@ -41,6 +41,7 @@ export const smallLimits = {
   leaseCheckpointsPerCheckMax: [1, 2],
   tokenTtlSeconds: [1, 3],
   tokensMax: [1, 2],
+  txnOperationsMax: [2, 3, 5],
 } as const satisfies { readonly [Field in keyof MemberConfig]?: readonly number[] };
 
 export type Settings = Partial<Pick<MemberConfig, keyof typeof smallLimits | "leaseCheckpoints">>;

@@ -63,6 +63,7 @@ export function toCluster(
 /** With these limits, writes, watches or leases are refused or late by design, which the checks would report. */
 const throttles: readonly string[] = [
   "quotaBytes",
+  "txnOperationsMax",
   "watchesMax",
   "watchesPerStreamMax",
   "watchersPerCatchUpMax",

@@ -96,7 +96,7 @@ test("removing one call or one fault does not change the text of any other part"
 // ---- what a scenario of everything holds ------------------------------------------------------------------------
 
 describe("over some seeds mixed-everything", () => {
-  const plans = Array.from({ length: 150 }, (_none, seed) =>
+  const plans = Array.from({ length: 300 }, (_none, seed) =>
     planOf(scenarioNamed("mixed-everything") as Scenario, seed + 1),
   );
 

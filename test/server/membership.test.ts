@@ -132,6 +132,9 @@ describe("the strict checks", () => {
     cluster.pass(1_500);
     expect(cluster.call(cluster.leader, add(4))).toEqual({ ok: false, refusal: "unhealthy" });
     expect(cluster.call(cluster.leader, add(4, true))).toEqual({ ok: false, refusal: "unhealthy" });
+    cluster.reportLinks();
+    cluster.pass(4_000);
+    expect(cluster.call(cluster.leader, add(4))).toEqual({ ok: false, refusal: "unhealthy" });
     cluster.connect();
     accepted(cluster.call(cluster.leader, add(4)));
   });

@@ -126,6 +126,25 @@ const cases: readonly Case[] = [
     faults: [learner, at(2_000).transferLeader("n2"), at(2_950).isolate("n2"), at(3_010).promoteMember("n4")],
   },
   {
+    rule: "unsafe-request-accepted",
+    faults: [at(5_500).kill("n3"), at(6_000).addVoter("n4")],
+    faulty: withConfig({ strictReconfig: false }),
+  },
+  { rule: "safe-request-refused", faults: [at(6_000).addVoter("n4")], faulty: withSteps({ ignores: "peerLink" }) },
+  {
+    rule: "stream-request-unanswered",
+    config: { requestTimeoutMs: 300 },
+    faults: [at(2_950).isolate("n1")],
+    operation: { op: "leaseKeepAlive", lease: "1" },
+    faulty: withConfig({ requestTimeoutMs: 7_000 }),
+  },
+  {
+    rule: "stream-ended-wrongly",
+    operation: { op: "leaseKeepAlive", lease: "1" },
+    config: { streamsMax: 1 },
+    faulty: withSteps({ ignores: "streamClosed" }),
+  },
+  {
     rule: "promotion-too-early",
     ...ignoresLinks,
     faults: [learner, at(2_950).isolate("n4"), at(3_300).promoteMember("n4")],

@@ -1,6 +1,7 @@
 /*
- * Checks the parts of a member above Raft: replicated state other than keys, messages and replies, and the tasks of a
- * leader. Clients see a bug in these parts only after further faults, or only as a delay. ../invariants.ts checks Raft.
+ * Checks the parts of a member above Raft: replicated state other than keys, messages and replies, streams, requests
+ * of operators, and the tasks of a leader. Clients see a bug in these parts only after further faults, or only as a
+ * delay. ../../invariants.ts checks Raft.
  */
 
 import type { Input, Output } from "../../../core/index.ts";
@@ -9,6 +10,8 @@ import type { MemberHost } from "../machine/member-host.ts";
 import { HeldWrites } from "./held-writes.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LostLinks } from "./lost-links.ts";
+import { OpenStreams } from "./open-streams.ts";
+import { OperatorRequests } from "./operator-requests.ts";
 import { OutputRules } from "./output-rules.ts";
 import { ReplicatedState, type StatesByIndex } from "./replicated-state.ts";
 import type { WatchedProcess } from "./watched-process.ts";
@@ -17,6 +20,8 @@ interface ProcessRules {
   readonly outputs: OutputRules;
   readonly links: LostLinks;
   readonly writes: HeldWrites;
+  readonly requests: OperatorRequests;
+  readonly streams: OpenStreams;
   readonly duties: LeaderDuties;
   readonly state: ReplicatedState;
 }
@@ -41,6 +46,8 @@ export class ClusterRules {
       outputs: new OutputRules(watched),
       links,
       writes: new HeldWrites(watched, links.lost),
+      requests: new OperatorRequests(watched, links.lost),
+      streams: new OpenStreams(watched),
       duties: new LeaderDuties(watched),
       state: new ReplicatedState(watched, this.#states),
     };
@@ -62,11 +69,15 @@ export class ClusterRules {
         rules.duties.afterTick(input.nowMs);
         rules.state.afterTick();
       } else if (type === "clientRequest") rules.outputs.checkRequest(input, outputs);
-      else if (type === "peerLink") rules.links.note(input);
-      else if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
+      else if (type === "peerLink") {
+        rules.links.note(input);
+        rules.requests.noteLink(input);
+      } else if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
     }
     rules.outputs.afterStep(outputs);
     rules.links.afterStep(inputs, outputs);
     rules.writes.afterStep(inputs, outputs);
+    rules.requests.afterStep(inputs, outputs);
+    rules.streams.afterStep(inputs, outputs);
   }
 }

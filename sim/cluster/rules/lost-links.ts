@@ -1,12 +1,9 @@
 /*
- * Checks what a member does with a request while it knows that its connection to another member is lost. It must not
- * send a write there, and it must not let a learner become a voter unless a leader has seen it catch up.
+ * Checks what a member does with a request while it knows that its connection to the leader is lost. It must not
+ * send a write there, and it must refuse the promotion of a learner, which only a leader can check.
  */
-import { decodeCommand, type Input, type MemberId, type Output, Raft } from "../../../core/index.ts";
+import type { Input, MemberId, Output } from "../../../core/index.ts";
 import type { WatchedProcess } from "./watched-process.ts";
-
-/** etcd promotes a learner that holds this share of the leader's log. */
-const readyShare = 0.9;
 
 export class LostLinks {
   readonly #watched: WatchedProcess;
@@ -32,13 +29,8 @@ export class LostLinks {
 
   #checkInput(input: Input, outputs: readonly Output[]): void {
     const { member, fail } = this.#watched;
-    if (input.type === "peerMessage" && input.message.type === "proposeConfiguration") {
-      const { request } = decodeCommand(input.message.command);
-      if (request.type === "memberPromote") this.#checkPromotion(request.memberId, outputs);
-    }
     if (input.type !== "clientRequest") return;
     const { request, requestId } = input;
-    if (request.type === "memberPromote") this.#checkPromotion(request.memberId, outputs);
     const { leaderId } = member.raft;
     if (leaderId === undefined || !this.#lost.has(leaderId)) return;
     if (outputs.some((output) => output.type === "sendMessage" && output.message.type === "propose")) {
@@ -50,17 +42,5 @@ export class LostLinks {
     if (promotes && !outputs.some((output) => output.type === "reply" && output.requestId === requestId)) {
       fail("promotion-unchecked", "it accepted the promotion of a learner although it cannot reach a leader");
     }
-  }
-
-  #checkPromotion(learnerId: MemberId, outputs: readonly Output[]): void {
-    const { raft } = this.#watched.member;
-    if (!this.#lost.has(learnerId) || !(raft instanceof Raft)) return;
-    const isAppended =
-      raft.entryAt(raft.lastIndex)?.kind === "configuration" &&
-      outputs.some((output) => output.type === "writeLog" && output.sync);
-    const matchIndex = raft.progressOf(learnerId)?.matchIndex;
-    if (!isAppended || matchIndex === undefined || matchIndex >= readyShare * raft.stableIndex) return;
-    const text = `it promotes a disconnected learner that holds ${matchIndex} of ${raft.stableIndex} entries`;
-    this.#watched.fail("promotion-too-early", text);
   }
 }

@@ -1,6 +1,6 @@
 /*
  * What a cluster must do once its faults have ended: elect a leader, commit on every member, answer reads, and keep
- * working when a minority fails. A leader may step down at any tick, so no check relies on it to stay.
+ * working when a minority fails. A leader may step down at any tick, so no check fails for that alone.
  * Source: Raft thesis §3.10 (transfer), §4.2.2 (removing a leader), §6.2 (check-quorum), §9.6 (pre-vote).
  */
 
@@ -13,22 +13,13 @@ import { isListed, isVoter } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { partition } from "../world/perform.ts";
-import { exchange, runRounds, settle, tickAll } from "../world/rounds.ts";
-import { runUntilWorking } from "./progress.ts";
-
-/** A cluster that works, with at least three voters. */
-interface Working {
-  readonly cluster: RaftCluster;
-  readonly leader: Member;
-  /** The other voters, and a random one of them. */
-  readonly followers: readonly Member[];
-  readonly follower: Member;
-  readonly random: Random;
-}
+import { exchange, runRounds, settle } from "../world/rounds.ts";
+import { checkPartialLinks } from "./partial-links.ts";
+import { runUntilWorking, type Working } from "./progress.ts";
 
 const checks = {
   transfer: checkTransfer,
-  disturbance: checkDisturbance,
+  disturbance: checkPartialLinks,
   "lost-leader": checkLostLeader,
   "stalled-disk": checkStalledDisk,
   removal: checkRemoval,
@@ -109,23 +100,6 @@ function checkTransfer({ cluster, leader, follower }: Working): void {
   settle(cluster);
   if (!follower.isLeader)
     fail("transfer-failed", follower, `does not take over from ${leader.name} in a cluster that works`);
-}
-
-/** A member that receives nothing, whether or not others receive its messages, does not depose a leader with a quorum. */
-function checkDisturbance({ cluster, leader, follower, random }: Working): void {
-  const { preVote, checkQuorum, electionTicks } = cluster.config;
-  if (!preVote || !checkQuorum) return;
-  const term = leader.raft?.term;
-  if (withProbability(random, 50)) partition(cluster, [follower]);
-  else for (const other of cluster.members) cluster.network.cut(other, follower);
-  for (let round = 0; round < 5 * electionTicks; round++) {
-    if (round === 4 * electionTicks) cluster.network.heal();
-    tickAll(cluster);
-    if (!leader.isLeader) return;
-    settle(cluster);
-    if (leader.raft?.term !== term)
-      fail("leader-disturbed", leader, `loses its term ${term} because ${follower.name} received no messages`);
-  }
 }
 
 /**

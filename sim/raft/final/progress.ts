@@ -2,12 +2,23 @@
  * Waits until a cluster without new faults works again.
  */
 
+import type { Random } from "../../../core/raft-only.ts";
 import { RuleError } from "../../steps/small-scope.ts";
 import { isListed } from "../member/configuration.ts";
 import type { Member } from "../member/member.ts";
 import { checkRecoveryIsPossible } from "../rules/limits.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { runRounds, settle } from "../world/rounds.ts";
+
+/** A cluster that works, with at least three voters. */
+export interface Working {
+  readonly cluster: RaftCluster;
+  readonly leader: Member;
+  /** The other voters, and a random one of them. */
+  readonly followers: readonly Member[];
+  readonly follower: Member;
+  readonly random: Random;
+}
 
 /** Elections with equal timeouts may fail many times in a row. */
 const roundsMax = 600;

@@ -31,8 +31,7 @@ export function performStep(cluster: RaftCluster, disks: DiskFaults, step: RaftS
       );
       break;
     case "heal":
-      cluster.tracer?.line("all links work", faultAt("healNetwork"));
-      network.heal();
+      heal(cluster);
       break;
     case "settle":
       settle(cluster);
@@ -47,6 +46,16 @@ export function performStep(cluster: RaftCluster, disks: DiskFaults, step: RaftS
     }
   }
   network.dropOldest();
+}
+
+export function cut({ network, tracer }: RaftCluster, from: Member, to: Member): void {
+  tracer?.line(`the link from ${from.name} to ${to.name} is cut`, faultAt("cutOneWay", from.name));
+  network.cut(from, to);
+}
+
+export function heal({ network, tracer }: RaftCluster): void {
+  tracer?.line("all links work", faultAt("healNetwork"));
+  network.heal();
 }
 
 /** Cuts the links between the group and all other members. */
@@ -125,8 +134,7 @@ function performOnLink(cluster: RaftCluster, member: Member, step: Extract<Membe
   const to = cluster.members[slotOfName(step.to)];
   if (to === undefined || to === member) return;
   if (step.step === "cut") {
-    cluster.tracer?.line(`the link from ${member.name} to ${to.name} is cut`, faultAt("cutOneWay", member.name));
-    cluster.network.cut(member, to);
+    cut(cluster, member, to);
     return;
   }
   const { raft } = member;

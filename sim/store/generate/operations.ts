@@ -94,6 +94,20 @@ export function sparseTxn(choose: Choices, depth = choose.random.below(3)): Plan
   return choose.percent(50) ? { ...empty, success: [part] } : { ...empty, failure: [part] };
 }
 
+/** A request that is often invalid in any state: by one of its parts, or because two of them change the same key. */
+export function doubtfulRequest(choose: Choices, depth = 0): PlannedKvOperation {
+  if (depth < 3 && choose.percent(depth === 0 ? 80 : 40)) {
+    const part = () => doubtfulRequest(choose, depth + 1);
+    const compares = choose.listOf(1, () => (choose.percent(5) ? { ...compare(choose), key: "" } : compare(choose)));
+    return { op: "txn", compares, success: choose.listOf(2, part), failure: choose.listOf(2, part) };
+  }
+  const operation = oneOf(choose.random, [put, put, deleteRange, deleteRange, currentRange])(choose);
+  if (choose.percent(depth === 0 ? 20 : 92)) return operation;
+  if (operation.op !== "put") return { ...operation, key: "" };
+  const errors = [{ key: "" }, { ignoreValue: true }, { ignoreLease: true, lease: "1" }] as const;
+  return { ...operation, ...oneOf<Partial<PutOperation>>(choose.random, errors) };
+}
+
 function txnOf(choose: Choices, operation: () => PlannedKvOperation): PlannedTxn {
   const compares = choose.listOf(2, () => compare(choose));
   return {

@@ -27,6 +27,9 @@ const frequentLimits = [
   "tokenTtlSeconds",
 ];
 
+/** While this one is small, most transactions are refused. */
+const rareLimit = "txnOperationsMax";
+
 function generateSettings(random: Random, size: StoreSetup["size"]): Settings {
   if (size === "large") {
     const slice = oneOf(random, [100, 1_000]);
@@ -39,7 +42,7 @@ function generateSettings(random: Random, size: StoreSetup["size"]): Settings {
   const percent = oneOf(random, [5, 25, 50]);
   const settings: { [field: string]: number | boolean } = {};
   for (const [field, values] of limits) {
-    if (withProbability(random, frequentLimits.includes(field) ? 60 : percent))
+    if (withProbability(random, frequentLimits.includes(field) ? 60 : field === rareLimit ? 8 : percent))
       settings[field] = oneOf<number>(random, values);
   }
   if ("leaseCheckpointMs" in settings) settings["leaseCheckpoints"] = true;

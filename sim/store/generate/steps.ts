@@ -58,6 +58,7 @@ const features: readonly Feature[] = [
   { percent: 40, actions: [[1, (choose) => act.crash(choose)], [1, atMember("commit")]], last: act.crash },
   { percent: 55, actions: [[3, act.catchUpBySnapshot]], needsTwoMembers: true },
   { percent: 8, actions: [[2, act.restore]] },
+  { percent: 12, actions: [[10, byClient(operations.doubtfulRequest)]] },
 ];
 
 const stepCounts = { short: { min: 10, max: 40 }, long: { min: 80, max: 200 }, large: { min: 8, max: 20 } };

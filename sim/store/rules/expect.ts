@@ -12,6 +12,7 @@ import { storeOperationText } from "../story.ts";
 /** README.md explains each rule. */
 export type Rule =
   | "wrong-answer"
+  | "wrong-validation"
   | "wrong-permission"
   | "wrong-identity"
   | "wrong-state"

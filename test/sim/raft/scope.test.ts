@@ -109,6 +109,7 @@ test("a loss that no member can reveal is undone, and the run continues", () => 
 test.each([
   ["vote-granted-before-durable", "vote-not-durable"],
   ["start-cuts-to-the-commit-index", "log-read-differs"],
+  ["leader-needs-every-voter", "leader-gives-up"],
   ["strangers-are-not-answered", "hello-unanswered"],
 ])("the planted bug %s breaks the rule %s, also in a replay", async (name, rule) => {
   const planted = await load(readBugs().find((bug) => bug.name === name));

@@ -50,7 +50,8 @@ const skipped = {
   operation: undefined,
 };
 
-const faults: { readonly [Name in Rule]: () => void } = {
+/** The validator has no method to replace. Planted bugs cover its rule, such as `put-ignores-its-lease-silently`. */
+const faults: { readonly [Name in Exclude<Rule, "wrong-validation">]: () => void } = {
   "wrong-answer": () => vi.spyOn(Store.prototype, "get").mockReturnValue(undefined),
   "wrong-state": () => vi.spyOn(Lessor.prototype, "detach").mockReturnValue(),
   "wrong-permission": () => vi.spyOn(AuthStore.prototype, "rightsOf").mockReturnValue(undefined),

@@ -1,0 +1,76 @@
+/*
+ * A leader stays in office, and commits, as long as it exchanges messages with a quorum. Any other link may fail in any
+ * direction. For example, n3 no longer hears the leader n1 but still reaches n2: n2 must not help n3 to depose n1.
+ * Source: Raft thesis §4.2.3, §6.2, §9.6.
+ */
+
+import { oneOf, someOf, withProbability } from "../../../scenarios/random-values.ts";
+import { fail } from "../failure.ts";
+import type { Member } from "../member/member.ts";
+import type { RaftCluster } from "../world/cluster.ts";
+import { cut, heal } from "../world/perform.ts";
+import { runRounds, settle, tickAll } from "../world/rounds.ts";
+import { runUntilWorking, type Working } from "./progress.ts";
+
+/** Each pattern of links lasts long enough for a campaign and for two checks of the quorum. */
+const patterns = 2;
+const timeoutsPerPattern = 3;
+/** Far longer than the check itself. */
+const controlTimeouts = 40;
+
+export function checkPartialLinks(working: Working): void {
+  const { cluster, leader, followers, random } = working;
+  const { preVote, checkQuorum, electionTicks } = cluster.config;
+  // Without these settings, any member that hears no leader deposes it.
+  if (!preVote || !checkQuorum) return;
+  for (let pattern = 0; pattern < patterns; pattern++) {
+    const quorum = someOf(random, followers, (followers.length + 1) >> 1);
+    const situation = `while it exchanges messages with ${quorum.map(({ name }) => name).join(" and ")}`;
+    cutOtherLinks(working, quorum);
+    // Without a write, the logs of the other members stay good enough to win an election.
+    const command = withProbability(random, 40) ? cluster.write(leader) : undefined;
+    if (!staysInOffice(cluster, leader, timeoutsPerPattern * electionTicks, situation)) return;
+    if (command !== undefined && !cluster.history.committedCommands.has(command))
+      fail("quorum-not-used", leader, `does not commit command ${command} ${situation}`);
+  }
+  heal(cluster);
+  staysInOffice(cluster, leader, electionTicks, "when all links work again");
+}
+
+/** Replaces the cuts by random ones that spare the links between the leader and its quorum. */
+function cutOtherLinks({ cluster, leader, random }: Working, quorum: readonly Member[]): void {
+  heal(cluster);
+  const percentAtLeader = oneOf(random, [50, 100]);
+  const percentElsewhere = oneOf(random, [0, 30, 60]);
+  for (const from of cluster.members) {
+    for (const to of cluster.members) {
+      const peer = from === leader ? to : to === leader ? from : undefined;
+      if (from === to || (peer !== undefined && quorum.includes(peer))) continue;
+      if (withProbability(random, peer === undefined ? percentElsewhere : percentAtLeader)) cut(cluster, from, to);
+    }
+  }
+}
+
+/** @returns false if the leader has stepped down, but not because of the links */
+function staysInOffice(cluster: RaftCluster, leader: Member, rounds: number, situation: string): boolean {
+  const term = leader.raft?.term;
+  for (let round = 0; round < rounds; round++) {
+    tickAll(cluster);
+    if (!leader.isLeader) {
+      if (stepsDownWithoutFault(cluster)) return false;
+      fail("leader-gives-up", leader, `steps down in term ${term} ${situation}`);
+    }
+    settle(cluster);
+    if (leader.raft?.term !== term) fail("leader-disturbed", leader, `loses its term ${term} ${situation}`);
+  }
+  return true;
+}
+
+/** Raft allows a leader to step down at any time. The links are the cause only if no leader does so while all work. */
+function stepsDownWithoutFault(cluster: RaftCluster): boolean {
+  heal(cluster);
+  const leader = runUntilWorking(cluster);
+  const term = leader.raft?.term;
+  runRounds(cluster, controlTimeouts * cluster.config.electionTicks);
+  return !leader.isLeader || leader.raft?.term !== term;
+}
