@@ -55,5 +55,12 @@ export function durationText(durationMs: number): string {
 /** 1234567 → 1,234,567, the same in every locale. */
 export const countText = (count: number): string => String(Math.round(count)).replace(/\B(?=(\d{3})+$)/g, ",");
 
-/** A time of the history: 1.250 s. */
-export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(3)} s`;
+/** "1 run", "2,000 runs". @param noun its plural adds an s */
+export const amountText = (count: number, noun: string): string =>
+  `${countText(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+/** As {@link durationText}, with tenths below 10 ms. */
+export const latencyText = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} ms` : durationText(ms));
+
+/** A time of the history, in whole milliseconds as the simulator records it: 1.250 s. */
+export const secondsText = (ms: number): string => `${(Math.floor(ms) / 1_000).toFixed(3)} s`;

@@ -2,7 +2,6 @@
  * faultline report writes the report of one run again.
  */
 
-import { exitCodes } from "../exit-code.ts";
 import { exitCodeOfVerdict, linesOfRun } from "../explain/verdict.ts";
 import { rewriteReport } from "../files/rewrite-report.ts";
 import { simulatorScript } from "../page/scripts.ts";
@@ -16,14 +15,14 @@ export function runReport(argv: readonly string[]): Promise<number> {
       .argument("<RUN>", "directory of the run")
       .addHelpText(
         "after",
-        "\nIf files are missing or cut off, the page says so and the exit code is 2.\n\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n",
+        "\nIf files are missing or cut off, the page says so, and a run that had passed is unknown.\n\nExample:\n  faultline report reports/out/leader-killed-7-etcd\n",
       )
       .action((path: string) => {
         const { run, missing } = rewriteReport(path, simulatorScript());
         process.stdout.write(
           `${[...linesOfRun(run, path), ...missing.map((text) => `  missing  ${text}`)].join("\n")}\n`,
         );
-        setExit(missing.length > 0 ? exitCodes.usage : exitCodeOfVerdict(run.verdict));
+        setExit(exitCodeOfVerdict(run.verdict));
       });
   });
 }

@@ -82,7 +82,7 @@ export function diagramOf(events: readonly RunEvent[], { shown, evidence, stepNu
 
 /** "1.250 s" or "step 3"; empty if the event has neither. */
 export function whenOf({ atMs, planStep }: Pick<RunEvent, "atMs" | "planStep">): string {
-  if (atMs !== undefined) return secondsText(Math.floor(atMs));
+  if (atMs !== undefined) return secondsText(atMs);
   return planStep === undefined ? "" : `step ${planStep}`;
 }
 
@@ -117,13 +117,15 @@ class LaneTracker {
 
   lanes(): Lane[] {
     const members = [...this.#members].filter((name) => !this.#clients.has(name));
-    members.sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
     return [
-      ...[...this.#clients].map((name) => ({ name, isMember: false, summary: [] })),
-      ...members.map((name) => {
+      ...[...this.#clients].sort(byName).map((name) => ({ name, isMember: false, summary: [] })),
+      ...members.sort(byName).map((name) => {
         const summary = [this.#roles.get(name) ?? [], this.#summaries.get(name) ?? []].flat();
         return { name, isMember: true, summary };
       }),
     ];
   }
 }
+
+/** "client 9" comes before "client 10". */
+const byName = new Intl.Collator("en", { numeric: true }).compare;

@@ -7,7 +7,7 @@ import { roleText } from "../../scenarios/history/beliefs.ts";
 import { faultText } from "../../scenarios/history/fault-text.ts";
 import { watchText } from "../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
-import { programText, type ShownEvent, watchReplyText } from "../explain/shown-history.ts";
+import { callerOf, programText, type ShownEvent, watcherOf, watchReplyText } from "../explain/shown-history.ts";
 
 export interface RunEvent extends TraceEvent {
   /** The call or watch of the history that the event belongs to. */
@@ -15,6 +15,8 @@ export interface RunEvent extends TraceEvent {
   readonly watch?: number;
   /** The revisions that a reply reports. */
   readonly revisions?: readonly number[];
+  /** The reply of a call that had no effect. */
+  readonly isRefusal?: boolean;
   /** Its lane is a process of a program under test. */
   readonly isOfProgram?: true;
 }
@@ -59,7 +61,7 @@ class HistoryDescriber {
   describe(event: ShownEvent): Described | undefined {
     switch (event.type) {
       case "call": {
-        const client = event.caller ?? `client ${event.client}`;
+        const client = callerOf(event);
         this.#calls.set(event.id, { client, member: event.member });
         return { kind: "request", lane: client, to: event.member, text: event.request, call: event.id };
       }
@@ -67,12 +69,14 @@ class HistoryDescriber {
         const { client, member } = this.#calls.get(event.id) ?? { client: "", member: "" };
         const { id: call, answer: text, revision } = event;
         if (event.outcome === "unknown") return { kind: "note", lane: client, text, call };
-        return { kind: "reply", lane: member, to: client, text, call, revisions: revision ? [revision] : [] };
+        const [revisions, isRefusal] = [revision ? [revision] : [], event.outcome === "failed"];
+        return { kind: "reply", lane: member, to: client, text, call, revisions, isRefusal };
       }
       case "watchOpen": {
-        const client = event.caller ?? `watcher ${event.client}`;
+        const client = watcherOf(event);
         this.#watches.set(event.watch, { client, member: event.member });
-        return { kind: "request", lane: client, to: event.member, text: watchText(event), watch: event.watch };
+        const text = watchText(event).replace(/^watch/, `watch ${event.watch}:`);
+        return { kind: "request", lane: client, to: event.member, text, watch: event.watch };
       }
       case "watchAsk":
       case "watchReply":

@@ -6,6 +6,7 @@
 export const linePx = 13;
 /** The mean width of a character of a label, in a wide font. */
 const characterPx = 6.1;
+const summaryMinPx = 56;
 
 /** Centred lines of text. */
 export interface TextBlock {
@@ -44,6 +45,11 @@ export class Grid {
     const middle = xs.length === 0 ? this.widthPx / 2 : (Math.min(...xs) + Math.max(...xs)) / 2;
     const x = Math.max(this.leftPx + 7 + widthPx / 2, Math.min(middle, this.widthPx - 7 - widthPx / 2));
     return { lines, x: Math.round(x), widthPx };
+  }
+
+  /** The summary of a lane. In a narrow one, only the first word fits, which is the role. */
+  summary(lane: string, phrases: readonly string[]): TextBlock {
+    return this.column(lane, this.lanePx < summaryMinPx ? (phrases[0]?.split(" ", 1) ?? []) : phrases);
   }
 
   /** Phrases that stay within one lane. */

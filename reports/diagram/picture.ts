@@ -2,13 +2,20 @@
  * The picture of a run: its verdict in one sentence, and a space-time diagram with the steps of the explanation beside it.
  * It needs no script, and fits the first screen of a page.
  */
-import type { LongestOrder, Violation } from "../../scenarios/check/verdict.ts";
+import type { LongestOrder, VerdictWord, Violation } from "../../scenarios/check/verdict.ts";
+import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { type ExplainableRun, type Explanation, explanationOf } from "../explain/explanation.ts";
+import {
+  type ExplainableRun,
+  type Explanation,
+  explanationOf,
+  firstViolationOf,
+  shortened,
+} from "../explain/explanation.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/shown-history.ts";
-import { countText } from "../html.ts";
+import { amountText } from "../html.ts";
 import { type Child, element, type Markup } from "../markup.ts";
-import { type Diagram, diagramOf, whenOf } from "./diagram.ts";
+import { type Diagram, diagramOf, type Row, whenOf } from "./diagram.ts";
 import { type RunEvent, runEventsOf } from "./events.ts";
 import { selectEvents } from "./select.ts";
 import { diagramSvg, heightOf } from "./svg.ts";
@@ -26,19 +33,21 @@ const heightMaxPx = 690;
 const rowsMin = 10;
 /** The last steps must fit the first screen, so earlier ones are folded. */
 const stepsShownMax = 13;
+/** The steps and the end of the longest legal order share the first screen. */
+const itemsBesideMax = 14;
+const orderShownMin = 3;
+const callLengthMax = 140;
 
-export const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
+const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
+
+export const verdictBadge = (verdict: VerdictWord): Markup =>
+  element("span", { class: `badge ${verdict}` }, `${verdictMarks[verdict]} ${verdict}`);
 
 /** The verdict, the name of the broken promise and one sentence. */
-export function headlineOf(run: PicturedRun, heading: "h1" | "h3"): Child {
+export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
   const { name, sentence } = explanationOf(run) ?? outcomeOf(run);
   return [
-    element(
-      "div",
-      { class: "head" },
-      element("span", { class: `badge ${run.verdict}` }, `${verdictMarks[run.verdict]} ${run.verdict}`),
-      element(heading, { class: "promise" }, name),
-    ),
+    element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name)),
     element("p", { class: "sentence" }, sentence),
   ];
 }
@@ -51,14 +60,14 @@ function outcomeOf({ checks, operations, scope, limit }: PicturedRun): Pick<Expl
     const names = undecided.map(({ name }) => name).join(", ");
     return { name: "undecided", sentence: `${names}: ${undecided[0].detail}. An undecided check counts as failed.` };
   }
-  const work = `${countText(operations)} ${scope === undefined ? "calls" : "steps"}`;
+  const work = amountText(operations, scope === undefined ? "call" : "step");
   const end = limit === undefined ? "" : ` The run ended early, at a limit: ${limit}.`;
   return { name: "all checks hold", sentence: `${work} passed: ${checks.map(({ name }) => name).join(", ")}.${end}` };
 }
 
 export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const explanation = explanationOf(run);
-  const violation = run.checks.find(({ verdict }) => verdict === "violated")?.violations[0];
+  const violation = firstViolationOf(run);
   const events = runEventsOf(run.shownHistory ?? shownHistoryOf(run.history), run.trace);
   const diagram = fittingDiagram(events, violation, explanation, rowsMax);
   const figure = element(
@@ -66,10 +75,13 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
     {},
     diagram.rows.length === 0
       ? element("p", { class: "quiet" }, "The run has no events to draw.")
-      : [Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx })), legendOf(diagram)],
+      : [Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx })), legendOf(diagram, explanation)],
   );
   const [steps, order] = [stepsOf(explanation), violation?.order];
-  const beside = [(steps.length > 0 || order === undefined) && stepList(steps), order && orderList(order)];
+  const beside = [
+    (steps.length > 0 || order === undefined) && stepList(steps),
+    order && orderList(order, steps.length),
+  ];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
 }
 
@@ -79,13 +91,9 @@ function fittingDiagram(
   explanation: Explanation | undefined,
   rowsMax: number,
 ): Diagram {
-  const selection = selectEvents(events, { violation, steps: stepsOf(explanation), rowsMax });
-  const whole = diagramOf(events, selection);
-  // The numbers of the plan's steps would be confused with those of the list beside the diagram.
-  const drawn = {
-    ...whole,
-    rows: whole.rows.map((row) => (row.event.atMs === undefined ? { ...row, when: "" } : row)),
-  };
+  const steps = stepsOf(explanation);
+  const whole = diagramOf(events, selectEvents(events, { violation, steps, rowsMax }));
+  const drawn = { ...whole, rows: whole.rows.map((row) => besideStep(row, steps[(row.stepNumber ?? 0) - 1])) };
   const named = new Set(violation?.text.split(/\W+/));
   const lastEvidence = drawn.rows.findLast(({ isEvidence }) => isEvidence)?.event;
   const namedLanes = drawn.lanes.map(({ name }) => name).filter((name) => named.has(name));
@@ -96,8 +104,18 @@ function fittingDiagram(
   return fittingDiagram(events, violation, explanation, Math.max(rowsMin, diagram.rows.length - excessRows));
 }
 
+/** Makes a row agree with the list of steps. */
+function besideStep(row: Row, step: StoryStep | undefined): Row {
+  // The numbers of the plan's steps would be confused with those of the list.
+  if (row.event.atMs === undefined) return { ...row, when: "" };
+  // A step knows the values of its fault, which the history lacks.
+  return step?.kind === "fault" ? { ...row, event: { ...row.event, text: step.text } } : row;
+}
+
 /** Names only what the diagram shows. */
-function legendOf({ rows }: Diagram): Markup {
+function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Markup {
+  // The error of a program needs no contradiction in its calls.
+  const evidence = explanation?.cause.startsWith(`${programCheck}:`) ? "may explain the error" : "contradiction";
   const states = new Set(rows.flatMap(({ before, after }) => [...before.states.values(), ...after.states.values()]));
   const roles = (["leader", "candidate", "follower", "down", "paused"] as const).filter((role) => states.has(role));
   const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), text);
@@ -112,7 +130,7 @@ function legendOf({ rows }: Diagram): Markup {
     { class: "legend" },
     roles.map((role) => swatch(role, role)),
     rows.some(({ after }) => after.impaired.size > 0) && swatch("shade", "fault lasts"),
-    rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", "contradiction"),
+    rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", evidence),
     notes.map((note) => note && element("span", {}, note)),
   );
 }
@@ -154,23 +172,21 @@ function stepList(steps: readonly StoryStep[]): Child {
   ];
 }
 
-function orderList({ length, last, state, rejected }: LongestOrder): Child {
-  const callItem = (call: number, ...content: Child[]) =>
-    element("li", {}, call > 0 && element("span", { class: "quiet" }, `call ${call} `), content);
-  const earlier = length - last.length;
+function orderList({ length, last, state, rejected }: LongestOrder, stepCount: number): Child {
+  const shown = last.slice(-Math.max(orderShownMin, itemsBesideMax - stepCount - 2 * rejected.length));
+  const item = (text: string, note?: Child) => element("li", {}, shortened(text, callLengthMax), note);
+  const reasons = rejected.map(({ text, reason }) => item(text, element("small", {}, shortened(reason))));
   return [
-    element("h2", {}, `Longest legal order: ${countText(length)} ${length === 1 ? "call" : "calls"}`),
+    element("h2", {}, `Longest legal order: ${amountText(length, "call")}`),
     element(
       "ol",
-      { class: "order", start: Math.max(1, earlier + 1) },
-      last.map(({ call, text }) => callItem(call, text)),
+      { class: "order", start: length - shown.length + 1 },
+      shown.map(({ text }) => item(text)),
     ),
-    element("p", { class: "state" }, element("b", {}, "Then: "), state),
+    element("p", { class: "state" }, element("b", {}, "Then: "), shortened(state)),
     element("h2", {}, "No next call fits"),
-    element(
-      "ul",
-      { class: "order rejected" },
-      rejected.map(({ call, text, reason }) => callItem(call, text, element("small", {}, reason))),
-    ),
+    reasons.length === 0
+      ? element("p", {}, "No call is left that can write the next revision.")
+      : element("ul", { class: "order rejected" }, reasons),
   ];
 }

@@ -4,6 +4,7 @@
  */
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { TraceKind } from "../../scenarios/history/trace.ts";
+import { operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import type { RunEvent } from "./events.ts";
 
@@ -34,7 +35,16 @@ const kindWeights: { readonly [Kind in TraceKind]: number } = {
   note: 24,
   disk: 16,
 };
-const weights = { evidence: 1_000, step: 70, leader: 90, role: 30, cause: 110, recent: 130, routine: -100 } as const;
+const weights = {
+  evidence: 1_000,
+  step: 70,
+  leader: 90,
+  role: 30,
+  cause: 110,
+  recent: 130,
+  routine: -100,
+  unrelated: -1_000,
+} as const;
 /** Each event further from the failure keeps this share of the weight for being recent. */
 const recentDecay = 0.88;
 /** More lanes of clients would leave no room for labels. */
@@ -58,7 +68,17 @@ export function selectEvents(events: readonly RunEvent[], { violation, steps, ro
   add(causesOf(events, evidence), weights.cause);
   const marked = evidence.size > 0 ? evidence : lastAct(events, violation);
   add(marked, weights.evidence);
+  add(unrelatedEvents(events.slice(0, last + 1), violation, [...marked, ...stepNumbers.keys()]), weights.unrelated);
   return { shown: heaviest(events, weighed, rowsMax), evidence: marked, stepNumbers };
+}
+
+/** Other watches, refused calls and the calls of Faultline's own operator explain no violation, however close they are. */
+function unrelatedEvents(events: readonly RunEvent[], { watches }: Violation, told: readonly number[]): number[] {
+  const calls = new Set(events.filter((one) => one.isRefusal || one.lane === operatorCaller).map(({ call }) => call));
+  for (const index of told) calls.delete(events[index]?.call);
+  const isUnrelated = ({ call, watch }: RunEvent): boolean =>
+    watch === undefined ? call !== undefined && calls.has(call) : !watches.includes(watch);
+  return events.flatMap((event, index) => (isUnrelated(event) && !told.includes(index) ? index : []));
 }
 
 /** A rule inside a member ends the run at once, so the last event of the member that it names has broken it. */

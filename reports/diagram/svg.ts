@@ -42,7 +42,7 @@ function layoutOf(diagram: Diagram, widthPx: number) {
   const rowsEnd = (placed.at(-1)?.bottom ?? headPx) + 6;
   const failure = diagram.failure && failureBox(diagram.failure, grid, rowsEnd);
   const lanesEnd = failure?.bottom ?? rowsEnd;
-  const summaries = diagram.lanes.map(({ name, summary }) => grid.column(name, summary));
+  const summaries = diagram.lanes.map(({ name, summary }) => grid.summary(name, summary));
   const height = lanesEnd + 8 + linePx * Math.max(0, ...summaries.map(({ lines }) => lines.length));
   return { grid, placed, failure, lanesEnd, summaries, height };
 }

@@ -5,7 +5,7 @@
 import { causeOf } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { countText } from "../html.ts";
-import { type ExplainableRun, type ExplainedSummary, explanationOf } from "./explanation.ts";
+import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "./explanation.ts";
 import { headlineOf, linesOfRun } from "./verdict.ts";
 
 /** A run of a campaign. */
@@ -29,7 +29,7 @@ const seedsShownMax = 12;
 
 /** Equal for the runs of one cause. Undecided runs are grouped by their undecided checks. Undefined: the run holds. */
 export function groupOf({ checks, scope }: Pick<RunSummary, "checks" | "scope">): string | undefined {
-  const violation = checks.find(({ verdict }) => verdict === "violated")?.violations[0];
+  const violation = firstViolationOf({ checks });
   const message = violation !== undefined && generalRules.includes(violation.rule) ? violation.text : "";
   const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
   const cause = causeOf({ checks }) ?? (undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`);

@@ -3,7 +3,7 @@
  * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
  */
 import { createHash } from "node:crypto";
-import { countText } from "../html.ts";
+import { amountText, countText } from "../html.ts";
 import { type Cause, causesOf, groupOf, type ListedRun, linesOfCause } from "./causes.ts";
 import { explanationOf, shortened } from "./explanation.ts";
 import { repeatLine } from "./repeat-line.ts";
@@ -29,8 +29,7 @@ interface Notice {
 function noticeOf({ example: { summary }, runs }: Cause): Notice {
   const undecided = summary.checks.find(({ verdict }) => verdict !== "holds");
   const { name = "undecided", sentence = shortened(undecided?.detail ?? "") } = explanationOf(summary) ?? {};
-  const count = runs.length === 1 ? "1 run" : `${countText(runs.length)} runs`;
-  return { title: `${name} in ${count}`, sentence, repeat: repeatLine(summary) };
+  return { title: `${name} in ${amountText(runs.length, "run")}`, sentence, repeat: repeatLine(summary) };
 }
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */

@@ -25,7 +25,7 @@ export interface Explanation {
   readonly repeat: string;
 }
 
-/** The contents of verdict.json, and a run in the result of a shard. Only the files of a kept run have an explanation. */
+/** A run in its verdict.json, and in the result of a shard. Only the files of a kept run have an explanation. */
 export type ExplainedSummary = RunSummary & {
   /** That of the shrunk plan, if the summary has `shrinking`. */
   readonly explanation?: Explanation;
@@ -50,6 +50,10 @@ export function explanationOf(run: ExplainableRun): Explanation | undefined {
   const told = violationOf(run);
   return told && { ...told, repeat: repeatLine(run) };
 }
+
+/** The violation that reports explain: the first one of the first violated check. */
+export const firstViolationOf = ({ checks }: Pick<RunResult, "checks">): Violation | undefined =>
+  checks.find(({ verdict }) => verdict === "violated")?.violations[0];
 
 type CheckedHistory = Pick<ExplainableRun, "checks" | "history" | "plan" | "story" | "lastStep">;
 

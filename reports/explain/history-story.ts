@@ -6,11 +6,11 @@ import type { Violation } from "../../scenarios/check/verdict.ts";
 import { beliefsAt } from "../../scenarios/history/beliefs.ts";
 import { faultText } from "../../scenarios/history/fault-text.ts";
 import type { HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
-import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
-import { type OperationPair, pairOperations } from "./timeline.ts";
+import { type OperationPair, pairOperations } from "./pairs.ts";
 
 /** A history has a time for each step. */
 type TimedStep = StoryStep & { readonly atMs: number };
@@ -43,7 +43,7 @@ export function storyOfHistory(
   const steps: TimedStep[] = [
     ...faultSteps(history, planned, endMs),
     ...electionSteps(history, endMs),
-    ...(others.length <= otherCallsMax ? others.map(callStep) : []),
+    ...(others.length <= otherCallsMax ? others : compactionBehind(violation, others)).map(callStep),
     ...evidence.map((pair) => ({ ...callStep(pair), isEvidence: true as const })),
     ...watches,
   ];
@@ -54,6 +54,18 @@ export function storyOfHistory(
       return beliefs === undefined ? step : { ...step, beliefs };
     });
 }
+
+/** The last compaction that reached the revision which a watch missed. It is the usual reason for that. */
+function compactionBehind(violation: Violation, pairs: readonly OperationPair[]): OperationPair[] {
+  const revision = revisionNamedBy(violation);
+  const reaches = ({ call: { operation }, returned }: OperationPair): boolean =>
+    operation.op === "compact" && operation.revision >= revision && returned?.outcome !== "failed";
+  return violation.watches.length === 0 ? [] : pairs.filter(reaches).slice(-1);
+}
+
+/** The revision that a watch wrongly received or missed, or that it observed; infinite if the violation names none. */
+const revisionNamedBy = ({ text }: Violation): number =>
+  Number(/(?:^|(?:received|missed) .*?)revision (\d+)/.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);
 
 function callStep({ call, returned }: OperationPair): TimedStep {
   const tookMs = (returned ?? call).atMs - call.atMs;
@@ -84,17 +96,17 @@ function electionSteps(history: readonly HistoryEvent[], endMs: number): TimedSt
   return [...steps.values()].slice(-electionsMax);
 }
 
-/** The request of a watch, and its replies around the revision that it wrongly received or missed. */
-function watchSteps(history: readonly HistoryEvent[], watch: number, { text }: Violation): TimedStep[] {
+/** The request of a watch, and its replies up to the revision that it wrongly received or missed. */
+function watchSteps(history: readonly HistoryEvent[], watch: number, violation: Violation): TimedStep[] {
   const open = history.find((event) => event.type === "watchOpen" && event.watch === watch);
   if (open?.type !== "watchOpen") return [];
   const replies = history.filter((event) => event.type === "watchReply").filter((reply) => reply.watch === watch);
-  const named = Number(/(?:received|missed) .*?revision (\d+)/.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);
+  const named = revisionNamedBy(violation);
   const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
-  const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 2);
+  const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 1);
   const step = (atMs: number, what: string): TimedStep => ({ atMs, kind: "watch", text: what, watch });
   return [
-    step(open.atMs, `watch ${watch} at ${open.member}: ${watchText(open)}`),
+    step(open.atMs, `watch ${watch} at ${open.member}: ${watchText(open).replace(/^watch /, "")}`),
     ...shown.map((reply) => ({
       ...step(reply.atMs, `watch ${watch} ${replyText(reply)}`),
       ...(reply === (replies[first] ?? shown.at(-1)) ? { isEvidence: true as const } : {}),
@@ -108,5 +120,5 @@ function replyText({ created, canceled, compactRevision, revision, events }: Wat
   if (canceled) return `is canceled${compactRevision > 0 ? `: compacted at revision ${compactRevision}` : ""}`;
   if (created) return `is created at revision ${revision}`;
   if (events.length === 0) return `is told that it has all events up to revision ${revision}`;
-  return `receives ${events.map(({ type, kv }) => `${type} ${quoteBytes(kv.key)} (revision ${kv.modRevision})`).join(", ")}`;
+  return `receives ${listText(events.map(({ type, kv }) => `${type} ${quoteBytes(kv.key)} (revision ${kv.modRevision})`))}`;
 }

@@ -3,9 +3,8 @@
  * say which member answered.
  */
 import type { DescribedCall, JepsenCalls } from "../../scenarios/check/jepsen/calls.ts";
-import type { ShownEvent } from "./shown-history.ts";
+import { type ShownEvent, storeLane } from "./shown-history.ts";
 
-const store = "store";
 const outcomes = { ok: "ok", fail: "failed", info: "unknown" } as const;
 
 /** A history without times gets one millisecond for each event. */
@@ -33,7 +32,7 @@ function eventsOf(
   const text = request === "nil" ? f : `${f} ${request}`;
   const called: Placed = [
     call,
-    { type: "call", id, client, caller, member: store, atMs: callMs ?? call, kind: f, request: text },
+    { type: "call", id, client, caller, member: storeLane, atMs: callMs ?? call, kind: f, request: text },
   ];
   if (ret === undefined || outcome === "open") return [called];
   const shown = outcomes[outcome];

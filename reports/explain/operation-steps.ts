@@ -10,7 +10,7 @@ import { operationText, quoteBytes, returnText, watchText } from "../../scenario
 import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
-import { type OperationPair, pairOperations } from "./timeline.ts";
+import { type OperationPair, pairOperations } from "./pairs.ts";
 
 /** A call that takes longer has waited for a fault. */
 const slowMs = 500;

@@ -15,14 +15,19 @@ const rulesByName: { readonly [name: string]: readonly string[] } = {
   "phantom write": ["revision-without-author", "set-unexpected"],
   "duplicate write": ["set-duplicate", "committed-twice"],
   "revision used twice": ["revision-claimed-twice"],
+  "revision that goes back in time": ["real-time"],
   "wrong answer": ["serializable-state"],
   "wrong revision": ["revision-before-start"],
+  "version used twice": ["version-claimed-twice"],
   "no linearizable order": ["no-order"],
   "missed event": ["watch-gap", "watch-incomplete"],
   "duplicate event": ["watch-repeat"],
   "events out of order": ["watch-order"],
   "split revision": ["watch-split"],
   "phantom event": ["watch-ghost", "watch-future", "watch-range", "watch-after-end", "watch-after-cancel"],
+  "wrong event": ["watch-content", "watch-filter"],
+  "event from before the watch": ["watch-before-start", "watch-before-created"],
+  "wrong progress notification": ["watch-after-progress", "watch-progress-back", "watch-progress-early"],
   "wrong previous value": ["watch-previous"],
   "stalled watch": ["watch-behind", "watch-unanswered", "watch-waits"],
   "early lease expiry": ["lease-early", "lease-ends-early"],
@@ -41,13 +46,16 @@ const rulesByName: { readonly [name: string]: readonly string[] } = {
   "history compacted too early": ["retention-broken"],
   nondeterminism: ["runs-differ"],
   "error of the program": ["program"],
+  "failed assertion of the program": ["AssertionError"],
+  "failed command": ["CommandFailed"],
 };
 
 const names = new Map(Object.entries(rulesByName).flatMap(([name, rules]) => rules.map((rule) => [rule, name])));
 
 /** A rule without a usual name is its own words: `vote-not-durable` becomes "vote not durable". */
 export function nameOfViolation({ rule, calls }: Violation, history: readonly HistoryEvent[]): string {
-  if (rule !== "real-time") return names.get(rule) ?? rule.replaceAll("-", " ");
   const late = history.findLast((event) => event.type === "call" && calls.includes(event.id));
-  return late?.type === "call" && late.operation.op === "range" ? "stale read" : "revision that goes back in time";
+  const isRead = late?.type === "call" && late.operation.op === "range";
+  if (isRead && (rule === "real-time" || rule === "seen-too-early")) return "stale read";
+  return names.get(rule) ?? rule.replaceAll("-", " ");
 }

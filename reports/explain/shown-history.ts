@@ -7,6 +7,7 @@ import type {
   HistoryEvent,
   ProgramEvent,
   ReturnEvent,
+  WatchOpenEvent,
   WatchReplyEvent,
 } from "../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText } from "../../scenarios/history/operation-text.ts";
@@ -30,11 +31,16 @@ export function shownHistoryOf(history: readonly HistoryEvent[]): ShownEvent[] {
   });
 }
 
+/** The names of lanes. A program names its own clients. */
+export const callerOf = ({ caller, client }: ShownCall): string => caller ?? `client ${client}`;
+export const watcherOf = ({ caller, client }: WatchOpenEvent): string => caller ?? `watcher ${client}`;
+/** The lane of all members in a history that does not say which one answered. */
+export const storeLane = "store";
+
 const eventsShownMax = 4;
 
 export function watchReplyText({ canceled, created, compactRevision, revision, events }: WatchReplyEvent): string {
-  if (canceled)
-    return `canceled at revision ${revision}${compactRevision > 0 ? `, compacted at ${compactRevision}` : ""}`;
+  if (canceled) return `canceled${compactRevision > 0 ? `: compacted at revision ${compactRevision}` : ""}`;
   if (created) return `created at revision ${revision}`;
   if (events.length === 0) return `progress: up to revision ${revision}`;
   const shown = events

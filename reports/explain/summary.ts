@@ -3,7 +3,7 @@
  * write.
  */
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
-import { pairOperations, type ShownPair } from "./timeline.ts";
+import { pairOperations, type ShownPair } from "./pairs.ts";
 
 export interface OperationFigures {
   readonly op: string;

@@ -3,17 +3,12 @@
  * run has a hundred thousand of them. `page/browser/timeline/data.ts` gives their columns names again.
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type {
-  CallEvent,
-  HistoryEvent,
-  ReturnEvent,
-  WatchOpenEvent,
-  WatchReplyEvent,
-} from "../../scenarios/history/history.ts";
+import type { WatchOpenEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
-import { programText, type ShownCall, type ShownEvent, type ShownReturn, watchReplyText } from "./shown-history.ts";
+import { pairOperations, type ShownPair } from "./pairs.ts";
+import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */
 export type OutcomeNumber = 0 | 1 | 2 | 3;
@@ -82,34 +77,9 @@ export interface Timeline {
 /** Of more operations, accepted ones that are not evidence are left out, evenly over the run. */
 export const operationsShownMax = 150_000;
 
-export interface OperationPair {
-  readonly call: CallEvent;
-  readonly returned: ReturnEvent | undefined;
-}
-
-/** All calls in the order of the history, each with its return. */
-export function pairOperations(history: readonly HistoryEvent[]): OperationPair[] {
-  const returns = new Map<number, ReturnEvent>();
-  for (const event of history) if (event.type === "return") returns.set(event.id, event);
-  return history
-    .filter((event): event is CallEvent => event.type === "call")
-    .map((call) => ({ call, returned: returns.get(call.id) }));
-}
-
-export interface ShownPair {
-  readonly call: ShownCall;
-  readonly returned: ShownReturn | undefined;
-}
-
-/** As {@link pairOperations}. */
-export function pairShownCalls(history: readonly ShownEvent[]): ShownPair[] {
-  const returns = new Map(history.filter((event) => event.type === "return").map((event) => [event.id, event]));
-  return history.filter((event) => event.type === "call").map((call) => ({ call, returned: returns.get(call.id) }));
-}
-
 export function timelineOf(history: readonly ShownEvent[], checks: readonly CheckResult[]): Timeline {
   const endMs = Math.max(1, lastMs(history));
-  const pairs = pairShownCalls(history);
+  const pairs = pairOperations(history);
   const evidence = {
     calls: new Set(checks.flatMap((check) => check.violations.flatMap(({ calls }) => calls))),
     watches: new Set(checks.flatMap((check) => check.violations.flatMap(({ watches }) => watches))),
@@ -215,11 +185,12 @@ function clientLanes(pairs: readonly ShownPair[], endMs: number, evidence: Reado
   const callers = [...new Set(lanes.map(({ caller }) => caller))];
   lanes.sort((a, b) => callers.indexOf(a.caller) - callers.indexOf(b.caller));
   return lanes.map(({ caller, clients, operations }) => ({
-    label: caller ?? rangeLabel("client", clients),
+    label: caller ?? clientsLabel(clients),
     operations,
   }));
 }
 
+/** One lane for each watcher, and further ones while its watches overlap. */
 function watchLanes(history: readonly ShownEvent[], endMs: number, evidence: ReadonlySet<number>): WatchLane[] {
   const opens: WatchOpenEvent[] = [];
   const replies = new Map<number, WatchReplyEvent[]>();
@@ -231,19 +202,14 @@ function watchLanes(history: readonly ShownEvent[], endMs: number, evidence: Rea
     } else if (event.type === "watchReply") replies.get(event.watch)?.push(event);
     else if (event.type === "watchEnd") ends.set(event.watch, event);
   }
-  const lanes: { caller: string | undefined; clients: number[]; watches: WatchRow[] }[] = [];
-  const laneOfWatch = new Map<number, (typeof lanes)[number]>();
+  const lanes: { label: string; watches: WatchRow[] }[] = [];
   for (const open of opens) {
-    let lane = open.resumes === undefined ? undefined : laneOfWatch.get(open.resumes);
-    if (open.caller !== undefined) {
-      lane = lanes.find(({ caller, watches }) => caller === open.caller && (watches.at(-1)?.[2] ?? 0) <= open.atMs);
-    }
+    const label = watcherOf(open);
+    let lane = lanes.find((one) => one.label === label && (one.watches.at(-1)?.[2] ?? 0) <= open.atMs);
     if (lane === undefined) {
-      lane = { caller: open.caller, clients: [], watches: [] };
+      lane = { label, watches: [] };
       lanes.push(lane);
     }
-    if (!lane.clients.includes(open.client)) lane.clients.push(open.client);
-    laneOfWatch.set(open.watch, lane);
     const end = ends.get(open.watch);
     lane.watches.push([
       open.watch,
@@ -257,7 +223,7 @@ function watchLanes(history: readonly ShownEvent[], endMs: number, evidence: Rea
       (replies.get(open.watch) ?? []).map(markOf),
     ]);
   }
-  return lanes.map(({ caller, clients, watches }) => ({ label: caller ?? rangeLabel("watch", clients), watches }));
+  return lanes;
 }
 
 function markOf(reply: WatchReplyEvent): ReplyMark {
@@ -265,7 +231,6 @@ function markOf(reply: WatchReplyEvent): ReplyMark {
   return [reply.atMs, kind, watchReplyText(reply)];
 }
 
-function rangeLabel(word: string, numbers: readonly number[]): string {
-  if (numbers.length <= 2) return `${word} ${numbers.join(", ")}`;
-  return `${word} ${numbers[0]}, ${numbers[1]}, … ${numbers.at(-1)}`;
+function clientsLabel(numbers: readonly number[]): string {
+  return `client ${numbers.slice(0, 2).join(", ")}${numbers.length > 2 ? `, … ${numbers.at(-1)}` : ""}`;
 }

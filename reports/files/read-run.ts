@@ -12,9 +12,8 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
-import type { ExplainedSummary } from "../explain/explanation.ts";
-import { countText } from "../html.ts";
-import type { StepExplanation } from "./run-directory.ts";
+import { amountText, countText } from "../html.ts";
+import type { StepExplanation, StoredVerdict } from "./run-directory.ts";
 import { readTextFile } from "./text-file.ts";
 
 export interface StoredRun {
@@ -32,18 +31,23 @@ export function readRun(path: string): StoredRun {
   }
   const files = new RunFiles(path);
   const noVerdict = `The verdict is not known; faultline check ${shellWord(path)} checks the history again.`;
-  const summary = files.json("verdict.json", isSummary, noVerdict);
+  const stored = files.json("verdict.json", isVerdict, noVerdict);
   const plan = files.json("plan.json", isPlan, "The whole run cannot be replayed.");
-  const isSmall = summary === undefined ? isStepPlan(plan) : summary.scope !== undefined;
-  const history = isSmall ? [] : files.history(summary?.operations ?? 0);
+  const isSmall = (stored ?? originOf(plan)).scope !== undefined;
+  const history = isSmall ? [] : files.history(stored);
+  const summary = stored ?? undecided(path, plan, history);
+  const { tool: _tool, explanation: _told, historyLines: _lines, shrinking, hasTrace, ...result } = summary;
   const steps = isSmall
     ? files.json("explanation.json", isExplanation, "The events of the steps are lost.")
     : undefined;
-  const wasShrunk = summary?.shrinking !== undefined || files.has("shrunk-run.json");
+  const wasShrunk = shrinking !== undefined || files.has("shrunk-run.json");
   const shrunk = wasShrunk ? files.json("shrunk-run.json", isRun, "The picture shows the whole run.") : undefined;
-  const trace = files.has("trace.json") ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
-  const { tool: _tool, explanation: _told, shrinking: _shrunk, ...result } = summary ?? undecided(path, plan, history);
+  if (wasShrunk) files.json("shrunk.json", isPlan, `faultline shrink ${shellWord(path)} writes it again.`);
+  const isTraced = hasTrace ?? files.has("trace.json");
+  const trace = isTraced ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
   const cluster = result.cluster ?? steps?.cluster;
+  if (cluster?.failure !== undefined)
+    files.expect("cluster/report.html", "The link to the whole cluster leads nowhere.");
   const run = { ...result, plan, history, ...(trace && { trace }), ...(cluster && { cluster }) };
   return { run, shrunk, steps, missing: files.missing };
 }
@@ -61,6 +65,11 @@ class RunFiles {
   }
 
   /** @param consequence what the reader loses without the file, as a sentence */
+  expect(name: string, consequence: string): boolean {
+    if (!this.has(name)) this.missing.push(`${name} does not exist. ${consequence}`);
+    return this.has(name);
+  }
+
   json<Content>(name: string, isValid: (value: unknown) => value is Content, consequence: string): Content | undefined {
     const text = this.#text(name, consequence);
     const value = text === undefined ? undefined : parsed(text);
@@ -69,8 +78,8 @@ class RunFiles {
     return undefined;
   }
 
-  /** @param callsMade the number of calls according to the verdict */
-  history(callsMade: number): HistoryEvent[] {
+  /** @param verdict tells how long the history was, which reveals a cut between two lines */
+  history({ operations = 0, historyLines = 0 }: Partial<StoredVerdict> = {}): HistoryEvent[] {
     const text = this.#text("history.jsonl", "The page has no timeline.");
     if (text === undefined) return [];
     const history: HistoryEvent[] = [];
@@ -85,18 +94,19 @@ class RunFiles {
     const more = damaged.length > 1 ? ` and ${countText(damaged.length - 1)} more are` : " is";
     if (damaged.length > 0)
       this.missing.push(`history.jsonl: line ${damaged[0]}${more} cut off or damaged, and left out.`);
-    if (calls < callsMade)
-      this.missing.push(`history.jsonl has only ${countText(calls)} of ${countText(callsMade)} calls.`);
+    const lostLines = historyLines - history.length - damaged.length;
+    if (calls < operations)
+      this.missing.push(`history.jsonl has only ${countText(calls)} of ${countText(operations)} calls.`);
+    else if (lostLines > 0) this.missing.push(`history.jsonl lacks ${amountText(lostLines, "line")}.`);
     return history;
   }
 
   #text(name: string, consequence: string): string | undefined {
+    if (!this.expect(name, consequence)) return undefined;
     try {
       return readTextFile(join(this.#path, name));
     } catch (error) {
-      this.missing.push(
-        `${name} ${this.has(name) ? `cannot be read: ${messageOf(error)}` : "does not exist"}. ${consequence}`,
-      );
+      this.missing.push(`${name} cannot be read: ${messageOf(error)}. ${consequence}`);
       return undefined;
     }
   }
@@ -116,10 +126,9 @@ function parsed(text: string): unknown {
 /** These checks tell the files of a run from other JSON. Faultline wrote the files, so their details are trusted. */
 const hasLists = (value: unknown, ...fields: readonly string[]): boolean =>
   isRecord(value) && fields.every((field) => Array.isArray(value[field]));
-const isSummary = (value: unknown): value is ExplainedSummary =>
-  hasLists(value, "checks") && hasText(value, "scenario");
+const isVerdict = (value: unknown): value is StoredVerdict => hasLists(value, "checks") && hasText(value, "scenario");
 const isPlan = (value: unknown): value is AnyPlan =>
-  isStepPlan(value) ? hasLists(value, "steps") : hasLists(value, "faults", "clients", "watches");
+  hasLists(value, "steps") || hasLists(value, "faults", "clients", "watches");
 const isRun = (value: unknown): value is RunResult<AnyPlan> => hasLists(value, "checks", "history");
 const isExplanation = (value: unknown): value is StepExplanation =>
   isRecord(value) && hasLists(value["trace"], "parts");
@@ -127,19 +136,27 @@ const isTrace = (value: unknown): value is readonly TraceEvent[] => Array.isArra
 const isEvent = (value: unknown): value is HistoryEvent => hasText(value, "type");
 const hasText = (value: unknown, field: string): boolean => isRecord(value) && typeof value[field] === "string";
 
+function originOf(
+  plan: AnyPlan | undefined,
+): Partial<Pick<StoredVerdict, "scope" | "scenario" | "seed" | "operations">> {
+  if (isStepPlan(plan))
+    return { scope: plan.scope, scenario: plan.scope, seed: plan.seed, operations: plan.steps.length };
+  return plan === undefined ? {} : { scenario: plan.scenario, seed: plan.seed };
+}
+
 /** What the plan and the history tell about a run whose verdict is lost. */
-function undecided(path: string, plan: AnyPlan | undefined, history: readonly HistoryEvent[]): ExplainedSummary {
+function undecided(path: string, plan: AnyPlan | undefined, history: readonly HistoryEvent[]): StoredVerdict {
   const meta = history.find((event) => event.type === "meta");
   return {
-    ...(isStepPlan(plan) && { scope: plan.scope }),
-    scenario: isStepPlan(plan) ? plan.scope : (meta?.scenario ?? plan?.scenario ?? basename(resolve(path))),
-    seed: meta?.seed ?? plan?.seed ?? 0,
+    scenario: meta?.scenario ?? basename(resolve(path)),
+    seed: meta?.seed ?? 0,
     world: meta?.world ?? "sim",
     target: meta?.target ?? "faultline",
     checks: [],
     verdict: "unknown",
     wallMs: 0,
-    operations: isStepPlan(plan) ? plan.steps.length : history.filter(({ type }) => type === "call").length,
+    operations: history.filter(({ type }) => type === "call").length,
     tool: "",
+    ...originOf(plan),
   };
 }

@@ -3,15 +3,17 @@
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { unknownResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { ExplainableRun } from "../explain/explanation.ts";
 import { simulatorOfPage } from "../page/document.ts";
+import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
 import { readRun } from "./read-run.ts";
-import { RunDirectory } from "./run-directory.ts";
+import { explainedSummaryOf, RunDirectory } from "./run-directory.ts";
 
 export interface RewrittenReport {
   readonly run: ExplainableRun;
-  /** What the directory lacks. If it lacks anything, only the page was written. */
+  /** What the directory lacks. If it lacks anything, the run does not hold, and verdict.json stays as it is. */
   readonly missing: readonly string[];
 }
 
@@ -27,6 +29,10 @@ export function rewriteReport(path: string, simulator: string): RewrittenReport 
   const kept = existsSync(page) ? simulatorOfPage(readFileSync(page, "latin1")) : undefined;
   const extras = { shrunk, steps, simulator: kept ?? simulator };
   if (missing.length === 0) return { run: { ...run, ...new RunDirectory(path).writeVerdict(run, extras) }, missing };
-  writeFileSync(page, pageOf(run, { ...extras, steps: steps?.trace, missing }));
-  return { run, missing };
+  const checks = [...run.checks, unknownResult("files", 0, "files of the run are missing or cut off")];
+  const incomplete = { ...run, checks, verdict: worstVerdict([run.verdict, "unknown"]) };
+  const summary = explainedSummaryOf(incomplete, shrunk);
+  writeFileSync(page, pageOf(incomplete, { ...extras, steps: steps?.trace, missing }));
+  writeFileSync(join(path, "junit.xml"), junitOf([summary]));
+  return { run: { ...incomplete, ...summary }, missing };
 }

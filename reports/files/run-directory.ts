@@ -8,7 +8,7 @@ import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writ
 import { join } from "node:path";
 import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
@@ -36,6 +36,9 @@ export interface StepExplanation {
   readonly cluster?: ClusterTrial;
 }
 
+/** The content of verdict.json. Its last two fields reveal the loss of other files; earlier releases wrote neither. */
+export type StoredVerdict = ExplainedSummary & { readonly historyLines?: number; readonly hasTrace?: boolean };
+
 /** What only the simulator can add to the files of a run. */
 export interface SimulatedExtras {
   /** The run of the shrunk plan. */
@@ -58,13 +61,14 @@ export class RunDirectory {
    */
   static create(path: string, plan: AnyPlan): RunDirectory {
     for (const name of resultFiles) rmSync(join(path, name), { recursive: true, force: true });
-    mkdirSync(isStepPlan(plan) ? path : join(path, "members"), { recursive: true });
+    mkdirSync(path, { recursive: true });
     writeFileSync(join(path, "plan.json"), serialisePlan(plan));
     return new RunDirectory(path);
   }
 
-  /** Path of the log of a member's process. */
+  /** Returns the path for the log of a member's process, and creates its folder. */
   memberLog(member: string): string {
+    mkdirSync(join(this.path, "members"), { recursive: true });
     return join(this.path, "members", `${fileNameOf(member)}.log`);
   }
 
@@ -83,7 +87,8 @@ export class RunDirectory {
   writeVerdict(run: PicturedRun, { shrunk, steps, simulator }: SimulatedExtras = {}): ExplainedSummary {
     const summary = explainedSummaryOf(run, shrunk);
     const write = (name: string, text: string): void => writeFileSync(join(this.path, name), text);
-    write("verdict.json", indented(summary));
+    const stored: StoredVerdict = { ...summary, historyLines: run.history.length, hasTrace: run.trace !== undefined };
+    write("verdict.json", indented(stored));
     if (steps !== undefined) write("explanation.json", indented(steps));
     if (run.trace !== undefined) write("trace.json", `${JSON.stringify(run.trace)}\n`);
     write("report.html", pageOf(run, { shrunk, steps: steps?.trace, simulator }));
@@ -131,7 +136,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   return { ...rest, ...figures, tool: toolVersion };
 }
 
-/** The content of verdict.json. @param shrunk the run of the shrunk plan, which is then the one explained */
+/** @param shrunk the run of the shrunk plan, which is then the one explained */
 export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
   const { shrinking } = shrunk ?? run;
   const explanation = explanationOf(shrunk ?? run);

@@ -1,27 +1,26 @@
 /*
  * The last sections of a page: the figures and commands of the whole run, its plan, and the events of a small scope.
  */
-import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { longestWriteGap } from "../explain/summary.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { commandBox } from "./notes.ts";
 
 /** Of each step, the page has the last events. */
 const eventsShownMax = 200;
+/** The page only counts these parts of a plan. */
+const longLists = ["steps", "clients", "watches"];
 
 export function aboutSection(run: PicturedRun): string {
   const facts = factsOf(run).flatMap(([name, value]) =>
     value === undefined ? [] : `<div><dt>${name}</dt><dd>${escapeHtml(value)}</dd></div>`,
   );
-  const commands = commandsOf(run).map(
-    ([purpose, command]) => `<div><span class="quiet">${purpose}:</span> <code>${escapeHtml(command)}</code></div>`,
-  );
   return [
     '<h2 id="run">The whole run</h2>',
     `<dl class="facts">${facts.join("")}</dl>`,
-    `<div class="repeat">${commands.join("")}</div>`,
+    commandBox(...commandsOf(run)),
     planDetails(run),
   ].join("\n");
 }
@@ -56,14 +55,9 @@ function commandsOf(run: PicturedRun): readonly (readonly [purpose: string, comm
 
 function planDetails({ plan }: PicturedRun): string {
   if (plan === undefined) return "";
-  const shown = isStepPlan(plan)
-    ? { ...plan, steps: `${plan.steps.length} steps, in plan.json` }
-    : {
-        ...plan,
-        clients: `${plan.clients.length} clients, in plan.json`,
-        watches: `${plan.watches.length} watches, in plan.json`,
-      };
-  return `<details><summary>Plan</summary><pre>${escapeHtml(JSON.stringify(shown, undefined, 2))}</pre></details>`;
+  const counted = (name: string, value: unknown): unknown =>
+    Array.isArray(value) && longLists.includes(name) ? `${value.length} ${name}, in plan.json` : value;
+  return `<details><summary>Plan</summary><pre>${escapeHtml(JSON.stringify(plan, counted, 2))}</pre></details>`;
 }
 
 /** The output of `faultline replay --trace`, for readers without scripts and for the browser's search. */

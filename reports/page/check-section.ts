@@ -5,9 +5,9 @@
 import { allChecks } from "../../scenarios/check/all.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
-import type { ShownEvent } from "../explain/shown-history.ts";
-import { pairShownCalls } from "../explain/timeline.ts";
-import { countText, escapeHtml, htmlTable, secondsText } from "../html.ts";
+import { pairOperations } from "../explain/pairs.ts";
+import { callerOf, type ShownEvent, watcherOf } from "../explain/shown-history.ts";
+import { amountText, countText, escapeHtml, htmlTable, secondsText } from "../html.ts";
 
 /** The page says how many it leaves out. */
 const violationsShownMax = 20;
@@ -39,7 +39,7 @@ function violatedBlock(
     .slice(0, violationsShownMax)
     .map((violation) => violationBlock(violation, history, violation.text === told));
   const left = violations.length - violationsShownMax;
-  const more = `${countText(violations.length - 1)} more ${violations.length === 2 ? "violation" : "violations"}`;
+  const more = amountText(violations.length - 1, "more violation");
   return [
     `<div class="violation"><span class="word violated">✗ ${escapeHtml(name)}</span>`,
     meaning === undefined ? "" : `<span class="quiet">requires: ${escapeHtml(meaning)}</span>`,
@@ -62,19 +62,23 @@ const evidenceColumns = [
 
 function violationBlock({ rule, text, calls, watches }: Violation, history: readonly ShownEvent[], isTold: boolean) {
   const [callIds, watchIds] = [new Set(calls.slice(0, evidenceShownMax)), new Set(watches.slice(0, evidenceShownMax))];
-  const pairs = pairShownCalls(history.filter((event) => "id" in event && callIds.has(event.id)));
+  const pairs = pairOperations(history.filter((event) => "id" in event && callIds.has(event.id)));
   const opens = history.filter((event) => event.type === "watchOpen").filter(({ watch }) => watchIds.has(watch));
   const rows = [
     ...pairs.map(({ call, returned }) => [
       linkTo(`call-${call.id}`, `call ${call.id}`),
-      ...originOf(call),
+      escapeHtml(callerOf(call)),
+      escapeHtml(call.member),
+      secondsText(call.atMs),
       returned === undefined ? "–" : secondsText(returned.atMs),
       escapeHtml(call.request),
       escapeHtml(returned?.answer ?? returnText(undefined)),
     ]),
     ...opens.map((open) => [
       linkTo(`watch-${open.watch}`, `watch ${open.watch}`),
-      ...originOf(open),
+      escapeHtml(watcherOf(open)),
+      escapeHtml(open.member),
+      secondsText(open.atMs),
       "",
       escapeHtml(watchText(open)),
       "",
@@ -90,18 +94,6 @@ function violationBlock({ rule, text, calls, watches }: Violation, history: read
     left > 0 ? `<p class="quiet">${left} more calls and watches are in the JSON result.</p>` : "",
   ].join("\n");
 }
-
-const originOf = ({
-  caller,
-  client,
-  member,
-  atMs,
-}: {
-  caller?: string;
-  client: number;
-  member: string;
-  atMs: number;
-}) => [escapeHtml(caller ?? `client ${client}`), escapeHtml(member), secondsText(atMs)];
 
 /** `browser/timeline/links.ts` follows it. */
 const linkTo = (hash: string, text: string): string =>

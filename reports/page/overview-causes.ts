@@ -1,12 +1,12 @@
 /*
  * The first part of an overview: each cause of failure once, with the picture of its smallest example.
  */
-import { headlineOf, type PicturedRun, pictureOf } from "../diagram/picture.ts";
+import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { type Cause, seedsText } from "../explain/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { findingOf } from "../explain/verdict.ts";
-import { countText, escapeHtml } from "../html.ts";
+import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
+import { commandBox, findingNote } from "./notes.ts";
 
 export interface PicturedCause extends Cause {
   /** The example with its history. Without its files, the picture has only the steps. */
@@ -26,16 +26,14 @@ export function causeSection(causes: readonly PicturedCause[]): string {
 
 function causeOf({ example: { summary }, runs, pictured, link }: PicturedCause, position: number): string {
   const shown = pictured ?? { ...summary, history: [] };
-  const finding = findingOf(summary);
   const hasPicture = summary.verdict === "violated" && position < picturesMax && (pictured ?? summary.explanation);
-  const count = runs.length === 1 ? "1 run" : `${countText(runs.length)} runs`;
   const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}">open its report</a>`;
   return [
     '<section class="cause">',
-    markupText(headlineOf(shown, "h3")),
-    finding === undefined ? "" : `<p class="finding"><b>A finding about the target:</b> ${escapeHtml(finding)}.</p>`,
-    `<p class="quiet">${count}: ${escapeHtml(seedsText(runs))}${report}</p>`,
-    `<div class="repeat"><span class="quiet">repeat:</span> <code>${escapeHtml(summary.explanation?.repeat ?? repeatLine(summary))}</code></div>`,
+    markupText(verdictHeading(shown, "h3")),
+    findingNote(summary),
+    `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,
+    commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),
     hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",
     "</section>",
   ].join("\n");

@@ -6,7 +6,7 @@ import { isRepairName } from "../../scenarios/plan/faults.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { OtherRuns } from "../explain/totals.ts";
 import { runsIn } from "../explain/totals.ts";
-import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { countText, escapeHtml, htmlTable, latencyText } from "../html.ts";
 
 export const testedStyle = `
 .tiles { display: flex; flex-wrap: wrap; gap: 10px; } .tiles div { flex: 1 1 140px; background: var(--panel); border: 1px solid var(--line); border-radius: 8px; padding: 8px 14px; color: var(--quiet); }
@@ -59,8 +59,8 @@ function barsOf(counts: readonly (readonly [string, number])[]): string {
 function drillTable(drills: readonly RunSummary[]): string {
   const figures = ["runs", "longest time without a write", "median latency", "p99 latency"];
   const columns = [
-    { title: "scenario" },
-    { title: "target" },
+    { title: "scenario", look: "name" } as const,
+    { title: "target", look: "name" } as const,
     ...figures.map((title) => ({ title, look: "number" }) as const),
   ];
   const groups = new Map<string, RunSummary[]>();
@@ -71,8 +71,7 @@ function drillTable(drills: readonly RunSummary[]): string {
   const rows = [...groups.values()].map((runs) => {
     const worst = (timeOf: (run: RunSummary) => number | undefined): string => {
       const values = runs.flatMap((run) => timeOf(run) ?? []);
-      const most = Math.max(...values);
-      return values.length === 0 ? "" : most < 10 ? `${most.toFixed(1)} ms` : durationText(most);
+      return values.length === 0 ? "" : latencyText(Math.max(...values));
     };
     const names = [runs[0]?.scenario ?? "", runs[0]?.target ?? ""].map(escapeHtml);
     return [

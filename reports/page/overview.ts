@@ -6,11 +6,12 @@
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
+import { verdictBadge } from "../diagram/picture.ts";
 import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "../explain/coverage.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "../explain/totals.ts";
-import { worstFirst } from "../explain/verdict.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { testedSection, testedStyle } from "./overview-tested.ts";
@@ -60,7 +61,7 @@ export function overviewOf(rows: readonly OverviewRow[], requested?: number, oth
   ]);
   const replays = simulator !== undefined;
   const body = [
-    `<div class="head"><h1>${countText(holding)} of ${countText(planned)} runs hold</h1><span class="badge ${worst}">${worst}</span></div>`,
+    `<div class="head"><h1>${countText(holding)} of ${countText(planned)} runs hold</h1>${markupText(verdictBadge(worst))}</div>`,
     missing > 0 ? `<p>${countText(missing)} runs did not take place, because the command ended early.</p>` : "",
     missingShards === undefined
       ? ""
@@ -112,7 +113,10 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
   ];
   const names = [...new Set(all.map(({ scenario }) => scenario))].sort((a, b) => (a < b ? -1 : 1));
   const numbers = ["runs", "hold", "violated", "unknown", "operations", "time"];
-  const columns = [{ title: "scenario" }, ...numbers.map((title) => ({ title, look: "number" }) as const)];
+  const columns = [
+    { title: "scenario", look: "name" } as const,
+    ...numbers.map((title) => ({ title, look: "number" }) as const),
+  ];
   const cells = names.map((name) => {
     const runs = all.filter(({ scenario }) => scenario === name);
     const sum = (value: (run: RunTotals) => number) => runs.reduce((total, run) => total + value(run), 0);
@@ -152,16 +156,16 @@ function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean
   if (sorted.length === 0) return "";
   const columns = [
     { title: "verdict" },
-    { title: "scenario" },
+    { title: "scenario", look: "name" },
     { title: "seed", look: "number" },
     { title: "target", look: "name" },
-    { title: "failed checks" },
-    { title: "run it again" },
+    { title: "failed checks", look: "name" },
+    { title: "run it again", look: "name" },
   ] as const;
   const cells = sorted.slice(0, rowsShownMax).map(({ summary, link }) => {
     const name = escapeHtml(summary.scenario);
     const unkept = replays && isReplayable(summary) ? buttonOf(summary, summary.scenario) : name;
-    const failed = worstFirst(summary.checks).filter(({ verdict }) => verdict !== "holds");
+    const failed = summary.checks.filter(({ verdict }) => verdict !== "holds" && verdict === summary.verdict);
     return [
       `<span class="word ${summary.verdict}">${summary.verdict}</span>`,
       link === undefined ? unkept : `<a href="${escapeHtml(link)}">${name}</a>`,

@@ -5,18 +5,19 @@
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
-import { headlineOf, type PicturedRun, pictureOf } from "../diagram/picture.ts";
+import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { clusterTrialText } from "../explain/cluster-trial.ts";
-import { explanationOf } from "../explain/explanation.ts";
+import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
+import { pairOperations } from "../explain/pairs.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/shown-history.ts";
-import { pairShownCalls, timelineOf } from "../explain/timeline.ts";
-import { findingOf } from "../explain/verdict.ts";
+import { timelineOf } from "../explain/timeline.ts";
 import { countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { aboutSection, eventSection } from "./about-section.ts";
 import { checkSection } from "./check-section.ts";
 import { documentOf } from "./document.ts";
+import { commandBox, findingNote, quietNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
 import { faultSection, operationSection, timeSection } from "./run-sections.ts";
 
@@ -29,8 +30,17 @@ export interface PageExtras {
   readonly missing?: readonly string[];
   /** For a small scope: the events of each step of the pictured plan. */
   readonly steps?: Trace | undefined;
-  /** For a history that is no run of Faultline: where it comes from. */
-  readonly origin?: string;
+  /** Set for a history that `faultline check` has read. */
+  readonly file?: CheckedFile;
+}
+
+interface CheckedFile {
+  /** Its name and format. */
+  readonly origin: string;
+  /** What its format does not record, each with the consequence. */
+  readonly lacks: readonly string[];
+  /** False: its times are only positions, which give no latency. */
+  readonly hasTimes: boolean;
 }
 
 /** A longer run takes seconds to replay, so it waits for a click. */
@@ -42,21 +52,21 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const pictured = extras.shrunk ?? { ...run, shownHistory: history };
   const explanation = explanationOf(pictured);
   const buttons = extras.simulator === undefined ? [] : replayButtons(run, extras.shrunk);
-  const told = extras.shrunk === undefined ? run.checks.flatMap(({ violations }) => violations)[0]?.text : undefined;
+  const told = extras.shrunk === undefined ? firstViolationOf(run)?.text : undefined;
   const sections = [
     buttons.length === 0 ? "" : replaySection(buttons),
-    ...historySections(run, history, extras.shrunk !== undefined),
+    ...historySections(run, history, extras),
     checkSection(run.checks, history, told?.includes(explanation?.sentence ?? "") ? told : undefined),
     faultSection(history.filter((event) => event.type === "fault")),
-    extras.origin === undefined ? aboutSection(run) : "",
+    extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),
   ].join("\n");
-  const origin = extras.origin ?? originOf(run, pictured);
+  const origin = extras.file?.origin ?? originOf(run, pictured);
   const body = [
     `<div class="origin"><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
-    markupText(headlineOf(pictured, "h1")),
+    markupText(verdictHeading(pictured, "h1")),
     ...notesOf(run, extras),
-    `<div class="repeat"><span class="quiet">repeat:</span> <code>${escapeHtml(repeatLine(pictured))}</code></div>`,
+    commandBox(["repeat", repeatLine(pictured)]),
     markupText(pictureOf(pictured)),
     clusterNote(run),
     sections,
@@ -81,13 +91,13 @@ function navigationOf(sections: string): string {
   return `<nav>${links.map(([id, name]) => `<a href="#${id}">${name}</a>`).join("")}</nav>`;
 }
 
-function notesOf(run: PicturedRun, { missing = [], origin }: PageExtras): string[] {
-  const finding = origin === undefined ? findingOf(run) : undefined;
-  const why = run.verdict === "holds" && origin === undefined ? scenarioNamed(run.scenario)?.why : undefined;
+function notesOf(run: PicturedRun, { missing = [], file }: PageExtras): string[] {
+  if (file !== undefined)
+    return file.lacks.length === 0 ? [] : [quietNote(`This history lacks ${file.lacks.join(" · ")}`)];
   return [
-    ...missing.map((text) => `<p class="finding"><b>Missing:</b> ${escapeHtml(text)}</p>`),
-    finding === undefined ? "" : `<p class="finding"><b>A finding about the target:</b> ${escapeHtml(finding)}.</p>`,
-    why === undefined ? "" : `<p class="quiet">${escapeHtml(why)}</p>`,
+    ...missing.map((text) => warning("Missing", text)),
+    findingNote(run),
+    quietNote(run.verdict === "holds" ? scenarioNamed(run.scenario)?.why : undefined),
   ];
 }
 
@@ -119,10 +129,10 @@ function replayablePlanOf({ world, scope, story, plan }: PicturedRun): AnyPlan |
   return world === "sim" && !isProgram ? plan : undefined;
 }
 
-function historySections(run: PicturedRun, history: readonly ShownEvent[], isShrunk: boolean): string[] {
+function historySections(run: PicturedRun, history: readonly ShownEvent[], { shrunk, file }: PageExtras): string[] {
   if (history.every(({ type }) => type === "meta")) return [];
   return [
-    timeSection(timelineOf(history, run.checks), isShrunk ? "Timeline of the whole run" : "Timeline"),
-    operationSection(pairShownCalls(history)),
+    timeSection(timelineOf(history, run.checks), shrunk === undefined ? "Timeline" : "Timeline of the whole run"),
+    file?.hasTimes === false ? "" : operationSection(pairOperations(history)),
   ];
 }

@@ -4,31 +4,14 @@
  */
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
+import type { ShownPair } from "../explain/pairs.ts";
 import { figuresOf } from "../explain/summary.ts";
-import type { ShownPair, Timeline } from "../explain/timeline.ts";
-import { countText, durationText, escapeHtml, htmlTable, secondsText } from "../html.ts";
+import type { Timeline } from "../explain/timeline.ts";
+import { countText, escapeHtml, htmlTable, latencyText, secondsText } from "../html.ts";
 import { dataElement, pack } from "./document.ts";
 
 /** The page says how many it leaves out. */
 const faultsShownMax = 300;
-
-/** Colours of the timeline, as named in the style sheet. */
-const legend: readonly (readonly [string, string])[] = [
-  ["ok", "accepted"],
-  ["refused", "refused, no effect"],
-  ["unknown", "unknown outcome"],
-  ["open", "no answer"],
-  ["leader", "leader"],
-  ["follower", "follower"],
-  ["candidate", "candidate"],
-  ["paused", "paused"],
-  ["down", "down"],
-  ["unseen", "state not known"],
-  ["evidence", "evidence of a violation"],
-  ["reply", "watch events"],
-  ["fault", "fault"],
-  ["shade", "fault lasts"],
-];
 
 export function timeSection(timeline: Timeline, title: string): string {
   return [
@@ -37,7 +20,7 @@ export function timeSection(timeline: Timeline, title: string): string {
     '<input id="search" type="search" placeholder="find a key, value or call id" aria-label="find a key, value or call id"><span id="search-count" class="quiet"></span>',
     '<label><input id="only-evidence" type="checkbox"> only rows with evidence</label>',
     '<span class="hint">Drag to move; Ctrl + wheel or double-click to zoom. Keys: ← → move, + − 0 zoom, n and p select a call.</span></div>',
-    `<div class="legend">${legend.map(([name, text]) => `<span><i style="background:var(--${name})"></i>${text}</span>`).join("")}</div>`,
+    legendOf(timeline),
     '<div class="frame"><div class="top"><canvas id="overview" height="44"></canvas><canvas id="axis" height="26"></canvas></div><canvas id="lanes" height="300" tabindex="0" aria-label="members, clients and watches over time"></canvas></div>',
     '<div id="picked" aria-live="polite"></div><div id="tip"></div>',
     dataElement("lanes-data", pack(timeline)),
@@ -46,6 +29,33 @@ export function timeSection(timeline: Timeline, title: string): string {
       : "",
     "<noscript><p>The timeline needs a browser with scripts. The rest of the page does not.</p></noscript>",
   ].join("\n");
+}
+
+const memberStates = {
+  leader: "leader",
+  follower: "follower",
+  candidate: "candidate",
+  paused: "paused",
+  down: "down",
+  unseen: "state not known",
+};
+
+/** The colours of the timeline by their names in the style sheet. It names only the parts that the run has. */
+function legendOf({ members, watches, faults }: Timeline): string {
+  const texts = {
+    ok: "accepted",
+    refused: "refused, no effect",
+    unknown: "unknown outcome",
+    open: "no answer",
+    evidence: "evidence of a violation",
+    ...(members.length > 0 && memberStates),
+    ...(watches.length > 0 && { reply: "watch events" }),
+    ...(faults.length > 0 && { fault: "fault", shade: "fault lasts" }),
+  };
+  const swatches = Object.entries(texts).map(
+    ([name, text]) => `<span><i style="background:var(--${name})"></i>${text}</span>`,
+  );
+  return `<div class="legend">${swatches.join("")}</div>`;
 }
 
 export function faultSection(faults: readonly FaultEvent[]): string {
@@ -81,8 +91,7 @@ export function faultSection(faults: readonly FaultEvent[]): string {
 }
 
 export function operationSection(pairs: readonly ShownPair[]): string {
-  const time = (ms: number | undefined) =>
-    ms === undefined ? "–" : ms < 10 ? `${ms.toFixed(1)} ms` : durationText(ms);
+  const time = (ms: number | undefined) => (ms === undefined ? "–" : latencyText(ms));
   const numbers = ["accepted", "refused", "unknown", "p50", "p99", "longest"];
   const columns = [{ title: "operation" }, ...numbers.map((title) => ({ title, look: "number" }) as const)];
   const rows = figuresOf(pairs).map(({ op, ok, failed, unknown, p50Ms, p99Ms, maxMs }) => [

@@ -59,6 +59,7 @@ table { border-collapse: collapse; width: 100%; }
 th { text-align: left; font-weight: 600; color: var(--quiet); font-size: 12.5px; padding: 4px 12px 4px 0; border-bottom: 1px solid var(--line); white-space: nowrap; }
 td { padding: 5px 12px 5px 0; border-bottom: 1px solid var(--line); vertical-align: top; overflow-wrap: break-word; }
 td.number, th.number { text-align: right; font-variant-numeric: tabular-nums; white-space: nowrap; }
+td:last-child:not([class]) { min-width: 220px; }
 td.name { white-space: nowrap; } td.mono { min-width: 220px; white-space: pre-wrap; }
 .violation { border: 1px solid var(--line); border-left: 4px solid var(--violated); border-radius: 6px; padding: 10px 14px; margin: 10px 0; background: var(--panel); }
 .violation.unknown { border-left-color: var(--uncertain); }
@@ -69,7 +70,11 @@ ${["leader", "candidate", "follower", "down", "paused", "shade", "evidence"].map
 .tools { display: flex; flex-wrap: wrap; gap: 8px 10px; align-items: center; margin: 6px 0 8px; }
 .tools label { display: inline-flex; gap: 6px; align-items: center; } .hint { color: var(--quiet); font-size: 12.5px; }
 button, select, input[type=search], input[type=number] { font: inherit; color: inherit; background: var(--panel); border: 1px solid var(--line); border-radius: 6px; padding: 3px 10px; max-width: 100%; }
+td button { border: 0; padding: 0; background: none; color: var(--link); text-decoration: underline dotted; }
 button:hover:enabled { border-color: var(--quiet); cursor: pointer; } button:disabled { opacity: .5; }`;
+
+/** The diagrams whose rows lead to an event of the replay. */
+const clickable = ":is(#replay, body:has([data-pictured])) .diagram";
 
 const picture = `
 .picture { display: flex; gap: 8px 24px; align-items: flex-start; margin-top: 8px; }
@@ -90,8 +95,8 @@ const picture = `
 .diagram .band.candidate, .diagram .band.preCandidate { stroke: var(--candidate); stroke-width: 6; stroke-dasharray: 9 2; }
 .diagram .band.down, .diagram .band.unreachable { stroke: var(--down); stroke-width: 6; stroke-dasharray: 2 4; } .diagram .band.paused { stroke: var(--paused); stroke-width: 6; stroke-dasharray: 5 4; }
 .diagram .gap { stroke: var(--line); stroke-dasharray: 1 4; stroke-width: 1.5; }
-.diagram .back { fill: transparent; } .diagram .evidence .back { fill: var(--evidence); opacity: .1; } .diagram .current .back, body:has(#replay-view) .diagram .row:hover .back { fill: var(--link); opacity: .13; }
-body:has(#replay-view) .diagram .row { cursor: pointer; }
+.diagram .back { fill: transparent; } .diagram .evidence .back { fill: var(--evidence); opacity: .1; } .diagram .current .back, ${clickable} .row:hover .back { fill: var(--link); opacity: .13; }
+${clickable} .row { cursor: pointer; }
 .diagram .label { paint-order: stroke; stroke: var(--ground); stroke-width: 4; stroke-linejoin: round; }
 .diagram .paper { fill: var(--ground); opacity: .8; } .diagram .evidence .paper { fill: var(--wash); }
 .diagram .tip { fill: var(--quiet); } .diagram .delay, .diagram .send .shaft { stroke-dasharray: 3 3; } .diagram .lose .tip { stroke-width: 2; stroke: var(--text); } .diagram .lose .label { fill: var(--quiet); }
@@ -133,7 +138,7 @@ canvas { display: block; width: 100%; }
 #latency, #throughput { overflow: hidden; } .u-wrap { position: relative; } .u-over, .u-under, .u-axis { position: absolute; } .uplot canvas { position: relative; height: 100%; }
 .u-cursor-x, .u-cursor-pt { position: absolute; left: 0; top: 0; pointer-events: none; } .u-cursor-x { height: 100%; border-right: 1px dashed var(--quiet); } .u-cursor-pt { border-radius: 50%; } .u-select, .u-cursor-x.u-off, .u-cursor-pt.u-off { display: none; }
 .u-legend, .u-legend tbody { display: flex; flex-wrap: wrap; justify-content: center; gap: 0 10px; font-size: 12px; } .u-legend :is(th, td) { border: 0; padding: 0 2px; cursor: pointer; } .u-legend div { display: inline-block; }
-.u-marker { width: 12px; height: 12px; margin-right: 4px; vertical-align: middle; } .u-series.u-off { opacity: .4; }`;
+#throughput { margin-bottom: 14px; } .u-marker { width: 12px; height: 12px; margin-right: 4px; vertical-align: middle; } .u-series.u-off { opacity: .4; }`;
 
 const otherScreens = `
 @media (max-width: 1000px) { .picture { display: block; } .beside { grid-template-columns: minmax(0, 1fr); } }

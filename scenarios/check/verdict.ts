@@ -27,6 +27,7 @@ export interface Violation extends BrokenRule {
 export interface CallText {
   /** The id of the call; 0 for the expiry of a lease. */
   readonly call: number;
+  /** Names the call too, by its id or by its place in a file. */
   readonly text: string;
 }
 

@@ -12,7 +12,9 @@ export function beliefsText(beliefs: Iterable<readonly [member: string, belief: 
 
 export function roleText({ role, term }: Pick<RoleEvent, "role" | "term">): string {
   const name = role === "preCandidate" ? "pre-candidate" : role;
-  return term === 0 || role === "paused" || role === "unreachable" ? name : `${name} in term ${term}`;
+  return term === 0 || role === "down" || role === "paused" || role === "unreachable"
+    ? name
+    : `${name} in term ${term}`;
 }
 
 /** Undefined if the history records no role up to that time. */

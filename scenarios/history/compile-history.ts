@@ -345,14 +345,15 @@ class Compiler {
     return { kind, low, high, value, lease, revision, plain, txn, source };
   }
 
-  /** Many reads of one key are identical, so they share one step. */
+  /** Many reads of one key are identical, so they share one step. Verdicts quote its source, so serializable reads have their own. */
   #plainRange(source: Operation & { readonly op: "range" }): Step {
     const low = this.#numbers.get(source.key) ?? 0;
-    let step = this.#plainRanges[low];
+    const slot = 2 * low + (source.serializable === true ? 1 : 0);
+    let step = this.#plainRanges[slot];
     if (step === undefined) {
       const [value, lease, txn] = ["", "0", undefined];
       step = { kind: "range", low, high: low + 1, value, lease, revision: 0, plain: true, txn, source };
-      this.#plainRanges[low] = step;
+      this.#plainRanges[slot] = step;
     }
     return step;
   }

@@ -66,5 +66,5 @@ export function faultText(
   const names = members.join(", ");
   const phrase = Object.hasOwn(phrases, fault) ? phrases[fault] : undefined;
   const text = phrase?.(names, values) ?? `${fault} ${names}`.trim();
-  return detail === "" || detail === "asked for" ? text : `${text}: ${detail}`;
+  return ["", "asked for", `started ${names}`].includes(detail) ? text : `${text}: ${detail}`;
 }

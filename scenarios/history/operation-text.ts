@@ -98,9 +98,12 @@ export function operationText(operation: Operation): string {
   }
 }
 
-/** Joins the texts of the parts of a transaction. */
+const comparesShownMax = 3;
+
+/** Joins the texts of the parts of a transaction. Of many comparisons it shows only the first, to leave room for the writes. */
 export function txnText(compares: readonly string[], success: readonly string[], failure: readonly string[]): string {
-  const opening = compares.length === 0 ? "txn" : `if ${compares.join(" and ")} then`;
+  const shown = compares.length > comparesShownMax ? [compares[0], `${compares.length - 1} more`] : compares;
+  const opening = compares.length === 0 ? "txn" : `if ${shown.join(" and ")} then`;
   return `${opening} ${success.join("; ") || "nothing"}${failure.length > 0 ? ` else ${failure.join("; ")}` : ""}`;
 }
 

@@ -5,7 +5,7 @@ import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { isLinearizable } from "./brute-force.ts";
 import { faultNames, generate, HistoryRandom } from "./generate.ts";
-import { kv, Recorder } from "./history-kit.ts";
+import { kv, putEvent, Recorder } from "./history-kit.ts";
 
 const violationOf = (events: readonly HistoryEvent[]): Violation | undefined =>
   decideLinearizable(compileHistory(events), 1_000_000).violations[0];
@@ -54,12 +54,16 @@ test("a stale read is the call that does not fit, and the write that it missed i
   expect(violationOf(events)?.order).toEqual({
     length: 2,
     last: [
-      { call: 1, text: 'put "a" = "1" · revision 2' },
-      { call: 2, text: 'put "a" = "2" · revision 3' },
+      { call: 1, text: 'call 1: put "a" = "1" · revision 2' },
+      { call: 2, text: 'call 2: put "a" = "2" · revision 3' },
     ],
     state: 'revision 3, "a" = "2" (mod 3, version 2)',
     rejected: [
-      { call: 3, text: 'get "a" · revision 2', reason: "it reports revision 2, but the store is at revision 3" },
+      {
+        call: 3,
+        text: 'call 3: get "a" · revision 2',
+        reason: "it reports revision 2, but the store is at revision 3",
+      },
     ],
   });
 });
@@ -69,4 +73,14 @@ test("of two writes that claim one revision, the second does not fit", () => {
   expect(violationOf(events)?.order?.rejected).toMatchObject([
     { call: 2, reason: "it wrote revision 2, but the next revision is 3" },
   ]);
+});
+
+test("a read that is older than an event has that watch as evidence, and is not quoted as an earlier serializable read", () => {
+  const recorder = new Recorder().get(1, "a", 1, undefined, true).watch(7, { startRevision: 2 });
+  recorder.call(2, { op: "put", key: "a", value: "1" }).reply(7, 2, [putEvent(kv("a", "1", 2))]);
+  expect(violationOf(recorder.get(3, "a", 1).events)).toMatchObject({
+    text: expect.stringContaining('before call 3 (get "a") was called, but that call reports the older revision 1'),
+    watches: [7],
+    order: { length: 1, rejected: [{ call: 3, reason: "revision 2 had been observed before it was called" }] },
+  });
 });

@@ -1,20 +1,16 @@
 /*
- * The picture of a run, and the page of a run whose files are damaged.
+ * The picture of a run.
  */
-import { mkdtempSync, readFileSync, rmSync, truncateSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { diagramOf } from "../../reports/diagram/diagram.ts";
 import { runEventsOf } from "../../reports/diagram/events.ts";
 import { selectEvents } from "../../reports/diagram/select.ts";
 import { ActiveFaults } from "../../reports/explain/fault-periods.ts";
 import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
 import { timelineOf } from "../../reports/explain/timeline.ts";
-import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { RunDirectory } from "../../reports/files/run-directory.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { kv, putEvent, Recorder } from "../check/history-kit.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 function diagramOfHistory(history: readonly HistoryEvent[], violation?: Violation) {
@@ -53,23 +49,21 @@ test("a fault lasts until its own repair has reached all its members", () => {
   ]);
 });
 
-test.each([
-  ["verdict.json", "verdict.json is cut off or damaged. The verdict is not known"],
-  ["plan.json", "plan.json is cut off or damaged"],
-  ["history.jsonl", "history.jsonl has only 0 of"],
-])("the page of a run says that its %s is cut off or missing, and the file stays as it is", (name, sentence) => {
-  const path = mkdtempSync(join(tmpdir(), "faultline run "));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  const run = syntheticRun();
-  const directory = RunDirectory.create(path, run.plan);
-  directory.writeHistory(run.history);
-  directory.writeVerdict(run);
-  const page = (): string => readFileSync(join(path, "report.html"), "utf8");
-  truncateSync(join(path, name), 40);
-  expect(rewriteReport(path, "").run.verdict).toBe(name === "verdict.json" ? "unknown" : "violated");
-  expect(page()).toContain(sentence);
-  expect(readFileSync(join(path, name))).toHaveLength(40);
-  rmSync(join(path, name));
-  rewriteReport(path, "");
-  expect(page()).toContain(`${name} does not exist`);
+test("other watches and refused calls stay out of the diagram of a violation", () => {
+  const recorder = new Recorder().watch(1).watch(2).put(1, "a", "1", 2);
+  recorder.call(2, { op: "put", key: "a", value: "2" }).fail(2);
+  for (const watch of [2, 1]) recorder.reply(watch, 2, [putEvent(kv("a", "1", 2))]);
+  const { rows } = diagramOfHistory(recorder.events, { rule: "r", text: "revision 2", calls: [], watches: [1] });
+  expect(new Set(rows.map(({ event }) => event.watch ?? `call ${event.call}`))).toEqual(new Set([1, "call 1"]));
+});
+
+test("the watches of one watcher share a lane of the timeline, unless they overlap", () => {
+  const recorder = new Recorder().at(1).watch(1, { client: 7 });
+  recorder.add({ type: "watchEnd", watch: 1, atMs: 2, reason: "compacted" }).at(3).watch(2, { client: 7 });
+  recorder.at(4).watch(3, { client: 7 }).at(9).put(1, "a", "1", 2);
+  const { watches } = timelineOf(shownHistoryOf(recorder.events), []);
+  expect(watches.map((lane) => [lane.label, ...lane.watches.map(([id]) => id)])).toEqual([
+    ["watcher 7", 1, 2],
+    ["watcher 7", 3],
+  ]);
 });

@@ -3,10 +3,12 @@
  */
 import { shellWord } from "../../../core/text.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
+import { firstViolationOf } from "../../explain/explanation.ts";
 import { shownEventsOfJepsen } from "../../explain/jepsen-events.ts";
-import type { ShownEvent } from "../../explain/shown-history.ts";
-import { pairShownCalls } from "../../explain/timeline.ts";
+import { pairOperations } from "../../explain/pairs.ts";
+import { type ShownEvent, shownHistoryOf, storeLane } from "../../explain/shown-history.ts";
 import { pageOf } from "../../page/page.ts";
 import type { HistoryVerdict } from "./check-history.ts";
 import type { History } from "./read-history.ts";
@@ -27,17 +29,28 @@ export function pageOfHistory({ contents }: History, checked: HistoryVerdict, ar
     wallMs,
     repeat,
   } as const;
-  const extras = { origin: `${name} · ${format}`, missing };
-  if (contents.type === "events") return pageOf({ ...run, history: contents.events }, extras);
+  const file = { origin: `${name} · ${format}`, lacks: missing, hasTimes: true };
+  if (contents.type === "events") {
+    const history = contents.events;
+    const shownHistory = shownHistoryOf(format === "faultline" ? history : history.map(atStore));
+    return pageOf({ ...run, history, shownHistory }, { file });
+  }
   const shownHistory = shownEventsOfJepsen(contents.calls);
-  const untimed = contents.calls.at(0).callMs === undefined ? ["times: each event counts as one millisecond"] : [];
+  const untimed = { ...file, lacks: [...missing, "times: each event counts as one millisecond"], hasTimes: false };
+  const hasTimes = contents.calls.length > 0 && contents.calls.at(0).callMs !== undefined;
   const story = evidenceSteps(shownHistory, checks);
-  return pageOf({ ...run, history: [], shownHistory, story }, { ...extras, missing: [...missing, ...untimed] });
+  return pageOf({ ...run, history: [], shownHistory, story }, { file: hasTimes ? file : untimed });
+}
+
+/** Other formats name no member. A watch of a robustness report has its file in that field, and no client. */
+function atStore(event: HistoryEvent): HistoryEvent {
+  if (event.type === "watchOpen") return { ...event, member: storeLane, caller: `watcher ${event.watch}` };
+  return event.type === "call" ? { ...event, member: storeLane } : event;
 }
 
 function evidenceSteps(history: readonly ShownEvent[], checks: readonly CheckResult[]): StoryStep[] {
-  const evidence = new Set(checks.flatMap(({ violations }) => violations)[0]?.calls);
-  return pairShownCalls(history)
+  const evidence = new Set(firstViolationOf({ checks })?.calls);
+  return pairOperations(history)
     .filter(({ call }) => evidence.has(call.id))
     .map(({ call: { id, atMs, caller, request }, returned }) => {
       const text = `${caller}: ${request} → ${returned?.answer ?? "no answer"}`;

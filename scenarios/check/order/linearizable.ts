@@ -12,7 +12,7 @@
 
 import { unreachable } from "../../../core/index.ts";
 import { opText } from "../../history/operation-text.ts";
-import { type CompactHistory, mayWrite, type Op, type Step } from "../../history/operations.ts";
+import { type CompactHistory, mayWrite, type Op, type Step, type WatchReplyAt } from "../../history/operations.ts";
 import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
 import { otherClient } from "./replay-store.ts";
 import { longestOrder } from "./revisions/longest-order.ts";
@@ -194,10 +194,12 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
       return violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`);
     case "wrong-revision":
       return violation(`${opText(op)}: expected ${expected}, got ${actual}`);
-    case "seen-too-early":
-      return violation(
-        `revision ${revision} was observed before ${opText(op)} was called, but it contains or follows that call`,
-      );
+    case "seen-too-early": {
+      const observed = `revision ${revision} was observed before ${opText(op)} was called`;
+      const isOlder = op?.outcome === "ok" && op.revision < revision;
+      const why = isOlder ? `that call reports the older revision ${op.revision}` : "it contains or follows that call";
+      return { ...violation(`${observed}, but ${why}`), watches: observerOf(history, revision, op) };
+    }
     case "revision-without-author":
       if (op === undefined || other === undefined) return violation(withoutWriter(history, revision));
       return violation(
@@ -206,6 +208,13 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
     default:
       return unreachable(found.rule);
   }
+}
+
+/** The id of a watch that had received the revision before the call; none if only an answer had shown it. */
+function observerOf({ watches }: CompactHistory, revision: number, op: Op | undefined): number[] {
+  const shows = ({ at, reply }: WatchReplyAt): boolean =>
+    at < (op?.call ?? 0) && (reply.revision === revision || reply.events.some(({ kv }) => kv.modRevision === revision));
+  return watches.flatMap(({ open, replies }) => (replies.some(shows) ? open.watch : [])).slice(0, 1);
 }
 
 function withoutWriter(history: CompactHistory, revision: number): string {

@@ -2,13 +2,13 @@
  * Lists the parts of a replayed plan, and lets the reader remove, move and add them, or save the plan.
  */
 import type { TraceEvent } from "../../../../scenarios/history/trace.ts";
-import { type AnyPlan, isStepPlan } from "../../../../scenarios/plan/any-plan.ts";
+import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../../scenarios/plan/plan-format.ts";
 import type { ReplayedRun } from "../../../../scenarios/replay.ts";
 import { countText } from "../../../html.ts";
 import { type Child, element, type Markup } from "../../../markup.ts";
 import { dataAt, elementOf, fill } from "../dom.ts";
-import { additionsOf, type PlanPart, partsOf, placeIn, withAddition } from "./plan-parts.ts";
+import { type EditablePlan, editablePlanOf, type PlanPart } from "./plan-parts.ts";
 
 /** Of more calls or steps, only those near the current event are listed. */
 const partsShownMax = 30;
@@ -38,15 +38,15 @@ export class PlanEditor {
   readonly #list = elementOf("parts", HTMLElement);
   readonly #addition = elementOf("addition", HTMLSelectElement);
   readonly #member = elementOf("addition-member", HTMLSelectElement);
-  #run: ReplayedRun | undefined;
-  #parts: readonly PlanPart[] = [];
+  #plan: AnyPlan | undefined;
+  #editable: EditablePlan | undefined;
   /** The place of the current event. */
   #at = 0;
 
   /** The page must contain {@link editorControls}. @param onEdit receives the new plan and the place of the change */
   constructor(onEdit: (plan: AnyPlan, at: number) => void) {
     const edit = (number: string | undefined, at: number | undefined): void => {
-      const part = number === undefined ? undefined : this.#parts[Number(number)];
+      const part = number === undefined ? undefined : this.#editable?.parts[Number(number)];
       if (part === undefined) return;
       this.#list.focus({ preventScroll: true });
       onEdit(part.movedTo(at), at ?? part.at);
@@ -59,33 +59,26 @@ export class PlanEditor {
     });
     elementOf("add", HTMLElement).addEventListener("click", () => {
       const added = { text: this.#addition.value, member: this.#member.value, at: this.#at };
-      if (this.#run !== undefined) onEdit(withAddition(this.#run.result.plan, added), this.#at + 1);
+      if (this.#editable !== undefined) onEdit(this.#editable.withAddition(added), this.#at + 1);
     });
-    elementOf("save", HTMLElement).addEventListener("click", () => this.#run && save(this.#run.result.plan));
+    elementOf("save", HTMLElement).addEventListener("click", () => this.#plan && save(this.#plan));
   }
 
   /** @param flags of `faultline replay`, each after a space */
   open(run: ReplayedRun, members: readonly string[], flags: string): void {
-    const { plan } = run.result;
-    this.#run = run;
-    this.#parts = partsOf(plan, run.stepTexts);
-    offer(this.#addition, additionsOf(plan));
-    offer(this.#member, isStepPlan(plan) ? members : ["leader", ...members]);
+    this.#plan = run.result.plan;
+    this.#editable = editablePlanOf(run);
+    offer(this.#addition, this.#editable.additions);
+    offer(this.#member, [...this.#editable.roles, ...members]);
     fill(elementOf("saved-command", HTMLElement), `faultline replay ${savedName}${flags}`);
   }
 
-  /** Where an event of the open run lies among the parts. */
-  placeOf(event: TraceEvent): number {
-    const firstStep = this.#run?.trace.find(({ planStep, atMs }) => (planStep ?? atMs) !== undefined);
-    return this.#run === undefined ? 0 : placeIn(this.#run.result.plan, event, firstStep?.position ?? 0);
-  }
-
   showAround(event: TraceEvent): void {
-    const parts = this.#parts;
-    this.#at = this.placeOf(event);
+    if (this.#editable === undefined) return;
+    const { parts, unit, placeOf } = this.#editable;
+    this.#at = placeOf(event);
     const current = parts.findLastIndex(({ at }) => at <= this.#at);
     const first = Math.max(0, Math.min(current - partsShownMax / 2, parts.length - partsShownMax));
-    const unit = isStepPlan(this.#run?.result.plan) ? "step" : "ms";
     const items = parts.flatMap((part, number) =>
       part.isFault || (number >= first && number < first + partsShownMax)
         ? partItem(part, { number, unit, isCurrent: number === current })
@@ -102,7 +95,7 @@ export class PlanEditor {
 
 function partItem(
   { text, at, isFault }: PlanPart,
-  { number, unit, isCurrent }: { number: number; unit: "step" | "ms"; isCurrent: boolean },
+  { number, unit, isCurrent }: { number: number; unit: EditablePlan["unit"]; isCurrent: boolean },
 ): Markup {
   const limits = { type: "number", required: "", min: unit === "step" ? 1 : 0, step: 1 };
   return element(

@@ -9,6 +9,7 @@ import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { plannedOperationText } from "../../../../scenarios/plan/planned-text.ts";
 import type { SmallScopeName, StepPlan } from "../../../../scenarios/plan/step-plan.ts";
+import type { ReplayedRun } from "../../../../scenarios/replay.ts";
 
 export interface PlanPart {
   readonly text: string;
@@ -19,10 +20,54 @@ export interface PlanPart {
   movedTo(at: number | undefined): AnyPlan;
 }
 
-/** @returns the parts in order of {@link PlanPart.at} */
-export function partsOf(plan: AnyPlan, stepTexts: readonly string[]): PlanPart[] {
-  return isStepPlan(plan) ? stepParts(plan, stepTexts) : timedParts(plan).sort((a, b) => a.at - b.at);
+/** What the editor needs to know about one format of plans. */
+export interface EditablePlan {
+  /** The unit of {@link PlanPart.at}. */
+  readonly unit: "step" | "ms";
+  /** In order of {@link PlanPart.at}. */
+  readonly parts: readonly PlanPart[];
+  /** The faults that can be added, and their targets other than the names of members. */
+  readonly additions: readonly string[];
+  readonly roles: readonly string[];
+  /** Where an event of the run lies among the parts. */
+  placeOf(event: TraceEvent): number;
+  /** Adds a fault right after `at`. @param text one of {@link additions} */
+  withAddition(added: { readonly text: string; readonly member: string; readonly at: number }): AnyPlan;
 }
+
+export function editablePlanOf(run: ReplayedRun): EditablePlan {
+  const { plan } = run.result;
+  return isStepPlan(plan) ? editableSteps(plan, run) : editableTimeline(plan);
+}
+
+function editableSteps(plan: StepPlan, { stepTexts, trace }: ReplayedRun): EditablePlan {
+  const additions = stepAdditions[plan.scope];
+  const firstStepPosition = trace.find(({ planStep }) => planStep !== undefined)?.position ?? 0;
+  return {
+    unit: "step",
+    parts: stepParts(plan, stepTexts),
+    additions: Object.keys(additions),
+    roles: [],
+    // An event of the final checks lies behind the last step.
+    placeOf: ({ planStep, position }) => planStep ?? (position < firstStepPosition ? 0 : plan.steps.length),
+    withAddition: ({ text, member, at }) => {
+      const step = additions[text]?.(member);
+      return step === undefined ? plan : { ...plan, steps: plan.steps.toSpliced(at, 0, step) };
+    },
+  };
+}
+
+const editableTimeline = (plan: Plan): EditablePlan => ({
+  unit: "ms",
+  parts: timedParts(plan).sort((a, b) => a.at - b.at),
+  additions: Object.keys(clusterAdditions),
+  roles: ["leader"],
+  placeOf: ({ atMs = 0 }) => Math.floor(atMs),
+  withAddition: ({ text, member, at }) => {
+    const fault = clusterAdditions[text]?.(member);
+    return fault === undefined ? plan : { ...plan, faults: inserted(plan.faults, { atMs: at + 1, fault }) };
+  },
+});
 
 const stepParts = (plan: StepPlan, texts: readonly string[]): PlanPart[] =>
   plan.steps.map((step, position) => ({
@@ -111,25 +156,3 @@ const stepAdditions: { readonly [Scope in SmallScopeName]: Additions<object> } =
     "become leader": (member) => ({ step: "lead", member }),
   },
 };
-
-export const additionsOf = (plan: AnyPlan): readonly string[] =>
-  Object.keys(isStepPlan(plan) ? stepAdditions[plan.scope] : clusterAdditions);
-
-/** Where an event lies among the parts. An event of the final checks lies behind the last step. */
-export function placeIn(plan: AnyPlan, { atMs, planStep, position }: TraceEvent, firstStepPosition: number): number {
-  if (!isStepPlan(plan)) return Math.floor(atMs ?? 0);
-  return planStep ?? (position < firstStepPosition ? 0 : plan.steps.length);
-}
-
-/** Adds a fault right after `at`. @param text one of {@link additionsOf} */
-export function withAddition(
-  plan: AnyPlan,
-  { text, member, at }: { text: string; member: string; at: number },
-): AnyPlan {
-  if (isStepPlan(plan)) {
-    const step = stepAdditions[plan.scope][text]?.(member);
-    return step === undefined ? plan : { ...plan, steps: plan.steps.toSpliced(at, 0, step) };
-  }
-  const fault = clusterAdditions[text]?.(member);
-  return fault === undefined ? plan : { ...plan, faults: inserted(plan.faults, { atMs: at + 1, fault }) };
-}

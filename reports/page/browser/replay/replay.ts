@@ -6,7 +6,8 @@ import { messageOf } from "../../../../core/text.ts";
 import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
 import type { OfferedRun, ReplayedRun } from "../../../../scenarios/replay.ts";
 import { type RunEvent, runEventsOf } from "../../../diagram/events.ts";
-import { headlineOf, pictureOf } from "../../../diagram/picture.ts";
+import { pictureOf, verdictHeading } from "../../../diagram/picture.ts";
+import { firstViolationOf } from "../../../explain/explanation.ts";
 import { shownHistoryOf } from "../../../explain/shown-history.ts";
 import { type Child, element } from "../../../markup.ts";
 import { dataAt, elementOf, fill } from "../dom.ts";
@@ -53,7 +54,7 @@ class Replay {
     this.#simulator = simulator;
     this.#view.hidden = true;
     fill(this.#view, layout());
-    this.#editor = new PlanEditor((plan, at) => void this.#run(this.#plans, plan, (event) => this.#isAt(event, at)));
+    this.#editor = new PlanEditor((plan, at) => void this.#run(this.#plans, plan, (event) => isAt(event, at)));
     this.#travel = new Travel(simulator, (event) => this.#editor.showAround(event));
     elementOf("undo", HTMLElement).addEventListener("click", () => {
       if (this.#plans.length > 1) void this.#run(this.#plans.slice(0, -2), this.#plans.at(-2));
@@ -69,10 +70,6 @@ class Replay {
 
   goToPosition(position: number): void {
     this.#travel.goToPosition(position);
-  }
-
-  #isAt(event: RunEvent, at: number): boolean {
-    return !event.isRoutine && (event.planStep ?? event.atMs ?? -1) >= at;
   }
 
   /** @param plan undefined: the offered run */
@@ -96,7 +93,7 @@ class Replay {
     const list = new EventList(runEventsOf(shownHistory, trace));
     const isPictured = offer.isPictured === true && !isEdited;
     this.#view.hidden = false;
-    fill(elementOf("replay-verdict", HTMLElement), !isPictured && headlineOf(result, "h3"));
+    fill(elementOf("replay-verdict", HTMLElement), !isPictured && verdictHeading(result, "h3"));
     fill(elementOf("replay-picture", HTMLElement), !isPictured && pictureOf({ ...result, trace, shownHistory }));
     elementOf("undo", HTMLButtonElement).disabled = !isEdited;
     const flags = `${offer.verify ? " --verify" : ""}${offer.invariants === false ? " --without-invariants" : ""}`;
@@ -115,9 +112,12 @@ class Replay {
   }
 }
 
+const isAt = ({ isRoutine, planStep, atMs }: RunEvent, at: number): boolean =>
+  !isRoutine && (planStep ?? atMs ?? -1) >= at;
+
 /** A failed run opens at its contradiction or at its end, and any other run at its first election. */
 function startOf({ result }: ReplayedRun): (event: RunEvent) => boolean {
-  const violation = result.checks.find(({ verdict }) => verdict === "violated")?.violations[0];
+  const violation = firstViolationOf(result);
   if (violation === undefined) return ({ belief }) => belief !== undefined && belief.role !== "follower";
   return ({ call, kind }) => call !== undefined && call === violation.calls.at(-1) && kind !== "request";
 }

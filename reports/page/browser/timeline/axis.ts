@@ -23,22 +23,23 @@ export function ticksOf(view: View): Ticks {
   return { stepMs, times };
 }
 
-function tickText(ms: number, stepMs: number, endMs: number): string {
-  if (endMs < 1_000 || stepMs < 1) return `${ms.toFixed(stepMs < 1 ? 2 : 0)} ms`;
+/** A time with as many digits as the ticks of the view need. */
+export function tickText(ms: number, view: View): string {
+  const { stepMs } = ticksOf(view);
+  if (view.data.endMs < 1_000 || stepMs < 1) return `${ms.toFixed(stepMs < 1 ? 2 : 0)} ms`;
   const digits = stepMs >= 1_000 ? 0 : stepMs >= 100 ? 1 : stepMs >= 10 ? 2 : 3;
   return `${(ms / 1_000).toFixed(digits)} s`;
 }
 
 export function drawAxis(canvas: HTMLCanvasElement, view: View, colours: Colours): void {
   const context = prepareCanvas(canvas, view.widthPx, axisHeight);
-  const { stepMs, times } = ticksOf(view);
   context.fillStyle = colours.quiet;
   context.fillText("time", 12, axisHeight / 2);
   context.textAlign = "center";
-  for (const ms of times) {
+  for (const ms of ticksOf(view).times) {
     const x = view.xOf(ms);
     context.fillRect(x, axisHeight - 5, 1, 5);
-    const text = tickText(ms, stepMs, view.data.endMs);
+    const text = tickText(ms, view);
     const half = context.measureText(text).width / 2;
     context.fillText(text, Math.min(x, view.widthPx - half - 3), axisHeight / 2 - 1);
   }

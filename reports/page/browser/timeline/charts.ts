@@ -2,28 +2,30 @@
  * Latency and throughput for each kind of call, over the visible part of the timeline. Periods of faults are shaded.
  */
 import uPlot from "uplot";
+import { elementOf } from "../dom.ts";
+import { ticksOf, tickText } from "./axis.ts";
 import { type Colours, smallFont } from "./canvas.ts";
 import type { Operation } from "./data.ts";
-import type { Elements } from "./elements.ts";
 import { leftPx, rightPx, type View } from "./view.ts";
 
 const heightPx = 170;
-const intervals = 80;
+/** An interval should hold several calls, or the throughput shows only single ones. */
+const callsPerInterval = 8;
+const intervalsMin = 8;
+const intervalsMax = 80;
 /** A logarithmic axis has no zero, and a history records a call within one millisecond as 0 ms. */
 const latencyMinMs = 0.1;
 /** Okabe and Ito's colours, which colour-blind readers can tell apart. Further kinds repeat them with dashes. */
 const tones = ["#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#b8a600"];
 
 export class Charts {
-  readonly #elements: Elements;
   readonly #view: View;
   readonly #kinds: readonly string[];
   #plots: readonly uPlot[] = [];
   /** The colours and the width for which the plots were made. */
   #look = "";
 
-  constructor(elements: Elements, view: View) {
-    this.#elements = elements;
+  constructor(view: View) {
     this.#view = view;
     const accepted = view.data.clients.flatMap(({ operations }) => operations.filter(({ outcome }) => outcome === 0));
     this.#kinds = [...new Set(accepted.map(({ kind }) => kind))].sort((a, b) => (a < b ? -1 : 1));
@@ -51,10 +53,13 @@ export class Charts {
       };
     });
     const notAccepted = { label: "not accepted", stroke: colours.text, dash: [2, 3], points: { show: false } };
-    const { latency, throughput } = this.#elements;
     this.#plots = [
-      new uPlot(optionsOf(this.#view, colours, series, "ms"), [[]], latency),
-      new uPlot(optionsOf(this.#view, colours, [...series, notAccepted], "/s"), [[]], throughput),
+      new uPlot(optionsOf(this.#view, colours, series, "ms"), [[]], elementOf("latency", HTMLElement)),
+      new uPlot(
+        optionsOf(this.#view, colours, [...series, notAccepted], "/s"),
+        [[]],
+        elementOf("throughput", HTMLElement),
+      ),
     ];
   }
 }
@@ -62,23 +67,24 @@ export class Charts {
 function optionsOf(view: View, colours: Colours, series: readonly uPlot.Series[], unit: "ms" | "/s"): uPlot.Options {
   const lines = { stroke: colours.line, width: 1 };
   const axis = { stroke: colours.quiet, font: smallFont, grid: lines, ticks: lines };
-  const textIn = (of: string) => (_plot: uPlot, value: number | null) =>
-    value === null ? "" : `${Number(value.toPrecision(4))} ${of}`;
-  const values = (of: string) => (plot: uPlot, splits: number[]) => splits.map((split) => textIn(of)(plot, split));
+  const valueText = (_plot: uPlot, value: number | null) =>
+    value === null ? "" : `${Number(value.toPrecision(4))} ${unit}`;
+  const timeText = (_plot: uPlot, ms: number | null) => (ms === null ? "" : tickText(ms, view));
+  const each = (text: typeof valueText) => (plot: uPlot, splits: number[]) => splits.map((split) => text(plot, split));
   return {
     width: view.widthPx,
     height: heightPx,
     padding: [8, rightPx, 0, 0],
     cursor: { drag: { x: false, y: false }, y: false },
     scales: {
-      x: { time: false, range: () => [view.fromMs / 1_000, view.toMs / 1_000] },
+      x: { time: false, range: () => [view.fromMs, view.toMs] },
       y: unit === "ms" ? { distr: 3 } : { range: (_plot, _least, most) => [0, (most || 1) * 1.05] },
     },
     axes: [
-      { ...axis, size: 28, values: values("s") },
-      { ...axis, size: leftPx, values: values(unit), grid: { ...lines, show: unit !== "ms" } },
+      { ...axis, size: 28, splits: () => [...ticksOf(view).times], values: each(timeText) },
+      { ...axis, size: leftPx, values: each(valueText), grid: { ...lines, show: unit !== "ms" } },
     ],
-    series: [{ label: "time", value: textIn("s") }, ...series.map((one) => ({ ...one, value: textIn(unit) }))],
+    series: [{ label: "time", value: timeText }, ...series.map((one) => ({ ...one, value: valueText }))],
     hooks: { drawClear: [(plot) => shadeFaults(plot, view, colours)] },
   };
 }
@@ -98,15 +104,16 @@ function shadeFaults({ ctx: context, bbox }: uPlot, view: View, colours: Colours
 
 /** A call belongs to the interval in which it ended. */
 function seriesOf(view: View, kinds: readonly string[]): { latency: uPlot.AlignedData; throughput: uPlot.AlignedData } {
+  const visible = view.data.clients.flatMap(({ operations }) =>
+    operations.filter(({ outcome, toMs }) => outcome !== 3 && toMs >= view.fromMs && toMs <= view.toMs),
+  );
+  const intervals = Math.max(intervalsMin, Math.min(intervalsMax, Math.floor(visible.length / callsPerInterval)));
   const intervalMs = view.spanMs / intervals;
   const ended = Array.from({ length: intervals }, (): Operation[] => []);
-  for (const { operations } of view.data.clients) {
-    for (const operation of operations) {
-      if (operation.outcome === 3 || operation.toMs > view.toMs) continue;
-      ended[Math.min(intervals - 1, Math.floor((operation.toMs - view.fromMs) / intervalMs))]?.push(operation);
-    }
+  for (const operation of visible) {
+    ended[Math.min(intervals - 1, Math.floor((operation.toMs - view.fromMs) / intervalMs))]?.push(operation);
   }
-  const times = ended.map((_calls, interval) => (view.fromMs + (interval + 0.5) * intervalMs) / 1_000);
+  const times = ended.map((_calls, interval) => view.fromMs + (interval + 0.5) * intervalMs);
   const accepted = kinds.map((name) =>
     ended.map((calls) => calls.filter(({ kind, outcome }) => kind === name && outcome === 0)),
   );

@@ -2,6 +2,9 @@
  * Finds the item at a position of the timeline, and writes its details as text. Nothing here is ever set as markup,
  * because keys and values may contain anything.
  */
+import { secondsText } from "../../../html.ts";
+import { element } from "../../../markup.ts";
+import { fill } from "../dom.ts";
 import { type Fault, firstIndex, type Operation, type Watch } from "./data.ts";
 import type { Layout } from "./rows.ts";
 import { type Item, leftPx, type View } from "./view.ts";
@@ -87,7 +90,6 @@ interface Line {
 }
 
 const outcomeTexts = ["accepted", "refused, no effect", "unknown: it may or may not have taken effect", "no answer"];
-const timeText = (ms: number): string => `${(ms / 1_000).toFixed(3)} s`;
 const evidenceLine = (isEvidence: boolean): Line[] =>
   isEvidence ? [{ look: "strong", text: "evidence of a violation" }] : [];
 
@@ -97,7 +99,7 @@ function linesOf(item: Item): Line[] {
       const { fault, members, atMs, result, detail } = item.fault;
       return [
         { look: "strong", text: `${fault} ${members.join(", ")}` },
-        { look: "quiet", text: `at ${timeText(atMs)} · ${result}` },
+        { look: "quiet", text: `at ${secondsText(atMs)} · ${result}` },
         { text: detail },
       ];
     }
@@ -105,14 +107,18 @@ function linesOf(item: Item): Line[] {
       const { state, term, fromMs, toMs } = item.span;
       return [
         { look: "strong", text: `${item.name}: ${state}${term > 0 ? `, term ${term}` : ""}` },
-        { look: "quiet", text: `${timeText(fromMs)} – ${timeText(toMs)}` },
+        { look: "quiet", text: `${secondsText(fromMs)} – ${secondsText(toMs)}` },
       ];
     }
     case "process":
-      return [{ look: "strong", text: item.name }, { text: item.text }, { look: "quiet", text: timeText(item.atMs) }];
+      return [
+        { look: "strong", text: item.name },
+        { text: item.text },
+        { look: "quiet", text: secondsText(item.atMs) },
+      ];
     case "call": {
       const { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence } = item.operation;
-      const time = `${timeText(fromMs)} – ${timeText(toMs)} (${(toMs - fromMs).toFixed(1)} ms)`;
+      const time = `${secondsText(fromMs)} – ${secondsText(toMs)} (${(toMs - fromMs).toFixed(1)} ms)`;
       return [
         { look: "strong", text: `call ${id}: ${request}` },
         { text: `→ ${answer}` },
@@ -122,12 +128,12 @@ function linesOf(item: Item): Line[] {
     }
     case "watch": {
       const { id, fromMs, toMs, client, member, request, end, isEvidence } = item.watch;
-      const time = `${timeText(fromMs)} – ${timeText(toMs)}`;
+      const time = `${secondsText(fromMs)} – ${secondsText(toMs)}`;
       return [
         { look: "strong", text: `watch ${id}` },
         { text: request },
         { look: "quiet", text: `client ${client} at member ${member} · ${time} · ${end}` },
-        { text: item.reply === undefined ? "" : `${timeText(item.reply.atMs)}: ${item.reply.text}` },
+        { text: item.reply === undefined ? "" : `${secondsText(item.reply.atMs)}: ${item.reply.text}` },
         ...evidenceLine(isEvidence),
       ];
     }
@@ -136,15 +142,9 @@ function linesOf(item: Item): Line[] {
   }
 }
 
-export function showDetails(element: HTMLElement, item: Item): void {
-  const lines = linesOf(item).filter(({ text }) => text !== "");
-  element.replaceChildren(
-    ...lines.map(({ text, look }) => {
-      const line = document.createElement("div");
-      const place = look === "strong" ? line.appendChild(document.createElement("b")) : line;
-      place.textContent = text;
-      if (look === "quiet") line.className = "quiet";
-      return line;
-    }),
-  );
+export function showDetails(place: HTMLElement, item: Item): void {
+  const lineOf = ({ text, look }: Line) =>
+    text !== "" &&
+    (look === "strong" ? element("div", {}, element("b", {}, text)) : element("div", { class: look }, text));
+  fill(place, linesOf(item).map(lineOf));
 }

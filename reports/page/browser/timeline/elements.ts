@@ -1,5 +1,5 @@
 /*
- * The elements of the page that the script fills or listens to. `timeline-section.ts` writes them.
+ * The elements of the page that the script fills or listens to. `run-sections.ts` writes them.
  */
 import { elementOf } from "../dom.ts";
 
@@ -17,8 +17,6 @@ export const findElements = () => ({
   zoomIn: elementOf("zoom-in", HTMLButtonElement),
   zoomOut: elementOf("zoom-out", HTMLButtonElement),
   zoomAll: elementOf("zoom-all", HTMLButtonElement),
-  latency: elementOf("latency", HTMLElement),
-  throughput: elementOf("throughput", HTMLElement),
   /** Heading of the timeline. */
   time: elementOf("time", HTMLElement),
 });

@@ -32,13 +32,14 @@ export function showTimeline(timeline: Timeline): void {
   let colours = readColours();
   let counts = countCalls(data, view.innerPx);
   let layout = layoutOf(view);
-  const charts = new Charts(elements, view);
+  // A history without times has no charts.
+  const charts = document.getElementById("operations") && new Charts(view);
   const draw = (): void => {
     layout = layoutOf(view);
     drawAxis(elements.axis, view, colours);
     drawOverview(elements.overview, view, colours, counts);
     drawRows(elements.lanes, view, colours, layout);
-    charts.draw(colours);
+    charts?.draw(colours);
     if (view.selected !== undefined) showDetails(elements.picked, view.selected);
     else elements.picked.textContent = "Click a call, watch, member or fault to keep its details here.";
   };

@@ -220,5 +220,5 @@ function textOf(entry: Entry): CallText {
     return { call: 0, text: entry === otherClient ? "another client writes" : `lease ${entry} expires` };
   }
   const outcome = entry.outcome === "ok" ? `revision ${entry.revision}` : "no answer";
-  return { call: entry.id, text: `${operationText(entry.step.source)} · ${outcome}` };
+  return { call: entry.id, text: `call ${entry.id}: ${operationText(entry.step.source)} · ${outcome}` };
 }

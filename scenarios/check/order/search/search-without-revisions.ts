@@ -3,7 +3,7 @@
  * group with one key and simple operations has a faster search (key-search.ts) and gives smaller evidence.
  */
 
-import { answerText, operationText, opText } from "../../../history/operation-text.ts";
+import { answerText, opText } from "../../../history/operation-text.ts";
 import { answerWrote, type CompactHistory, mayWrite, never, type Op } from "../../../history/operations.ts";
 import type { CallText, LongestOrder, Violation } from "../../verdict.ts";
 import { KeyGroups } from "../key-groups.ts";
@@ -107,7 +107,7 @@ class Group implements Part {
   #longestOrder({ length, last, state, next }: Deepest): LongestOrder {
     const described = (position: number): CallText => {
       const { op, lease } = this.moves[position] as Move;
-      return { call: op?.id ?? 0, text: op === undefined ? `lease ${lease} expires` : operationText(op.step.source) };
+      return { call: op?.id ?? 0, text: op === undefined ? `lease ${lease} expires` : opText(op) };
     };
     const rejected = next.map((position) => {
       const answer = this.moves[position]?.op?.answer;
