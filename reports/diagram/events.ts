@@ -15,8 +15,6 @@ export interface RunEvent extends TraceEvent {
   readonly watch?: number;
   /** The revisions that a reply reports. */
   readonly revisions?: readonly number[];
-  /** The reply of a call that had no effect. */
-  readonly isRefusal?: boolean;
   /** Its lane is a process of a program under test. */
   readonly isOfProgram?: true;
 }
@@ -69,8 +67,7 @@ class HistoryDescriber {
         const { client, member } = this.#calls.get(event.id) ?? { client: "", member: "" };
         const { id: call, answer: text, revision } = event;
         if (event.outcome === "unknown") return { kind: "note", lane: client, text, call };
-        const [revisions, isRefusal] = [revision ? [revision] : [], event.outcome === "failed"];
-        return { kind: "reply", lane: member, to: client, text, call, revisions, isRefusal };
+        return { kind: "reply", lane: member, to: client, text, call, revisions: revision ? [revision] : [] };
       }
       case "watchOpen": {
         const client = watcherOf(event);

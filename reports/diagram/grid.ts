@@ -6,7 +6,8 @@
 export const linePx = 13;
 /** The mean width of a character of a label, in a wide font. */
 const characterPx = 6.1;
-const summaryMinPx = 56;
+const laneGapPx = 5;
+const summaryMinPx = 66;
 
 /** Centred lines of text. */
 export interface TextBlock {
@@ -54,7 +55,7 @@ export class Grid {
 
   /** Phrases that stay within one lane. */
   column(lane: string, phrases: readonly string[]): TextBlock {
-    const lengthMax = Math.max(3, Math.floor(this.lanePx / characterPx));
+    const lengthMax = Math.max(3, Math.floor((this.lanePx - laneGapPx) / characterPx));
     const lines = phrases.flatMap((phrase) => wrap(phrase, lengthMax, 2));
     return { lines, x: this.xOf(lane), widthPx: widthOf(lines) };
   }

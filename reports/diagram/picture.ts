@@ -36,6 +36,7 @@ const stepsShownMax = 13;
 /** The steps and the end of the longest legal order share the first screen. */
 const itemsBesideMax = 14;
 const orderShownMin = 3;
+const rejectedShownMax = 3;
 const callLengthMax = 140;
 
 const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
@@ -92,7 +93,10 @@ function fittingDiagram(
   rowsMax: number,
 ): Diagram {
   const steps = stepsOf(explanation);
-  const whole = diagramOf(events, selectEvents(events, { violation, steps, rowsMax }));
+  const whole = diagramOf(
+    events,
+    selectEvents(events, { violation, steps, rowsMax, isOfProgram: isOfProgram(explanation) }),
+  );
   const drawn = { ...whole, rows: whole.rows.map((row) => besideStep(row, steps[(row.stepNumber ?? 0) - 1])) };
   const named = new Set(violation?.text.split(/\W+/));
   const lastEvidence = drawn.rows.findLast(({ isEvidence }) => isEvidence)?.event;
@@ -103,6 +107,9 @@ function fittingDiagram(
   if (excessRows <= 0 || rowsMax <= rowsMin) return diagram;
   return fittingDiagram(events, violation, explanation, Math.max(rowsMin, diagram.rows.length - excessRows));
 }
+
+const isOfProgram = (explanation: Explanation | undefined): boolean =>
+  explanation?.cause.startsWith(`${programCheck}:`) === true;
 
 /** Makes a row agree with the list of steps. */
 function besideStep(row: Row, step: StoryStep | undefined): Row {
@@ -115,7 +122,7 @@ function besideStep(row: Row, step: StoryStep | undefined): Row {
 /** Names only what the diagram shows. */
 function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Markup {
   // The error of a program needs no contradiction in its calls.
-  const evidence = explanation?.cause.startsWith(`${programCheck}:`) ? "may explain the error" : "contradiction";
+  const evidence = isOfProgram(explanation) ? "may explain the error" : "contradiction";
   const states = new Set(rows.flatMap(({ before, after }) => [...before.states.values(), ...after.states.values()]));
   const roles = (["leader", "candidate", "follower", "down", "paused"] as const).filter((role) => states.has(role));
   const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), text);
@@ -173,9 +180,11 @@ function stepList(steps: readonly StoryStep[]): Child {
 }
 
 function orderList({ length, last, state, rejected }: LongestOrder, stepCount: number): Child {
-  const shown = last.slice(-Math.max(orderShownMin, itemsBesideMax - stepCount - 2 * rejected.length));
   const item = (text: string, note?: Child) => element("li", {}, shortened(text, callLengthMax), note);
   const reasons = rejected.map(({ text, reason }) => item(text, element("small", {}, shortened(reason))));
+  const [first, further] = [reasons.slice(0, rejectedShownMax), reasons.slice(rejectedShownMax)];
+  const rejectedList = (items: Child) => element("ul", { class: "order rejected" }, items);
+  const shown = last.slice(-Math.max(orderShownMin, itemsBesideMax - stepCount - 2 * first.length));
   return [
     element("h2", {}, `Longest legal order: ${amountText(length, "call")}`),
     element(
@@ -185,8 +194,7 @@ function orderList({ length, last, state, rejected }: LongestOrder, stepCount: n
     ),
     element("p", { class: "state" }, element("b", {}, "Then: "), shortened(state)),
     element("h2", {}, "No next call fits"),
-    reasons.length === 0
-      ? element("p", {}, "No call is left that can write the next revision.")
-      : element("ul", { class: "order rejected" }, reasons),
+    first.length === 0 ? element("p", {}, "No call is left that can write the next revision.") : rejectedList(first),
+    further.length > 0 && element("details", {}, element("summary", {}, "Further calls"), rejectedList(further)),
   ];
 }

@@ -22,6 +22,8 @@ export interface Subject {
   readonly violation: Violation | undefined;
   readonly steps: readonly StoryStep[];
   readonly rowsMax: number;
+  /** True for the error of a program, which any of its calls may explain. */
+  readonly isOfProgram?: boolean;
 }
 
 const kindWeights: { readonly [Kind in TraceKind]: number } = {
@@ -50,35 +52,38 @@ const recentDecay = 0.88;
 /** More lanes of clients would leave no room for labels. */
 const clientLanesMax = 5;
 
-export function selectEvents(events: readonly RunEvent[], { violation, steps, rowsMax }: Subject): Selection {
+export function selectEvents(events: readonly RunEvent[], subject: Subject): Selection {
+  const { violation, steps, rowsMax } = subject;
   const evidence = evidenceOf(events, violation);
   const stepNumbers = stepNumbersOf(events, steps);
   const last = evidence.size === 0 ? events.length - 1 : Math.max(...evidence, ...stepNumbers.keys());
-  const weighed = weigh(events.slice(0, last + 1), violation !== undefined);
+  const earlier = events.slice(0, last + 1);
+  const weighed = weigh(earlier, violation !== undefined);
   const add = (indexes: Iterable<number>, weight: number): void => {
     for (const index of indexes) weighed[index] = (weighed[index] ?? 0) + weight;
   };
+  const ordered = eventsOfCalls(earlier, violation?.order?.last.map(({ call }) => call) ?? []);
   add(evidence, weights.evidence);
-  add(
-    eventsOfCalls(events, violation?.order?.last.map(({ call }) => call) ?? []).filter((index) => index <= last),
-    weights.step,
-  );
+  add(ordered, weights.step);
   add(stepNumbers.keys(), weights.step);
   if (violation === undefined) return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
   add(causesOf(events, evidence), weights.cause);
   const marked = evidence.size > 0 ? evidence : lastAct(events, violation);
   add(marked, weights.evidence);
-  add(unrelatedEvents(events.slice(0, last + 1), violation, [...marked, ...stepNumbers.keys()]), weights.unrelated);
+  const told = [...marked, ...ordered, ...stepNumbers.keys()];
+  if (evidence.size > 0) add(unrelatedEvents(earlier, told, subject), weights.unrelated);
   return { shown: heaviest(events, weighed, rowsMax), evidence: marked, stepNumbers };
 }
 
-/** Other watches, refused calls and the calls of Faultline's own operator explain no violation, however close they are. */
-function unrelatedEvents(events: readonly RunEvent[], { watches }: Violation, told: readonly number[]): number[] {
-  const calls = new Set(events.filter((one) => one.isRefusal || one.lane === operatorCaller).map(({ call }) => call));
-  for (const index of told) calls.delete(events[index]?.call);
-  const isUnrelated = ({ call, watch }: RunEvent): boolean =>
-    watch === undefined ? call !== undefined && calls.has(call) : !watches.includes(watch);
-  return events.flatMap((event, index) => (isUnrelated(event) && !told.includes(index) ? index : []));
+/** The events of all calls and watches that the explanation does not mention. Being close to the failure is no reason to draw them. */
+function unrelatedEvents(events: readonly RunEvent[], told: readonly number[], { isOfProgram }: Subject): number[] {
+  const calls = new Set(told.map((index) => events[index]?.call));
+  const watches = new Set(told.map((index) => events[index]?.watch));
+  const isUnrelated = (event: RunEvent): boolean => {
+    if (isOfProgram) return clientOf(event) === operatorCaller;
+    return event.call === undefined ? event.watch !== undefined && !watches.has(event.watch) : !calls.has(event.call);
+  };
+  return events.flatMap((event, index) => (isUnrelated(event) ? index : []));
 }
 
 /** A rule inside a member ends the run at once, so the last event of the member that it names has broken it. */

@@ -25,6 +25,8 @@ export interface Cause {
 
 /** These rules say only that a member ended, so its message tells their causes apart. */
 const generalRules = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
+/** One stale read breaks either rule: that depends on whether a watch or a reply showed the newer revision first. */
+const sameCauses = new Map([["linearizable: seen-too-early", "linearizable: real-time"]]);
 const seedsShownMax = 12;
 
 /** Equal for the runs of one cause. Undecided runs are grouped by their undecided checks. Undefined: the run holds. */
@@ -33,7 +35,10 @@ export function groupOf({ checks, scope }: Pick<RunSummary, "checks" | "scope">)
   const message = violation !== undefined && generalRules.includes(violation.rule) ? violation.text : "";
   const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
   const cause = causeOf({ checks }) ?? (undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`);
-  return cause && `${scope ?? ""} ${cause} ${message.replace(/[\n(].*/s, "").replace(/\b\w*\d\w*\b/g, "#")}`;
+  return (
+    cause &&
+    `${scope ?? ""} ${sameCauses.get(cause) ?? cause} ${message.replace(/[\n(].*/s, "").replace(/\b\w*\d\w*\b/g, "#")}`
+  );
 }
 
 /** Violations first, then the causes with the most runs. */

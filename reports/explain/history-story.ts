@@ -96,14 +96,14 @@ function electionSteps(history: readonly HistoryEvent[], endMs: number): TimedSt
   return [...steps.values()].slice(-electionsMax);
 }
 
-/** The request of a watch, and its replies up to the revision that it wrongly received or missed. */
+/** The request of a watch, and its replies around the revision that it wrongly received or missed. */
 function watchSteps(history: readonly HistoryEvent[], watch: number, violation: Violation): TimedStep[] {
   const open = history.find((event) => event.type === "watchOpen" && event.watch === watch);
   if (open?.type !== "watchOpen") return [];
   const replies = history.filter((event) => event.type === "watchReply").filter((reply) => reply.watch === watch);
   const named = revisionNamedBy(violation);
   const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
-  const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 1);
+  const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 2);
   const step = (atMs: number, what: string): TimedStep => ({ atMs, kind: "watch", text: what, watch });
   return [
     step(open.atMs, `watch ${watch} at ${open.member}: ${watchText(open).replace(/^watch /, "")}`),

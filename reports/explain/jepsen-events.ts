@@ -28,11 +28,14 @@ function eventsOf(
   { id, process, f, request, answer, outcome, call, ret, callMs, retMs }: DescribedCall,
   client: number,
 ): Placed[] {
-  const caller = `process ${process}`;
+  // The timeline gives the lane of a crashed process to the next one, unless it has a name instead of a number.
+  const caller = /^\d+$/.test(process)
+    ? { client: Number(process) }
+    : { client: -client, caller: `process ${process}` };
   const text = request === "nil" ? f : `${f} ${request}`;
   const called: Placed = [
     call,
-    { type: "call", id, client, caller, member: storeLane, atMs: callMs ?? call, kind: f, request: text },
+    { type: "call", id, ...caller, noun: "process", member: storeLane, atMs: callMs ?? call, kind: f, request: text },
   ];
   if (ret === undefined || outcome === "open") return [called];
   const shown = outcomes[outcome];

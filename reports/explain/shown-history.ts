@@ -16,6 +16,8 @@ export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "a
   /** The kind of call, for example "put". */
   readonly kind: string;
   readonly request: string;
+  /** What the history's tool calls a client. Default: "client". */
+  readonly noun?: string;
 }
 export interface ShownReturn extends Pick<ReturnEvent, "type" | "id" | "atMs" | "outcome"> {
   readonly answer: string;
@@ -32,7 +34,7 @@ export function shownHistoryOf(history: readonly HistoryEvent[]): ShownEvent[] {
 }
 
 /** The names of lanes. A program names its own clients. */
-export const callerOf = ({ caller, client }: ShownCall): string => caller ?? `client ${client}`;
+export const callerOf = ({ caller, client, noun = "client" }: ShownCall): string => caller ?? `${noun} ${client}`;
 export const watcherOf = ({ caller, client }: WatchOpenEvent): string => caller ?? `watcher ${client}`;
 /** The lane of all members in a history that does not say which one answered. */
 export const storeLane = "store";

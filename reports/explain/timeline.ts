@@ -185,7 +185,7 @@ function clientLanes(pairs: readonly ShownPair[], endMs: number, evidence: Reado
   const callers = [...new Set(lanes.map(({ caller }) => caller))];
   lanes.sort((a, b) => callers.indexOf(a.caller) - callers.indexOf(b.caller));
   return lanes.map(({ caller, clients, operations }) => ({
-    label: caller ?? clientsLabel(clients),
+    label: caller ?? `${pairs[0]?.call.noun ?? "client"} ${numbersText(clients)}`,
     operations,
   }));
 }
@@ -231,6 +231,6 @@ function markOf(reply: WatchReplyEvent): ReplyMark {
   return [reply.atMs, kind, watchReplyText(reply)];
 }
 
-function clientsLabel(numbers: readonly number[]): string {
-  return `client ${numbers.slice(0, 2).join(", ")}${numbers.length > 2 ? `, … ${numbers.at(-1)}` : ""}`;
+function numbersText(numbers: readonly number[]): string {
+  return `${numbers.slice(0, 2).join(", ")}${numbers.length > 2 ? `, … ${numbers.at(-1)}` : ""}`;
 }

@@ -59,7 +59,7 @@ table { border-collapse: collapse; width: 100%; }
 th { text-align: left; font-weight: 600; color: var(--quiet); font-size: 12.5px; padding: 4px 12px 4px 0; border-bottom: 1px solid var(--line); white-space: nowrap; }
 td { padding: 5px 12px 5px 0; border-bottom: 1px solid var(--line); vertical-align: top; overflow-wrap: break-word; }
 td.number, th.number { text-align: right; font-variant-numeric: tabular-nums; white-space: nowrap; }
-td:last-child:not([class]) { min-width: 220px; }
+td:last-child:not([class]) { min-width: 130px; }
 td.name { white-space: nowrap; } td.mono { min-width: 220px; white-space: pre-wrap; }
 .violation { border: 1px solid var(--line); border-left: 4px solid var(--violated); border-radius: 6px; padding: 10px 14px; margin: 10px 0; background: var(--panel); }
 .violation.unknown { border-left-color: var(--uncertain); }

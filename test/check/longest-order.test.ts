@@ -36,8 +36,9 @@ test("the longest order of a history with revisions gets as far as any order of 
     isLinearizable(history, (firstReturn) => {
       furthest = Math.max(furthest, firstReturn);
     });
-    const stuck = history[furthest];
-    if (stuck?.type !== "return" || violation.order?.rejected[0]?.call !== stuck.id) shorter.push(seed);
+    const rejected = violation.order?.rejected.map(({ call }) => call) ?? [];
+    if (history.findIndex((event) => event.type === "return" && rejected.includes(event.id)) !== furthest)
+      shorter.push(seed);
   }
   // In this history the oracle gets further by giving an unanswered put the revision that an answered put reports.
   expect(shorter).toEqual([2_265]);

@@ -6,11 +6,16 @@ import { diagramOf } from "../../reports/diagram/diagram.ts";
 import { runEventsOf } from "../../reports/diagram/events.ts";
 import { selectEvents } from "../../reports/diagram/select.ts";
 import { ActiveFaults } from "../../reports/explain/fault-periods.ts";
+import { shownEventsOfJepsen } from "../../reports/explain/jepsen-events.ts";
 import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
 import { timelineOf } from "../../reports/explain/timeline.ts";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { pageOfHistory } from "../../reports/files/history/history-page.ts";
+import { historyOfText, readHistory } from "../../reports/files/history/read-history.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { kv, putEvent, Recorder } from "../check/history-kit.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 function diagramOfHistory(history: readonly HistoryEvent[], violation?: Violation) {
@@ -49,11 +54,11 @@ test("a fault lasts until its own repair has reached all its members", () => {
   ]);
 });
 
-test("other watches and refused calls stay out of the diagram of a violation", () => {
+test("watches and calls that the explanation does not mention stay out of its diagram", () => {
   const recorder = new Recorder().watch(1).watch(2).put(1, "a", "1", 2);
   recorder.call(2, { op: "put", key: "a", value: "2" }).fail(2);
   for (const watch of [2, 1]) recorder.reply(watch, 2, [putEvent(kv("a", "1", 2))]);
-  const { rows } = diagramOfHistory(recorder.events, { rule: "r", text: "revision 2", calls: [], watches: [1] });
+  const { rows } = diagramOfHistory(recorder.events, { rule: "r", text: "revision 2", calls: [1], watches: [1] });
   expect(new Set(rows.map(({ event }) => event.watch ?? `call ${event.call}`))).toEqual(new Set([1, "call 1"]));
 });
 
@@ -66,4 +71,39 @@ test("the watches of one watcher share a lane of the timeline, unless they overl
     ["watcher 7", 1, 2],
     ["watcher 7", 3],
   ]);
+});
+
+test("the page of a robustness report draws calls and watches at one lane for the store", async () => {
+  const put = (Call: number, Revision: number) => ({
+    ClientId: 1,
+    Input: {
+      Type: "txn",
+      Txn: { OperationsOnSuccess: [{ Type: "put-operation", Put: { Key: "a", Value: { Value: "1" } } }] },
+    },
+    Output: { Txn: { Results: [{}] }, Revision },
+    Call,
+    Return: Call + 1,
+  });
+  const Events = [{ Type: "put-operation", Key: "a", Value: { Value: "1" }, Revision: 3 }];
+  const history = await readHistory(
+    temporaryFolder({
+      "client-1/operations.json": [put(1, 2), put(3, 3)].map((call) => JSON.stringify(call)).join("\n"),
+      "client-2/watch.json": JSON.stringify({
+        Request: { Key: "a", Revision: 2 },
+        Responses: [{ Events, Revision: 3, Time: 5 }],
+      }),
+    }),
+  );
+  const page = pageOfHistory(history, checkHistory(history), []);
+  expect(page).toContain("missed event");
+  expect(page.match(/(?<=class="name[^>]*>)[^<]+/g)?.slice(0, 3)).toEqual(["client 1", "watcher 1", "store"]);
+});
+
+test("a Jepsen history without times has no latency, and a crashed process leaves its lane to the next", () => {
+  const write = (process: number, type: string) =>
+    ["invoke", type].map((step) => `{:process ${process}, :type :${step}, :f :write, :value 1}\n`).join("");
+  const history = historyOfText("h", write(0, "info") + write(5, "ok"));
+  expect(pageOfHistory(history, checkHistory(history), [])).not.toContain("Latency and throughput");
+  const shown = history.contents.type === "jepsen" ? shownEventsOfJepsen(history.contents.calls) : [];
+  expect(timelineOf(shown, []).clients.map(({ label }) => label)).toEqual(["process 0, 5"]);
 });

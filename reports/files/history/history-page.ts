@@ -8,7 +8,7 @@ import type { StoryStep } from "../../../scenarios/run.ts";
 import { firstViolationOf } from "../../explain/explanation.ts";
 import { shownEventsOfJepsen } from "../../explain/jepsen-events.ts";
 import { pairOperations } from "../../explain/pairs.ts";
-import { type ShownEvent, shownHistoryOf, storeLane } from "../../explain/shown-history.ts";
+import { callerOf, type ShownEvent, shownHistoryOf, storeLane } from "../../explain/shown-history.ts";
 import { pageOf } from "../../page/page.ts";
 import type { HistoryVerdict } from "./check-history.ts";
 import type { History } from "./read-history.ts";
@@ -52,8 +52,8 @@ function evidenceSteps(history: readonly ShownEvent[], checks: readonly CheckRes
   const evidence = new Set(firstViolationOf({ checks })?.calls);
   return pairOperations(history)
     .filter(({ call }) => evidence.has(call.id))
-    .map(({ call: { id, atMs, caller, request }, returned }) => {
-      const text = `${caller}: ${request} → ${returned?.answer ?? "no answer"}`;
-      return { atMs, kind: "call", text, call: id, isEvidence: true };
+    .map(({ call, returned }) => {
+      const text = `${callerOf(call)}: ${call.request} → ${returned?.answer ?? "no answer"}`;
+      return { atMs: call.atMs, kind: "call", text, call: call.id, isEvidence: true };
     });
 }

@@ -40,7 +40,7 @@ export function longestOrder(history: CompactHistory, violation: Violation, sour
     if (order.addAnswered(order.revision)) continue;
     const entry = unanswered?.get(order.revision)?.shift();
     if (entry !== undefined) order.addUnanswered(entry);
-    else if (!order.addAnswered(order.revision + 1)) return order.describe();
+    else if (!order.addAnswered(order.revision + 1)) return order.describe(violation);
   }
 }
 
@@ -153,8 +153,10 @@ class LegalOrder {
     } else if (entry.index < this.#next) this.#add(entry);
   }
 
-  describe(): LongestOrder {
-    const rejected = this.#ready.toSorted(byReturn).slice(0, orderShownMax);
+  /** The calls of the violation come first among the rejected ones. */
+  describe({ calls }: Violation): LongestOrder {
+    const rank = ({ id }: Op): number => (calls.includes(id) ? 0 : 1);
+    const rejected = this.#ready.toSorted((a, b) => rank(a) - rank(b) || byReturn(a, b)).slice(0, orderShownMax);
     const keys = new Set(rejected.flatMap(({ step }) => (step.high === step.low + 1 ? step.low : [])));
     const records = [...keys].slice(0, keysShownMax).map((key) => {
       const record = this.#store.record(key);
