@@ -136,11 +136,17 @@ export const crashWhileCatchingUp: Disturbance = (target, fromMs, { random }) =>
   return [at(crashMs).powerLoss(target), at(crashMs).restart("all")];
 };
 
-/** The restart shows which backend is on the disk afterwards. */
+/** A slow disk lets the defragmentation overlap with the snapshot. The restart shows which backend is on the disk. */
 export const defragmentsWhileCatchingUp: Disturbance = (target, fromMs, { random }) => {
-  const count = between(random, { min: 6, max: 14 });
-  const defragments = Array.from({ length: count }, (_none, turn) => at(fromMs + 50 + 5 * turn).defragment(target));
-  return [...defragments, at(fromMs + 180).kill(target), at(fromMs + 180).restart("all")];
+  const byMs = oneOf(random, [20, 50, 100]);
+  const untilMs = fromMs + 300 + 6 * byMs;
+  return [
+    at(fromMs).slowFile(target, { file: "snapshot", call: "sync", byMs }),
+    at(fromMs).interrupt({ after: "snapshotChunkReceived", by: "defragment", delayMs: random.below(2 * byMs) }),
+    at(untilMs).mendDisk(target),
+    at(untilMs).kill(target),
+    at(untilMs).restart("all"),
+  ];
 };
 
 /** The member falls behind again while it installs a snapshot. */
