@@ -24,6 +24,7 @@ const timedRules: ReadonlySet<string> = new Set([
   "watch-unanswered",
   "connections-break",
   "shutdown-late",
+  "learner-behind",
 ]);
 /** The errors of a final read that a slow machine can cause. */
 const slowAnswer = /no answer|timed out|no leader|leader changed|connection (?:refused|lost)|too many requests/;

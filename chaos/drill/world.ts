@@ -23,6 +23,7 @@ import type { NetworkKind } from "./machine/capabilities.ts";
 import { effectChecks } from "./nodes/fault-effect.ts";
 import { withoutOtherWriters } from "./nodes/other-writers.ts";
 import { AlarmObserver } from "./observe/alarm-observer.ts";
+import { checkLearners } from "./observe/learners.ts";
 import { MemberLogs } from "./observe/member-logs.ts";
 import { RoleObserver } from "./observe/roles.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
@@ -68,6 +69,8 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
   return run.run();
 }
 
+const checksAfterHealing = ["progress", "final-reads", "learners"];
+
 class DrillRun {
   readonly #options: DrillOptions;
   readonly #plan: Plan;
@@ -82,8 +85,11 @@ class DrillRun {
   /** Measures from the healing on. The time limits of that phase do not depend on the load before it. */
   #laterStalls: StallMeter | undefined;
   #logs: MemberLogs | undefined;
-  #serviceCheck: CheckResult | undefined;
+  /** The checks that need the running cluster. */
+  readonly #liveChecks: CheckResult[] = [];
   #faults: Faults | undefined;
+  /** Aborts when so many members have crashed after healing that waiting for progress is pointless. */
+  readonly #quorumLost = new AbortController();
   #closing = false;
   #cluster: Cluster | undefined;
 
@@ -183,9 +189,13 @@ class DrillRun {
     this.#roles?.note(name, "down");
     // A member must stop when the drill makes its disk fail, or at a failpoint.
     if (expected || this.#cluster?.processes?.isCausedByFault(end) === true) return;
+    if (this.#faults?.repeatJoin(name) === true) return;
     const words = this.#cluster?.processes?.crashReason(name);
     const quoted = words === undefined ? "; its log is empty" : `; last log message: ${words}`;
     this.#unexpectedEnds.push(`${name} ended by itself at ${Math.round(this.#nowMs())} ms (${how})${quoted}`);
+    const voters = this.#cluster?.names.filter((_name, member) => this.#cluster?.servesClients(member)) ?? [];
+    const crashed = voters.filter((voter) => this.#hasCrashed(voter));
+    if (this.#laterStalls !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
   }
 
   /** Runs the plan and records roles and alarms meanwhile. */
@@ -218,9 +228,12 @@ class DrillRun {
       withoutHashes: target.kind === "server" && target.api?.lacking.hashes !== undefined,
       nowMs: this.#nowMs,
       makeFault,
-      signal: this.#options.signal,
+      signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
     }).finally(() => contending.abort());
-    this.#serviceCheck = await contended;
+    if (contended !== undefined) this.#liveChecks.push(await contended);
+    if (!outcome.interrupted && outcome.missing.length === 0) {
+      this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, this.#options.signal)));
+    }
     return outcome;
   }
 
@@ -263,12 +276,13 @@ class DrillRun {
     const all = [
       ...planned,
       ...this.#ownChecks(outcome),
-      ...[this.#serviceCheck, logs?.check].filter((check) => check !== undefined),
+      ...this.#liveChecks,
+      ...(logs === undefined ? [] : [logs.check]),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
     let tooBusy: string | undefined;
     const checks = withoutUnpromised(all, history, this.#options.target).map((check) => {
-      const busy = check.name === "progress" || check.name === "final-reads" ? laterProblem : problem;
+      const busy = checksAfterHealing.includes(check.name) ? laterProblem : problem;
       const [judged = check] = busy === undefined ? [] : withoutMissedLimits([check], busy);
       if (judged.verdict === "unknown") tooBusy ??= busy;
       return judged;
@@ -302,7 +316,8 @@ class DrillRun {
     const results =
       this.#cluster?.nodes === undefined ? [stayUp] : effectChecks(this.#cluster.nodes.faultsWithoutEffect);
     if (interrupted) {
-      const detail = "the run was interrupted; the other checks cover what happened before";
+      const why = this.#quorumLost.signal.aborted ? "ended early, because its members crashed" : "was interrupted";
+      const detail = `the run ${why}; the other checks cover what happened before`;
       return [...results, { name: "run-complete", verdict: "unknown", detail, violations: [], judged: 0 }];
     }
     const judged = this.#plan.members.length * 2;

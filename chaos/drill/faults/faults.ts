@@ -22,7 +22,7 @@ import {
   skipped,
   withMember,
 } from "./fault-targets.ts";
-import { Interrupts } from "./interrupts.ts";
+import { hasWaited, Interrupts } from "./interrupts.ts";
 import { makeLinkFault } from "./link-faults.ts";
 import { makeNodeFault } from "./node-faults.ts";
 import { makeMembershipFault } from "./operator.ts";
@@ -39,10 +39,16 @@ export interface FaultOptions {
   readonly makeLater: (fault: Fault) => Promise<void>;
 }
 
+/** Together they cover the time in which a final read must succeed. */
+const joinAttemptsMax = 30;
+const joinPauseMs = 500;
+const staleMemberList = /error validating peerURLs|cannot fetch cluster info from peer urls/;
+
 export class Faults {
   readonly #options: FaultOptions;
   readonly #interrupts: Interrupts;
   readonly #outcomes: Outcome[] = [];
+  readonly #joinAttempts = new Map<string, number>();
 
   constructor(options: FaultOptions) {
     this.#options = options;
@@ -71,6 +77,21 @@ export class Faults {
       result: "skipped",
       detail: noLoss,
     });
+  }
+
+  /**
+   * A new member asks one other member for the member list, and ends if that list is older than its own addition. An
+   * operator starts it again then. Returns false if the member ended for another reason, or did so too often.
+   */
+  repeatJoin(name: string): boolean {
+    const attempts = (this.#joinAttempts.get(name) ?? 0) + 1;
+    const reason = this.#options.cluster.processes?.crashReason(name) ?? "";
+    if (attempts > joinAttemptsMax || !staleMemberList.test(reason)) return false;
+    this.#joinAttempts.set(name, attempts);
+    this.#interrupts.inBackground(async ({ signal, makeFault }) => {
+      if (await hasWaited(joinPauseMs, signal)) await makeFault({ fault: "restart", target: name });
+    });
+    return true;
   }
 
   /** Ends all waits for a moment. @throws the error of a fault that waited */

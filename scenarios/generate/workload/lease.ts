@@ -69,13 +69,13 @@ export const lastingLeases = (weight: number): OperationSource => ({
     return (call) => {
       const choice = call.random.below(100);
       const lease = granted.at(-1 - call.random.below(rememberedLeases));
-      if (lease === undefined || choice < 4) {
+      if (lease === undefined || choice < 6) {
         const id = String(firstLeaseId + BigInt(call.callId));
         granted.push(id);
         return { op: "leaseGrant", lease: id, ttlSeconds: 600 };
       }
-      if (choice < 10) return { op: "leaseRevoke", lease };
-      if (choice < 25) return { op: "leaseKeepAlive", lease };
+      if (choice < 16) return { op: "leaseRevoke", lease };
+      if (choice < 30) return { op: "leaseKeepAlive", lease };
       return { op: "put", key: leasedKey(lease, 1 + call.random.below(3)), value: uniqueValue(call), lease };
     };
   },
