@@ -69,7 +69,8 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
   return run.run();
 }
 
-const checksAfterHealing = ["progress", "final-reads", "learners"];
+/** The time limits of these checks begin with the healing. */
+const checksAfterHealing = ["progress", "final-reads", "learners", "watch"];
 
 class DrillRun {
   readonly #options: DrillOptions;

@@ -85,22 +85,36 @@ export const faultsAtEvents: FaultClass = {
 };
 type Moments = readonly [CriticalMoment, ...CriticalMoment[]];
 
-/** The steps with which a member replaces its backend, and those with which it changes its log. */
-const backendSteps = ["snapshotWritten", "snapshotSynced", "renameStarted", "renamed", "directorySyncStarted"] as const;
-const logSteps = ["segmentsChanged", "fileRemoved", "backendSyncStarted", "backendSynced", "logSyncStarted"] as const;
-const fileSteps = [...backendSteps, ...logSteps];
+/** In turn, a step with which a member replaces its backend, and one of its everyday work. */
+const fileSteps = [
+  ["snapshotWritten", "segmentsChanged"],
+  ["renameStarted", "backendSyncStarted"],
+  ["snapshotSynced", "fileRemoved"],
+  ["renamed", "backendSynced"],
+  ["directorySyncStarted", "logSyncStarted"],
+] as const;
 
-/** Crashes at each step in turn, from a random one on. Random choices would need several runs to meet all of them. */
+/**
+ * Crashes at each step in turn, from a random one on. Random choices would need several runs to meet all of them. A
+ * complete defragmentation precedes each crash in everyday work, which then shows whether its result is durable.
+ */
 export function everyFileStep(context: GenerationContext): PlannedFault[] {
   const { random, safetyMs } = context;
   const faults: PlannedFault[] = [];
+  const crashAt = (ms: number, after: CriticalMoment): PlannedFault =>
+    at(ms).interrupt({ after, by: oneOf(random, ["kill", "powerLoss", "powerLoss"]), forMs: 1 });
   let turn = random.below(fileSteps.length);
-  for (let fromMs = 200; fromMs < safetyMs; fromMs += between(random, { min: 200, max: 300 })) {
-    const position = turn++ % fileSteps.length;
-    const by = oneOf(random, ["kill", "powerLoss", "powerLoss"]);
-    faults.push(at(fromMs).interrupt({ after: fileSteps[position] ?? "renamed", by, forMs: 1 }));
-    if (position < backendSteps.length) faults.push(at(fromMs).defragment(anyMember(context)));
-    faults.push(at(fromMs + 100).restart("all"));
+  for (let fromMs = 150; fromMs < safetyMs; fromMs += between(random, { min: 700, max: 800 })) {
+    const [replacing, everyday] = fileSteps[turn++ % fileSteps.length] ?? fileSteps[0];
+    const target = anyMember(context);
+    faults.push(
+      crashAt(fromMs, replacing),
+      at(fromMs).defragment(target),
+      at(fromMs + 50).restart("all"),
+      at(fromMs + 200).defragment(target),
+      crashAt(fromMs + 400, everyday),
+      at(fromMs + 550).restart("all"),
+    );
   }
   return faults;
 }
