@@ -25,8 +25,11 @@ export class LoadClient extends EtcdClient {
   readonly #certificates: Certificates | undefined;
   /** Encoded header blocks of calls without metadata, by path. */
   readonly #heads = new Map<string, Buffer>();
-  /** The last one takes new calls. A member that shuts down still answers on the earlier ones. */
+  /** Includes earlier shared ones, on which a member that shuts down still answers. */
   #connections: Connection[] = [];
+  /** The connection of all calls, and of every other watch. */
+  #shared: Connection | undefined;
+  #watches = 0;
   #isClosed = false;
 
   /** @param certificates undefined: no TLS */
@@ -69,7 +72,9 @@ export class LoadClient extends EtcdClient {
 
   override watch(handlers: WatchHandlers, settings: CallSettings = {}): WatchStream {
     const wire = streamCalls.watch;
-    const connection = this.#connection();
+    // Other traffic on a connection can hide that a stream waits in vain, and can also be what holds it up.
+    const isAlone = this.#watches++ % 2 === 1;
+    const connection = isAlone ? this.#open() : this.#connection();
     const arrived: Uint8Array[] = [];
     let unreadBytes = 0;
     let isOpen = true;
@@ -97,6 +102,7 @@ export class LoadClient extends EtcdClient {
         deliver();
       },
       ended: (failure) => {
+        if (isAlone) connection.close();
         if (isOpen) handlers.ended(reasonOf(failure));
         isOpen = false;
       },
@@ -111,7 +117,8 @@ export class LoadClient extends EtcdClient {
       },
       close: () => {
         isOpen = false;
-        connection.cancel(stream);
+        if (isAlone) connection.close();
+        else connection.cancel(stream);
       },
     };
   }
@@ -123,8 +130,11 @@ export class LoadClient extends EtcdClient {
   }
 
   #connection(): Connection {
-    const last = this.#connections.at(-1);
-    if (last?.takesStreams === true) return last;
+    if (this.#shared?.takesStreams !== true) this.#shared = this.#open();
+    return this.#shared;
+  }
+
+  #open(): Connection {
     const fresh = new Connection(this.#dial());
     this.#connections = [...this.#connections.filter(({ isOpen }) => isOpen), fresh];
     return fresh;
