@@ -47,6 +47,8 @@ export interface CallSettings {
 }
 
 export interface WatchHandlers {
+  /** Called while a long reply arrives, if the client can tell. */
+  readonly receiving?: () => void;
   /** Receives one reply at a time: the next one follows after `taken`. */
   readonly reply: (reply: WatchReply) => void;
   /** Called once when the stream ends for any reason, except after `close`. */

@@ -223,6 +223,10 @@ export class WatchDriver {
         if (reply.events.length > 0) this.#lastEventMs = nowMs();
         this.#step({ type: "reply", nowMs: nowMs(), watch, reply });
       },
+      // etcd sends a late watcher all its events in one reply, which can take longer than a stuck watch is silent.
+      receiving: () => {
+        this.#lastEventMs = nowMs();
+      },
       ended: (reason) => {
         this.#streams.delete(watch);
         this.#step({ type: "ended", nowMs: nowMs(), watch, reason });

@@ -23,6 +23,8 @@ import { framed, MessageReader } from "../../member/grpc/messages.ts";
 
 export interface StreamHandlers {
   readonly message: (bytes: Uint8Array) => void;
+  /** Called while a message arrives in several pieces. */
+  readonly receiving?: (() => void) | undefined;
   /** Called once, unless the stream is cancelled. undefined: the server ended it with the status OK. */
   readonly ended: (failure: CallFailure | undefined) => void;
 }
@@ -161,6 +163,7 @@ export class Connection implements FrameTarget {
     stream.owedBytes += payload.length;
     const problem = stream.reader.add(unpadded(flags, payload));
     if (problem !== undefined) this.#socket.destroy(new Error(problem.text));
+    if (stream.reader.heldBytes > 0) stream.handlers.receiving?.();
     this.#grantCredit(stream);
   }
 

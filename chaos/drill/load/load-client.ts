@@ -101,6 +101,7 @@ export class LoadClient extends EtcdClient {
         unreadBytes += bytes.length;
         deliver();
       },
+      receiving: handlers.receiving,
       ended: (failure) => {
         if (isAlone) connection.close();
         if (isOpen) handlers.ended(reasonOf(failure));

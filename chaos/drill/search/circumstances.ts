@@ -17,7 +17,7 @@ export function describeWrongStore({ history, plan }: FailedRun, violation: Viol
   if (operations.some(({ op }) => op === "auth")) return "wrong with changing rights";
   const crashes = crashesIn(before);
   const crash = crashes.at(-1);
-  if (crash === undefined) return `${violation.rule} without a crash`;
+  if (crash === undefined || isWithinOneProcess(before, violation)) return `${violation.rule} without a crash`;
   if (crashes.some(({ followsDefragment }) => followsDefragment))
     return "wrong after a crash that followed a defragmentation";
   // Other members can hide the damage for a while, so any earlier crash may be the reason.
@@ -55,6 +55,15 @@ export function describeWrongWatch(
   const planned = plan.watches.find(({ client }) => open?.type === "watchOpen" && client === open.client);
   const isSlow = planned !== undefined && planned.slowByMs + (planned.stallMs ?? 0) > 0;
   return isSlow ? "lost events of a slow watcher" : `lost events${afterSnapshot}`;
+}
+
+/** Whether one member acknowledged one revision twice, with no crash in between. An earlier crash cannot explain that. */
+function isWithinOneProcess(history: readonly HistoryEvent[], { rule, calls }: Violation): boolean {
+  const own = history.filter((event) => event.type === "call").filter(({ id }) => calls.includes(id));
+  const [first] = own;
+  if (rule !== "revision-claimed-twice" || first === undefined) return false;
+  const since = history.slice(history.indexOf(first));
+  return own.every(({ member }) => member === first.member) && crashesIn(since).length === 0;
 }
 
 function readsPastAndWrites(operation: Operation): boolean {

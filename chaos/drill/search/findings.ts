@@ -19,6 +19,8 @@ export interface Finding {
 const storeChecks = ["linearizable", "durable", "replicas"];
 /** A wrong store also violates these. */
 const dependentChecks = [...storeChecks, "serializable", "watch", "leases", "locks", "final-reads"];
+/** It compares the replies of one stream only with each other. */
+const independentRule = "watch-progress-back";
 
 export function findingsOf(run: FailedRun): Finding[] {
   const violated = run.checks.filter(({ verdict }) => verdict === "violated");
@@ -32,7 +34,7 @@ export function findingsOf(run: FailedRun): Finding[] {
   }
   const seenWatches = new Set<number>();
   for (const { check, violation } of all) {
-    if (ofStore !== undefined && dependentChecks.includes(check)) continue;
+    if (ofStore !== undefined && dependentChecks.includes(check) && violation.rule !== independentRule) continue;
     if (hasCrashed && (check === "progress" || check === "final-reads" || violation.rule === "watch-behind")) continue;
     // After its first wrong reply, the later replies of a watch are wrong too.
     const [watch] = violation.watches;

@@ -57,6 +57,21 @@ describe("causes", () => {
     expect(causesOf(history, ...diverged)).toEqual([`store: ${words}`]);
   });
 
+  test("a crash explains a revision that one member used twice only if it lies between the two calls", () => {
+    const put = (id: number) => [call(id, { op: "put", key: "k", value: `v${id}` }), answer(id)];
+    const twice = { rule: "revision-claimed-twice", text: "", calls: [1, 2], watches: [] };
+    const check = { ...violated("linearizable"), violations: [twice] };
+    expect(causesOf([fault("kill"), ...put(1), ...put(2)], check)).toEqual([`store: ${twice.rule} without a crash`]);
+    expect(causesOf([...put(1), fault("kill"), ...put(2)], check)).toEqual([
+      "store: wrong after a crash of one of several members",
+    ]);
+  });
+
+  test("a wrong store does not hide progress that goes back", () => {
+    const back = violated("watch", ["watch-progress-back", "received a progress notification of revision 1", 2]);
+    expect(causesOf([], ...diverged, back)).toContain("watch: progress out of order with events");
+  });
+
   test("two bugs that break the same rule have different causes, and later errors of a watch add none", () => {
     const watch = violated(
       "watch",

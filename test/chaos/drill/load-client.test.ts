@@ -26,11 +26,13 @@ describe.each([
       const replies: WatchReply[] = [];
       let reads = false;
       let ended = "";
+      let pieces = 0;
       const stream = client.watch({
         reply: (reply) => {
           replies.push(reply);
           if (reads) stream.taken();
         },
+        receiving: () => pieces++,
         ended: (reason) => {
           ended = reason;
         },
@@ -56,6 +58,7 @@ describe.each([
       const seen = () => replies.flatMap(({ events }) => events.map(({ keyValue }) => valueOfBytes(keyValue.value)));
       await waitUntil(() => seen().length === 3, "three events");
       expect(seen().sort()).toEqual(values);
+      expect(pieces).toBeGreaterThan(replies.length);
 
       await member.pause();
       const read = requestOf({ op: "range", key: "k" });

@@ -1,0 +1,15 @@
+/*
+ * The plans that repeat bugs of other servers. They need those servers, so only their format is tested here.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { parsePlan } from "../../scenarios/plan/plan-format.ts";
+
+const folder = join(import.meta.dirname, "plans");
+const page = readFileSync(join(import.meta.dirname, "../../chaos/drill/README.md"), "utf8");
+
+test.each(readdirSync(folder))("%s is a valid plan, and the page on drills describes it", (file) => {
+  expect(parsePlan(readFileSync(join(folder, file), "utf8"))).toMatchObject({ ok: true });
+  expect(page).toContain(`\`${file.replace(".json", "")}\``);
+});
