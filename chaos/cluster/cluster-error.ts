@@ -7,6 +7,9 @@ export class ClusterError extends Error {
   override readonly name: string = "ClusterError";
 }
 
+/** A member ended while its cluster started. A busy machine does not explain that. */
+export class EndedError extends ClusterError {}
+
 /** An option is wrong. Nothing was started or changed. */
 export class OptionError extends ClusterError {
   override readonly name = "OptionError";

@@ -8,7 +8,7 @@ import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
 import { plainRange } from "../client/plain-range.ts";
 import { needsToken } from "../cluster/admin-client.ts";
-import { ClusterError } from "../cluster/cluster-error.ts";
+import { ClusterError, EndedError } from "../cluster/cluster-error.ts";
 import { crashReason, lastLogLines } from "../cluster/crash-reason.ts";
 import { retryTakenPorts } from "../cluster/link/free-ports.ts";
 import type { ProcessState } from "../cluster/supervisor.ts";
@@ -195,7 +195,7 @@ export class Cluster {
         return;
       const dead = this.initialMembers.find((name) => this.processes?.stateOf(name) === "down");
       if (dead !== undefined)
-        throw new ClusterError(
+        throw new EndedError(
           `member ${dead} ended while the cluster started (${this.processes?.lastEnd(dead)}): ${crashReason(logFileOf(dead)) ?? "its log is empty"}; see ${logFileOf(dead)}${logOf(dead)}`,
         );
       const waitedMs = Math.round(performance.now() - beganMs);

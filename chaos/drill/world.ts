@@ -11,7 +11,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import { ClusterError } from "../cluster/cluster-error.ts";
+import { ClusterError, EndedError } from "../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { checkUntilInterrupted } from "./check-history.ts";
 import { Cluster } from "./cluster.ts";
@@ -105,6 +105,7 @@ class DrillRun {
       return await this.#run();
     } catch (error) {
       const { problem } = this.#stalls;
+      if (error instanceof EndedError) throw error;
       if (!(error instanceof ClusterError) || problem === undefined || this.#options.signal.aborted) throw error;
       throw new ClusterError(`${problem}; ${error.message}`);
     } finally {
