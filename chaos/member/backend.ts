@@ -19,18 +19,18 @@ import {
   type Bucket,
   buckets,
   bytesOfText,
-  compareBytes,
   textOfBytes,
   type Visit,
 } from "../../core/index.ts";
-import { messageOf } from "../../core/text.ts";
 import type { BackendRewrite } from "./backend/defragment.ts";
+import { Install, type Write } from "./backend/install.ts";
 import {
   closeEnvironment,
   discard,
   type Environment,
   lmdbRange,
   openAt,
+  pageBytesOf,
   pooledDatabase,
   sizeOf,
 } from "./backend/lmdb-environment.ts";
@@ -44,10 +44,6 @@ type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
 
 const currentName = /^db-([0-9]+)$/;
-/** Each commit blocks the process: this much takes about 20 ms of CPU time. */
-const installBytesPerCommit = 1024 * 1024;
-/** A small entry costs as much as so many bytes. */
-const entryOverheadBytes = 128;
 
 /**
  * Opens the newest complete content below the directory, or creates an empty one.
@@ -243,7 +239,7 @@ export class LmdbBackend implements Backend {
     const number = this.#number + 1;
     const directory = join(this.#directory, `db-${number}.part`);
     rmSync(directory, { recursive: true, force: true });
-    const install = new Install(openAt(directory, true), (environment) => {
+    const install = new Install(directory, pageBytesOf(this.#environment), (environment) => {
       const finished = join(this.#directory, `db-${number}`);
       this.#isReplacing = true;
       renameSync(directory, finished);
@@ -276,7 +272,7 @@ export class LmdbBackend implements Backend {
   }
 }
 
-// ---- views and installs --------------------------------------------------------------------------------------
+// ---- views ---------------------------------------------------------------------------------------------------
 
 class View implements BackendView {
   readonly #environment: Environment;
@@ -329,90 +325,6 @@ class View implements BackendView {
   #checkReadable(): void {
     assert(this.#open, "a closed view must not be read");
     if (this.#environment.closed) throw new BackendError("the backend is closed");
-  }
-}
-
-/** The value undefined is a deletion. */
-interface Write {
-  readonly bucket: Bucket;
-  readonly key: Bytes;
-  readonly value: Bytes | undefined;
-}
-
-class Install implements BackendInstall {
-  readonly #environment: Environment;
-  readonly #finished: (environment: Environment) => void;
-  #writes: (Write & { readonly append: boolean })[] = [];
-  /** The greatest key of each bucket so far. */
-  readonly #lastKeys = new Map<Bucket, Bytes>();
-  #bytes = 0;
-  #open = true;
-
-  constructor(environment: Environment, finished: (environment: Environment) => void) {
-    this.#environment = environment;
-    this.#finished = finished;
-  }
-
-  /** While keys ascend, as in a snapshot, LMDB can append them: pages become full and no search is needed. */
-  put(bucket: Bucket, key: Bytes, value: Bytes): void {
-    const last = this.#lastKeys.get(bucket);
-    const append = last === undefined || compareBytes(last, key) < 0;
-    if (append) this.#lastKeys.set(bucket, key);
-    this.#add({ bucket, key, value, append });
-  }
-
-  get isOpen(): boolean {
-    return this.#open;
-  }
-
-  catchUp(writes: readonly Write[]): void {
-    for (const write of writes) this.#add({ ...write, append: false });
-  }
-
-  scan(bucket: Bucket, range: Range, visit: Visit): void {
-    this.#flush();
-    for (const { key, value } of pooledDatabase(this.#environment, bucket).getRange(lmdbRange(range))) {
-      if (!visit(key, value)) return;
-    }
-  }
-
-  #add(write: Write & { readonly append: boolean }): void {
-    assert(this.#open, "an ended install takes no more entries");
-    this.#writes.push(write);
-    this.#bytes += write.key.length + (write.value?.length ?? 0) + entryOverheadBytes;
-    if (this.#bytes >= installBytesPerCommit) this.#flush();
-  }
-
-  finish(): void {
-    assert(this.#open, "an install ends once");
-    this.#flush();
-    this.#open = false;
-    this.#finished(this.#environment);
-  }
-
-  abort(): void {
-    if (!this.#open) return;
-    this.#open = false;
-    discard(this.#environment);
-  }
-
-  #flush(): void {
-    const writes = this.#writes;
-    if (writes.length === 0) return;
-    try {
-      this.#environment.root.transactionSync(() => {
-        for (const { bucket, key, value, append } of writes) {
-          const database = this.#environment.databases[bucket];
-          if (value === undefined) database.removeSync(key);
-          else database.putSync(key, value, append ? { append } : {});
-        }
-      });
-    } catch (error) {
-      const cause = messageOf(error);
-      throw new BackendError(`a copy of the backend could not be written to ${this.#environment.directory}: ${cause}`);
-    }
-    this.#writes = [];
-    this.#bytes = 0;
   }
 }
 

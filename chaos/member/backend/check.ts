@@ -3,24 +3,21 @@
  * process without a message. This check walks the trees of the newest commit. Each page must exist, contain its own
  * number, belong to one tree only, and hold entries in order. Changes inside values are not detected, because LMDB
  * stores no checksums.
- *
- * Source: LMDB's data format 2, of the library in npm's lmdb (mdb.c: MDB_page_header, MDB_meta, MDB_db, MDB_node).
  */
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
+import {
+  entryFlags,
+  entryHeaderBytes,
+  flags,
+  formatVersion,
+  headerBytes,
+  metaMagic,
+  noRoot,
+  numberKeys,
+  treeBytes,
+} from "./lmdb-format.ts";
 
-const headerBytes = 24;
-const metaMagic = 0xbeefc0de;
-const formatVersion = 2;
-/** Page flags. */
-const flags = { branch: 0x01, leaf: 0x02, overflow: 0x04, meta: 0x08 } as const;
-/** Entry flags: the value is on overflow pages, or is a tree. */
-const entryFlags = { large: 0x01, tree: 0x02 } as const;
-/** Tree flag: keys are numbers, as in the tree of free pages. */
-const numberKeys = 0x08;
-const entryHeaderBytes = 8;
-const treeBytes = 48;
-const noRoot = 0xffff_ffff_ffff_ffffn;
 const deepest = 32;
 
 /** Names the offset and the problem. */

@@ -11,7 +11,7 @@ import { scanInSlices } from "./slices.ts";
 export interface BackendRewrite {
   /** The content when the copy began. */
   readonly view: BackendView;
-  /** Adds an entry. The entries of a bucket must be in ascending order, without repetitions. */
+  /** Adds a copy of an entry. The entries of a bucket must be in ascending order, without repetitions. */
   append(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   /** Scans the copy. The passed bytes are valid only during the call. */
   scanCopy(
@@ -28,12 +28,16 @@ export interface BackendRewrite {
 export async function defragment(backend: { beginRewrite(): BackendRewrite }): Promise<void> {
   const rewrite = backend.beginRewrite();
   try {
+    const sums = new Map<Bucket, ReturnType<typeof newSum>>();
     for (const bucket of buckets) {
       const copied = newSum();
+      sums.set(bucket, copied);
       await scanInSlices(rewrite.view, bucket, (key, value) => {
         copied.add(key, value);
-        rewrite.append(bucket, key.slice(), value.slice());
+        rewrite.append(bucket, key, value);
       });
+    }
+    for (const [bucket, copied] of sums) {
       const found = newSum();
       const copy: Pick<BackendReader, "scanLent"> = {
         scanLent: (name, range, visit) => rewrite.scanCopy(name, range, visit),

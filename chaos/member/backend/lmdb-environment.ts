@@ -48,6 +48,17 @@ export function openAt(directory: string, create: boolean, { readOnly = false } 
     if (problem !== undefined && !(readOnly && changedMs() !== beforeMs))
       throw new BackendError(`${problem}; ${backendRemedy}`);
   }
+  const environment = openUnchecked(directory, { readOnly });
+  if (create) syncDirectory(directory);
+  return environment;
+}
+
+/**
+ * Opens a file that this process has written or checked, or creates an empty one.
+ *
+ * @throws BackendError if LMDB cannot open it
+ */
+export function openUnchecked(directory: string, { readOnly = false } = {}): Environment {
   const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
   try {
     const root = openEnvironment<Bytes, Bytes>({
@@ -71,7 +82,6 @@ export function openAt(directory: string, create: boolean, { readOnly = false } 
       authUsers: database("authUsers"),
       authRoles: database("authRoles"),
     };
-    if (create) syncDirectory(directory);
     return { directory, root, databases, pooled: new Map(), views: 0, replaced: false, closed: false };
   } catch (error) {
     const cause = messageOf(error);
@@ -116,6 +126,8 @@ export function sizeOf(environment: Environment): { readonly allocatedBytes: num
   const allocatedBytes = (root.lastPageNumber + 1) * root.pageSize;
   return { allocatedBytes, usedBytes: Math.min(pages * root.pageSize, allocatedBytes) };
 }
+
+export const pageBytesOf = ({ root }: Environment): number => (root.getStats() as TreeStats).pageSize;
 
 const pagesOf = (stats: TreeStats): number => stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
 
