@@ -190,7 +190,7 @@ export const memberConfigFields = {
     [0, 10_000_000],
     "Entries that a log compaction keeps for slow followers.",
   ),
-  snapshotChunkBytes: count("bytes", 256 * kib, [64, 16 * mib], "Size of one snapshot chunk."),
+  snapshotChunkBytes: count("bytes", mib, [64, 16 * mib], "Size of one snapshot chunk."),
   segmentBytesMax: count(
     "bytes",
     64_000_000,

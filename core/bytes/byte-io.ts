@@ -31,6 +31,11 @@ export class ByteWriter {
     return this.position;
   }
 
+  /** Returns a view of the bytes so far. */
+  written(): Uint8Array {
+    return this.bytes.subarray(0, this.position);
+  }
+
   /** Returns the written bytes. Nothing may be written afterwards. */
   finish(): Uint8Array {
     return this.position === this.bytes.length ? this.bytes : this.bytes.subarray(0, this.position);

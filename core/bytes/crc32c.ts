@@ -33,6 +33,37 @@ export function crc32cOfSlice(
   return signedCrc(bytes, slice.from, slice.to, seed | 0) >>> 0;
 }
 
+/**
+ * Returns the checksum that some bytes have with another seed, without reading them. The checksum is linear in its seed:
+ * each byte multiplies a difference of seeds by x⁸. Source: crc32_combine of zlib.
+ *
+ * @param known the checksum of `length` bytes with one seed
+ */
+export function crc32cWithSeed(
+  known: { readonly sum: number; readonly seed: number; readonly length: number },
+  seed: number,
+): number {
+  let difference = known.seed ^ seed;
+  // x⁸, x¹⁶, x³² and so on. The highest bit is the coefficient of x⁰.
+  let power = 1 << 23;
+  for (let left = known.length; left > 0; left >>>= 1) {
+    if (left & 1) difference = multiply(difference, power);
+    power = multiply(power, power);
+  }
+  return (known.sum ^ difference) >>> 0;
+}
+
+/** Multiplies two polynomials modulo that of the checksum. */
+function multiply(a: number, b: number): number {
+  let product = 0;
+  let shifted = b;
+  for (let bits = a; bits !== 0; bits <<= 1) {
+    if (bits < 0) product ^= shifted;
+    shifted = shifted & 1 ? (shifted >>> 1) ^ polynomial : shifted >>> 1;
+  }
+  return product;
+}
+
 /** Seed and result are signed, because V8 needs an allocation to pass a number of 2^31 or more. */
 function signedCrc(bytes: Uint8Array, from: number, to: number, seed: number): number {
   if (to - from >= viewedBytesMin) {

@@ -130,6 +130,13 @@ export class UntrustedReader {
     return copy;
   }
 
+  /** Like {@link byteString}, but returns a view of the input. */
+  byteStringView(): Uint8Array {
+    const length = this.count();
+    this.position += length;
+    return this.#bytes.subarray(this.position - length, this.position);
+  }
+
   /** Skips a length and that many bytes. */
   passByteString(): void {
     const length = this.count();

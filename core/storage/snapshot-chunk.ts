@@ -4,7 +4,7 @@
  * one counts as damaged. snapshot.ts decides when chunks are sent.
  */
 import { ByteWriter } from "../bytes/byte-io.ts";
-import { crc32cOfSlice } from "../bytes/crc32c.ts";
+import { crc32cOfSlice, crc32cWithSeed } from "../bytes/crc32c.ts";
 import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import { type Bucket, buckets } from "../ports.ts";
 import type { SnapshotChunk } from "../raft/message.ts";
@@ -13,6 +13,8 @@ const formatVersion = 1;
 const entryTag = 1;
 const totalTag = 2;
 const endTag = 3;
+/** What follows the entries at most: two tags, two numbers and the checksum. */
+const trailerBytesMax = 22;
 
 /** The fields of a chunk message that its checksum includes. */
 export type ChunkPlace = Pick<
@@ -29,6 +31,16 @@ export interface SnapshotTotal {
 
 export const emptyTotal: SnapshotTotal = { entries: 0, sum: 0 };
 
+/** The checksum of the first `length` bytes after the version. Both checksums of a chunk are derived from it. */
+type BodySum = Parameters<typeof crc32cWithSeed>[0];
+
+/** A chunk whose checksum is right. */
+export interface WholeChunk {
+  readonly message: SnapshotChunk;
+  /** Ends within the entries. */
+  readonly body: BodySum;
+}
+
 /** Collects the entries of one chunk. */
 export class ChunkWriter {
   readonly #writer: ByteWriter;
@@ -36,7 +48,8 @@ export class ChunkWriter {
   #entryBytes = 0;
 
   constructor(sizeBytes: number) {
-    this.#writer = new ByteWriter(new Uint8Array(sizeBytes + 64));
+    // Tags and lengths need space too.
+    this.#writer = new ByteWriter(new Uint8Array(sizeBytes + (sizeBytes >> 3) + 64));
     this.#writer.byte(formatVersion);
   }
 
@@ -56,44 +69,43 @@ export class ChunkWriter {
 
   /** @param before total of the chunks before this one */
   finish(place: ChunkPlace, before: SnapshotTotal): { readonly bytes: Uint8Array; readonly total: SnapshotTotal } {
-    const entries = this.#writer.finish();
-    const sum = crc32cOfSlice(entries, { from: 1, to: entries.length }, before.sum);
+    const writer = this.#writer;
+    const body = bodySumOf(writer.written(), writer.length);
+    const sum = crc32cWithSeed(body, before.sum);
     const total = { entries: before.entries + this.#entries, sum };
-    const trailer = new ByteWriter(new Uint8Array(32));
     if (place.last) {
-      trailer.byte(totalTag);
-      trailer.varint(total.entries);
-      trailer.varint(total.sum);
+      writer.byte(totalTag);
+      writer.varint(total.entries);
+      writer.varint(total.sum);
     }
-    trailer.byte(endTag);
-    const closing = trailer.finish();
-    const end = entries.length + closing.length;
-    const bytes = new Uint8Array(end + 4);
-    bytes.set(entries);
-    bytes.set(closing, entries.length);
-    const ownSum = crc32cOfSlice(bytes, { from: 0, to: end }, placeSum(place));
+    writer.byte(endTag);
+    const end = writer.length;
+    for (let position = 0; position < 4; position++) writer.byte(0);
+    const bytes = writer.finish();
+    const ownSum = ownSumOf(bytes, body, place);
     for (let position = 0; position < 4; position++) bytes[end + position] = ownSum >>> (24 - 8 * position);
     return { bytes, total };
   }
 }
 
-/** Whether these bytes were sent as this chunk of this transfer. */
-export function isWhole(bytes: Uint8Array, place: ChunkPlace): boolean {
+/** Returns undefined unless the bytes were sent as this chunk of this transfer. */
+export function checkChunk(message: SnapshotChunk): WholeChunk | undefined {
+  const { bytes } = message;
   const end = bytes.length - 4;
-  if (end < 2) return false;
+  if (end < 2) return undefined;
+  const body = bodySumOf(bytes, Math.max(1, bytes.length - trailerBytesMax));
   const ownSum = new UntrustedReader(bytes, { from: end, to: bytes.length }).fixed32();
-  return crc32cOfSlice(bytes, { from: 0, to: end }, placeSum(place)) === ownSum;
+  return ownSumOf(bytes, body, message) === ownSum ? { message, body } : undefined;
 }
 
 /**
- * Reads the entries of a complete chunk.
+ * Reads the entries of a complete chunk. Keys and values are views of its bytes.
  *
  * @param before total of the chunks before this one
  * @returns total including this chunk; undefined if the content is invalid
  */
 export function readChunk(
-  bytes: Uint8Array,
-  last: boolean,
+  { message: { bytes, last }, body }: WholeChunk,
   before: SnapshotTotal,
   put: (bucket: Bucket, key: Uint8Array, value: Uint8Array) => void,
 ): SnapshotTotal | undefined {
@@ -103,19 +115,38 @@ export function readChunk(
   let tag = reader.byte();
   for (; tag === entryTag; tag = reader.byte()) {
     const bucket = buckets[reader.byte()];
-    const key = reader.byteString();
-    const value = reader.byteString();
+    const key = reader.byteStringView();
+    const value = reader.byteStringView();
     if (bucket === undefined || reader.failed) return undefined;
     put(bucket, key, value);
     entries += 1;
   }
-  const sum = crc32cOfSlice(bytes, { from: 1, to: reader.position - 1 }, before.sum);
+  const sum = continued(bytes, body, { seed: before.sum, to: reader.position - 1 });
   if ((tag === totalTag) !== last) return undefined;
   if (tag === totalTag) {
     if (reader.varint() !== entries || reader.varint() !== sum) return undefined;
     tag = reader.byte();
   }
   return tag === endTag && reader.complete ? { entries, sum } : undefined;
+}
+
+function bodySumOf(bytes: Uint8Array, to: number): BodySum {
+  return { sum: crc32cOfSlice(bytes, { from: 1, to }), seed: 0, length: to - 1 };
+}
+
+/** Returns the checksum of the bytes after the version up to `to`. It reads only those after the body. */
+function continued(
+  bytes: Uint8Array,
+  body: BodySum,
+  { seed, to }: { readonly seed: number; readonly to: number },
+): number {
+  return crc32cOfSlice(bytes, { from: 1 + body.length, to }, crc32cWithSeed(body, seed));
+}
+
+/** Returns the checksum that belongs in the last four bytes. */
+function ownSumOf(bytes: Uint8Array, body: BodySum, place: ChunkPlace): number {
+  const seed = crc32cOfSlice(bytes, { from: 0, to: 1 }, placeSum(place));
+  return continued(bytes, body, { seed, to: bytes.length - 4 });
 }
 
 function placeSum(place: ChunkPlace): number {

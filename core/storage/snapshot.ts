@@ -20,7 +20,14 @@ import { reached } from "../coverage/reached.ts";
 import { compareIds, indexOf, type LogIndex, type MemberId, type Term } from "../ids.ts";
 import { type Backend, type BackendInstall, type BackendReader, type BackendView, buckets } from "../ports.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
-import { ChunkWriter, emptyTotal, isWhole, readChunk, type SnapshotTotal } from "./snapshot-chunk.ts";
+import {
+  ChunkWriter,
+  checkChunk,
+  emptyTotal,
+  readChunk,
+  type SnapshotTotal,
+  type WholeChunk,
+} from "./snapshot-chunk.ts";
 
 /** Limits the chunks that are sent but not acknowledged. Each is kept in memory until then. */
 const windowChunks = 4;
@@ -267,7 +274,7 @@ interface Reception {
   nextChunk: number;
   total: SnapshotTotal;
   /** Chunks that arrived too early, at most windowChunks − 1. */
-  ahead: SnapshotChunk[];
+  ahead: WholeChunk[];
   /** The last chunk was stored. */
   complete: boolean;
 }
@@ -295,14 +302,15 @@ export class SnapshotInbox {
     reply: SnapshotChunkReply | undefined;
     complete: ReceivedSnapshot | undefined;
   } {
-    if (!isWhole(chunk.bytes, chunk)) return nothing;
+    const whole = checkChunk(chunk);
+    if (whole === undefined) return nothing;
     const reception = this.#receptionOf(chunk);
     // The first chunk is still on its way, or this member has restarted. The sender finds out by its timeout.
     if (reception === undefined) {
       return this.#reception === undefined ? { reply: this.#reply(chunk, 0), complete: undefined } : nothing;
     }
     const { nextChunk: before, first } = reception;
-    if (!reception.complete) this.#take(reception, chunk);
+    if (!reception.complete) this.#take(reception, whole);
     if (this.#reception !== reception) return nothing;
     const reply = this.#reply(chunk, reception.nextChunk);
     if (!reception.complete || reception.nextChunk === before) return { reply, complete: undefined };
@@ -346,34 +354,33 @@ export class SnapshotInbox {
     return this.#reception;
   }
 
-  #take(reception: Reception, chunk: SnapshotChunk): void {
+  #take(reception: Reception, whole: WholeChunk): void {
+    const chunk = whole.message;
     const { ahead } = reception;
     if (chunk.chunk > reception.nextChunk && chunk.chunk < reception.nextChunk + windowChunks) {
       reached("snapshot/chunk-out-of-order");
-      if (ahead.every((each) => each.chunk !== chunk.chunk)) ahead.push(chunk);
+      if (ahead.every((each) => each.message.chunk !== chunk.chunk)) ahead.push(whole);
       return;
     }
-    for (let next: SnapshotChunk | undefined = chunk; next !== undefined; ) {
-      if (next.chunk !== reception.nextChunk || !this.#put(reception, next)) break;
-      next = ahead.find((each) => each.chunk === reception.nextChunk);
+    for (let next: WholeChunk | undefined = whole; next !== undefined; ) {
+      if (next.message.chunk !== reception.nextChunk || !this.#put(reception, next)) break;
+      next = ahead.find((each) => each.message.chunk === reception.nextChunk);
     }
-    reception.ahead = ahead.filter((each) => each.chunk > reception.nextChunk);
+    reception.ahead = ahead.filter((each) => each.message.chunk > reception.nextChunk);
   }
 
   /** Stores a chunk. Returns false if its content was invalid and the transfer was given up. */
-  #put(reception: Reception, chunk: SnapshotChunk): boolean {
+  #put(reception: Reception, chunk: WholeChunk): boolean {
     const install = reception.install;
     if (install === undefined) return false;
-    const total = readChunk(chunk.bytes, chunk.last, reception.total, (bucket, key, value) =>
-      install.put(bucket, key, value),
-    );
+    const total = readChunk(chunk, reception.total, (bucket, key, value) => install.put(bucket, key, value));
     if (total === undefined) {
       this.abandon();
       return false;
     }
     reception.total = total;
     reception.nextChunk += 1;
-    reception.complete = chunk.last;
+    reception.complete = chunk.message.last;
     return true;
   }
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../core/bytes/bytes.ts";
-import { crc32c, crc32cOfSlice, crc32cOfView } from "../../core/bytes/crc32c.ts";
+import { crc32c, crc32cOfSlice, crc32cOfView, crc32cWithSeed } from "../../core/bytes/crc32c.ts";
 
 /** Bit by bit, straight from the definition. */
 function slowCrc32c(bytes: Uint8Array): number {
@@ -29,6 +29,16 @@ describe("crc32c", () => {
         expect(crc32c(bytes)).toBe(expected);
         expect(crc32c(bytes.subarray(at), crc32c(bytes.subarray(0, at)))).toBe(expected);
         expect(crc32cOfSlice(bytes, { from: at, to: bytes.length })).toBe(slowCrc32c(bytes.subarray(at)));
+      }),
+    );
+  });
+
+  test("can be converted to another seed without the bytes", () => {
+    const seeds = fc.nat(0xffff_ffff);
+    fc.assert(
+      fc.property(fc.nat(70_000), seeds, seeds, (length, seed, other) => {
+        const bytes = new Uint8Array(length).fill(length);
+        expect(crc32cWithSeed({ sum: crc32c(bytes, seed), seed, length }, other)).toBe(crc32c(bytes, other));
       }),
     );
   });

@@ -39,6 +39,7 @@ export interface PeerReaderOptions extends PeerSelf {
 
 const otherGreeting = "unknown format of the greeting; run the same release of this program on all members";
 const frameBytesMax = 256 * 1024 * 1024;
+const reusedBytesMax = 2 * 1024 * 1024;
 /** Minimum time between two reports of progress. */
 const reportMs = 250;
 
@@ -60,6 +61,7 @@ export class PeerReader {
   readonly #warnings: RateLimitedWarnings;
   #pieces: Buffer[] = [];
   #held = 0;
+  #joined = Buffer.alloc(0);
   /** Bytes needed for the next step. */
   #wanted = greetingBytesMin;
   #from: MemberId | undefined;
@@ -102,11 +104,22 @@ export class PeerReader {
     this.#pieces.push(piece);
     this.#held += piece.length;
     if (this.#held < this.#wanted) return;
-    let rest = this.#pieces.length === 1 ? piece : Buffer.concat(this.#pieces);
+    let rest = this.#pieces.length === 1 ? piece : this.#join();
     this.#pieces = [];
     while (!this.#ended && rest.length >= this.#wanted) rest = this.#consume(rest);
     this.#held = rest.length;
     if (rest.length > 0) this.#pieces.push(rest);
+  }
+
+  /** Joins the pieces in a buffer that is reused, because new memory costs more than the copy. */
+  #join(): Buffer {
+    if (this.#held > reusedBytesMax) return Buffer.concat(this.#pieces);
+    if (this.#held > this.#joined.length)
+      this.#joined = Buffer.allocUnsafeSlow(Math.min(2 * this.#held, reusedBytesMax));
+    // The first piece may be the rest of this buffer. `copy` allows that.
+    let position = 0;
+    for (const piece of this.#pieces) position += piece.copy(this.#joined, position);
+    return this.#joined.subarray(0, position);
   }
 
   /** A running member sends a probe twice a second, so silence means that the connection is broken. */
