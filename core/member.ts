@@ -13,7 +13,7 @@ import type { Applied, StateMachine } from "./apply/state-machine.ts";
 import { unreachable } from "./assert.ts";
 import type { MemberConfig } from "./config.ts";
 import { reached } from "./coverage/reached.ts";
-import type { MemberId, WriteId } from "./ids.ts";
+import { type LogIndex, type MemberId, noIndex, type WriteId } from "./ids.ts";
 import type { Input } from "./input.ts";
 import { createModules, type MemberOptions } from "./member/modules.ts";
 import { MemberView } from "./member/view.ts";
@@ -25,6 +25,7 @@ import type { Ready } from "./raft/ready.ts";
 import type { Applier } from "./server/applier.ts";
 import type { AttributePublisher } from "./server/attribute-publisher.ts";
 import type { ForwardedProposals } from "./server/forwarded-proposals.ts";
+import { HeldInputs } from "./server/held-inputs.ts";
 import type { CorruptionCheck } from "./server/leader/corruption.ts";
 import type { LeaderTasks } from "./server/leader/leader-tasks.ts";
 import type { LeadershipTransfers } from "./server/leadership-transfers.ts";
@@ -76,6 +77,7 @@ export class Member extends MemberView {
   readonly #attributePublisher: AttributePublisher;
   readonly #memberRemoval: MemberRemoval;
   readonly #onApplied: MemberOptions["onApplied"];
+  readonly #held = new HeldInputs();
   #nowMs: number;
 
   private constructor(start: MemberOptions, machine: StateMachine, log: OpenedLog) {
@@ -148,26 +150,48 @@ export class Member extends MemberView {
   stepAll(inputs: readonly Input[]): readonly Output[] {
     this.#outbox.beginStep();
     this.#applier.beginStep();
-    for (let position = 0; position < inputs.length; position++) {
-      this.#take(inputs[position] as Input);
-      // A deposed leader must not answer requests, including those that arrived in the same step as the higher term.
-      if (this.#statusEvents.isDue) this.#advance();
-    }
+    const wasLoading = this.#applier.isLoading;
+    this.#takeAll(inputs);
+    if (wasLoading) this.#continueLoad();
     if (this.#applier.isBusy) this.#apply();
     this.#advance();
-    this.#servePostponed();
-    this.#hub.work.endStep();
-    this.#leaseCalls.work.endStep();
-    this.#corruption.work.endStep();
+    if (!this.#applier.isLoading) this.#continuePostponed();
     const { laterIncarnation, divergence } = this.#raft;
     if (laterIncarnation > 0) this.#outbox.push({ type: "staleIncarnation", incarnation: laterIncarnation });
     if (divergence !== undefined) this.#end("diverged", divergenceText(divergence, this.#raft, this.members));
     return this.#outbox.take();
   }
 
+  #takeAll(inputs: readonly Input[]): void {
+    for (let position = 0; position < inputs.length; position++) {
+      this.#take(inputs[position] as Input);
+      // A deposed leader must not answer requests, including those that arrived in the same step as the higher term.
+      if (this.#statusEvents.isDue) this.#advance();
+    }
+  }
+
+  /** Loads the next keys of a received snapshot. When too many inputs wait for them, it loads all. */
+  #continueLoad(): void {
+    const { keysPerStepMax, proposalsMax } = this.#config;
+    reached("snapshot/load-took-several-steps");
+    this.#applier.continueLoad(this.#held.count < proposalsMax ? keysPerStepMax : Number.POSITIVE_INFINITY);
+    if (this.#applier.isLoading) return;
+    reached("snapshot/input-waited-for-load", this.#held.count > 0);
+    this.#serve(this.#reads.applied(this.#machine.appliedIndex));
+    this.#takeAll(this.#held.release(this.#nowMs));
+  }
+
+  #continuePostponed(): void {
+    this.#servePostponed();
+    this.#hub.work.endStep();
+    this.#leaseCalls.work.endStep();
+    this.#corruption.work.endStep();
+  }
+
   #take(input: Input): void {
     this.#nowMs = input.nowMs;
     this.#raft.noteNow(this.#nowMs);
+    if (this.#applier.isLoading && this.#held.hold(input)) return;
     switch (input.type) {
       case "tick":
         this.#tick(input.delivering);
@@ -228,6 +252,10 @@ export class Member extends MemberView {
 
   #tick(delivering: readonly MemberId[] | undefined): void {
     this.#raft.tick();
+    if (this.#applier.isLoading) {
+      this.#snapshots.tick(delivering);
+      return;
+    }
     this.#machine.tick();
     this.#quota.tick(this.#nowMs);
     this.#requestHandler.tick(this.#nowMs);
@@ -317,7 +345,7 @@ export class Member extends MemberView {
   #backendSynced(writeId: WriteId): void {
     if (!this.#snapshots.backendSynced(writeId)) return;
     this.#authenticator.applied();
-    this.#serve(this.#reads.applied(this.#machine.appliedIndex));
+    this.#serve(this.#reads.applied(this.#readableIndex()));
   }
 
   // ---- raft ready --------------------------------------------------------------------------------------------
@@ -348,10 +376,15 @@ export class Member extends MemberView {
   }
 
   #settleReads(ready: Ready): void {
-    for (const state of ready.readStates)
-      this.#serve(this.#reads.proven(state, this.#machine.appliedIndex, this.#nowMs));
-    if (ready.readStates.length > 0 && this.#applier.isBusy) this.#leaseCalls.renewEarly(this.#nowMs);
+    for (const state of ready.readStates) this.#serve(this.#reads.proven(state, this.#readableIndex(), this.#nowMs));
+    if (ready.readStates.length > 0 && this.#applier.isBusy && !this.#applier.isLoading)
+      this.#leaseCalls.renewEarly(this.#nowMs);
     for (const readContext of ready.readsAborted) this.#reads.aborted(readContext, this.#nowMs);
+  }
+
+  /** Reads wait while the keys of a snapshot are loaded. */
+  #readableIndex(): LogIndex {
+    return this.#applier.isLoading ? noIndex : this.#machine.appliedIndex;
   }
 
   #noteApplied(entry: Entry, applied: Applied): void {

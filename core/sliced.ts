@@ -3,6 +3,7 @@
  * piece, so that a later step can continue it. Its cost is counted, not measured: the core has no clock, and the same
  * inputs must lead to the same slices.
  */
+import type { BackendReader, Bucket } from "./ports.ts";
 
 /** Yields the cost of each piece. One unit is one stored entry that was read; see {@link costOf}. */
 export type Sliced<Result> = Generator<number, Result, void>;
@@ -20,6 +21,41 @@ export function finish<Result>(work: Sliced<Result>): Result {
   let piece = work.next();
   while (piece.done !== true) piece = work.next();
   return piece.value;
+}
+
+/** Keys in one piece of {@link inRanges}. */
+const keysPerPiece = 4_096;
+
+/** Calls `work` for consecutive parts of a range of keys in memory. */
+export function* inRanges(from: number, to: number, work: (from: number, to: number) => void): Sliced<void> {
+  for (let at = from; at < to; at += keysPerPiece) {
+    const end = Math.min(to, at + keysPerPiece);
+    work(at, end);
+    yield (end - at) / keysPerUnit;
+  }
+}
+
+/** Visits all entries of a bucket like `scanLent`. The bucket must not change before the work is complete. */
+export function* scanSliced(
+  backend: Pick<BackendReader, "scanLent">,
+  { bucket, costPerPiece }: { readonly bucket: Bucket; readonly costPerPiece: number },
+  visit: (key: Uint8Array, value: Uint8Array) => void,
+): Sliced<void> {
+  for (let from: Uint8Array | undefined = new Uint8Array(1); from !== undefined; ) {
+    const range = { from, to: undefined };
+    let cost = 0;
+    from = undefined;
+    backend.scanLent(bucket, range, (key, value) => {
+      if (cost >= costPerPiece) {
+        from = key.slice();
+        return false;
+      }
+      cost += costOf(1, value.length);
+      visit(key, value);
+      return true;
+    });
+    yield cost;
+  }
 }
 
 /** Does work in the order of its arrival. It continues in the next step when the cost of a step reaches `costMax`. */

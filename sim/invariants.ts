@@ -13,6 +13,8 @@ export interface Watched {
   readonly appliedIndex: number;
   readonly currentRevision: number;
   readonly compactRevision: number;
+  /** True while the member cannot hash its keys. */
+  readonly isLoading?: boolean;
   hashKv(
     revision: number,
   ):
@@ -291,6 +293,7 @@ interface Hashed {
 }
 
 function hashedOf(member: Watched, whole: boolean): Hashed | undefined {
+  if (member.isLoading === true) return undefined;
   if (!whole) return member.runningHash();
   const hashed = member.hashKv(0);
   return hashed.ok ? hashed : undefined;

@@ -118,15 +118,25 @@ export class StateMachine {
     if (this.#index === noIndex && this.membership.records.length === 0) this.membership.bootstrap(bootstrapMembers);
   }
 
-  /** Replaces the state by that of the backend, which has changed. Drops all lease timers. */
+  /** Like {@link load}, but does all the work now. */
   reload(): void {
+    finish(this.load(Number.POSITIVE_INFINITY));
+  }
+
+  /**
+   * Replaces the state by that of the backend, which has changed. Drops all lease timers. The first piece replaces
+   * everything except keys and leases. These must not be used until the work is complete.
+   */
+  *load(costPerPiece: number): Sliced<void> {
+    this.#isApplying = true;
     this.#index = indexOf(this.#readMeta(consistentIndexKey));
     this.#term = termOf(this.#readMeta(termKey));
-    this.lessor.reload(this.store.reload());
     this.membership.reload();
     this.alarms.reload();
     this.auth.reload();
     this.cluster.reload();
+    yield* this.lessor.load(yield* this.store.load(costPerPiece));
+    this.#isApplying = false;
   }
 
   /** Index of the last entry applied; 0 before the first. */
@@ -139,7 +149,10 @@ export class StateMachine {
     return this.#term;
   }
 
-  /** True between two slices of an entry. Keys show the state before it, but the key lists of leases are incomplete. */
+  /**
+   * True between two slices of an entry. Keys show the state before it, but the key lists of leases are incomplete. Also
+   * true during a {@link load}.
+   */
   get isApplying(): boolean {
     return this.#isApplying;
   }

@@ -26,6 +26,8 @@ export const storagePoints = {
   "snapshot/chunk-during-campaign": "A snapshot chunk ended the campaign of its receiver.",
   "snapshot/already-committed": "A follower received a snapshot whose entries it had already committed.",
   "snapshot/installed-during-campaign": "A member began to campaign while it was installing a snapshot.",
+  "snapshot/load-took-several-steps": "A member loaded the keys of a received snapshot in more than one step.",
+  "snapshot/input-waited-for-load": "A request waited until the keys of a received snapshot were loaded.",
   "snapshot/installed-while-recovering": "A recovering member installed a snapshot.",
   "snapshot/with-joint-configuration": "A member installed a snapshot that holds a joint configuration.",
   "snapshot/transfer-given-up": "A leader gave up a snapshot transfer and probed the follower again.",

@@ -23,9 +23,12 @@ import { type LeaseCounts, newLeaseCounts, noteGrant } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
 import { compareIds, type LeaseId, noLease } from "../ids.ts";
 import type { Backend } from "../ports.ts";
-import { type Sliced, sortSliced } from "../sliced.ts";
+import { type Sliced, scanSliced, sortSliced } from "../sliced.ts";
 import { type Expiry, ExpiryQueue } from "./expiry-queue.ts";
 import { decodeLease, encodeLease } from "./lease-record.ts";
+
+/** Leases or attachments in one piece of a load. */
+const loadedPerPiece = 256;
 
 /** Time after which an expired lease is reported again, in case its revoke was lost. */
 export const revokeRetryMs = 3_000;
@@ -83,18 +86,19 @@ export class Lessor {
    *
    * @param attachments the lease of each key, by key text
    */
-  reload(attachments: ReadonlyMap<string, LeaseId>): void {
+  *load(attachments: ReadonlyMap<string, LeaseId>): Sliced<void> {
     this.demote();
     this.#leases.clear();
     this.#leaseOfKey.clear();
-    this.#backend.scan("lease", { from: new Uint8Array(1), to: undefined }, (_key, value) => {
+    yield* scanSliced(this.#backend, { bucket: "lease", costPerPiece: loadedPerPiece }, (_key, value) => {
       const { leaseId, ttlSeconds, remainingTtlSeconds } = decodeLease(value);
       this.#leases.set(leaseId, newLease(leaseId, ttlSeconds, remainingTtlSeconds));
-      return true;
     });
     reached("lease/attachments-loaded", attachments.size > 0);
+    let count = 0;
     for (const [text, leaseId] of attachments) {
       if (this.#leases.has(leaseId)) this.attach(leaseId, text);
+      if (++count % loadedPerPiece === 0) yield loadedPerPiece;
     }
   }
 

@@ -56,9 +56,13 @@ export class MemberView {
   get alarms(): readonly AlarmRecord[] {
     return this.#machine.alarms.records;
   }
-  /** True between two slices of one entry. */
+  /** True between two slices of one entry, or of the load of a received snapshot. */
   get isApplying(): boolean {
     return this.#machine.isApplying;
+  }
+  /** True while the keys of a received snapshot are loaded. They cannot be hashed meanwhile. */
+  get isLoading(): boolean {
+    return this.#modules.applier.isLoading;
   }
   /** The part of {@link counts} that is cheap to read. */
   get readCounts(): MemberCounts["reads"] {

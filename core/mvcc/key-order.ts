@@ -5,6 +5,7 @@
  * Source: radix sorting from both ends, as in McIlroy, Bostic, McIlroy, Engineering Radix Sort (1993).
  */
 import { assert } from "../assert.ts";
+import { inRanges, keysPerUnit, type Sliced } from "../sliced.ts";
 import type { KeyIndex } from "./key-index.ts";
 
 const digitsPerRound = 5;
@@ -27,18 +28,21 @@ interface Part {
  * Returns the same keys in ascending order. No two keys may be equal. Keys that are already in order are returned after
  * one check.
  */
-export function inOrder(keys: readonly KeyIndex[]): readonly KeyIndex[] {
-  if (ascend(keys)) return keys;
-  return keys.length < roundKeysMin ? keys.toSorted(compareKeys) : new KeySorter(keys).sorted();
+export function* inOrder(keys: readonly KeyIndex[]): Sliced<readonly KeyIndex[]> {
+  if (yield* ascend(keys)) return keys;
+  return keys.length < roundKeysMin ? keys.toSorted(compareKeys) : yield* new KeySorter(keys).sorted();
 }
 
 const compareKeys = (a: KeyIndex, b: KeyIndex): number => (a.text < b.text ? -1 : 1);
 
-function ascend(keys: readonly KeyIndex[]): boolean {
-  for (let position = 1; position < keys.length; position++) {
-    if ((keys[position - 1] as KeyIndex).text > (keys[position] as KeyIndex).text) return false;
-  }
-  return true;
+function* ascend(keys: readonly KeyIndex[]): Sliced<boolean> {
+  let isAscending = true;
+  yield* inRanges(1, keys.length, (from, to) => {
+    for (let position = from; position < to && isAscending; position++) {
+      isAscending = (keys[position - 1] as KeyIndex).text <= (keys[position] as KeyIndex).text;
+    }
+  });
+  return isAscending;
 }
 
 class KeySorter {
@@ -56,28 +60,31 @@ class KeySorter {
     this.#otherNumbers = new Float64Array(keys.length);
   }
 
-  sorted(): readonly KeyIndex[] {
+  *sorted(): Sliced<readonly KeyIndex[]> {
     const parts: Part[] = [{ from: 0, to: this.#keys.length, depth: 0 }];
     for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
-      if (part.to - part.from < roundKeysMin) this.#compare(part);
-      else this.#round(part, parts);
+      if (part.to - part.from < roundKeysMin) yield* this.#compare(part);
+      else yield* this.#round(part, parts);
     }
     return this.#keys;
   }
 
-  #compare({ from, to }: Part): void {
+  *#compare({ from, to }: Part): Sliced<void> {
     const few = this.#keys.slice(from, to).sort(compareKeys);
     for (let position = from; position < to; position++) this.#keys[position] = few[position - from] as KeyIndex;
+    yield (few.length * Math.log2(few.length)) / keysPerUnit;
   }
 
   /** @param left receives the parts that still need sorting */
-  #round(part: Part, left: Part[]): void {
+  *#round(part: Part, left: Part[]): Sliced<void> {
     const { from, to } = part;
-    const depth = this.#common(part);
+    const depth = yield* this.#common(part);
     assert(depth >= part.depth, "no key ends where others equal to it go on, or is there twice", depth, part.depth);
     const numbers = this.#numbers;
-    for (let at = from; at < to; at++) numbers[at] = numberAt((this.#keys[at] as KeyIndex).text, depth);
-    for (let pass = 0; pass < passes; pass++) this.#pass(part, 2 ** (pass * bitsPerPass));
+    yield* inRanges(from, to, (start, end) => {
+      for (let at = start; at < end; at++) numbers[at] = numberAt((this.#keys[at] as KeyIndex).text, depth);
+    });
+    for (let pass = 0; pass < passes; pass++) yield* this.#pass(part, 2 ** (pass * bitsPerPass));
     for (let first = from; first < to; ) {
       const number = this.#numbers[first];
       let next = first + 1;
@@ -88,20 +95,23 @@ class KeySorter {
   }
 
   /** Length of the common prefix of all keys in the part. */
-  #common({ from, to, depth }: Part): number {
+  *#common({ from, to, depth }: Part): Sliced<number> {
     const { text } = this.#keys[from] as KeyIndex;
     let common = text.length;
-    for (let at = from + 1; at < to && common > depth; at++) {
-      const other = (this.#keys[at] as KeyIndex).text;
-      let length = depth;
-      while (length < common && length < other.length && other.charCodeAt(length) === text.charCodeAt(length)) length++;
-      common = length;
-    }
+    yield* inRanges(from + 1, to, (start, end) => {
+      for (let at = start; at < end && common > depth; at++) {
+        const other = (this.#keys[at] as KeyIndex).text;
+        let length = depth;
+        while (length < common && length < other.length && other.charCodeAt(length) === text.charCodeAt(length))
+          length++;
+        common = length;
+      }
+    });
     return common;
   }
 
   /** Sorts the part by one group of bits of the numbers. Keys that are equal in these bits keep their order. */
-  #pass({ from, to }: Part, scale: number): void {
+  *#pass({ from, to }: Part, scale: number): Sliced<void> {
     const [keys, numbers, places] = [this.#keys, this.#numbers, this.#places];
     const [otherKeys, otherNumbers] = [this.#otherKeys, this.#otherNumbers];
     const mask = places.length - 1;
@@ -115,18 +125,22 @@ class KeySorter {
       places[bits] = place;
       place += count;
     }
-    for (let at = from; at < to; at++) {
-      const number = numbers[at] as number;
-      const bits = Math.floor(number / scale) & mask;
-      const taken = places[bits] as number;
-      places[bits] = taken + 1;
-      otherNumbers[taken] = number;
-      otherKeys[taken] = keys[at] as KeyIndex;
-    }
-    for (let at = from; at < to; at++) {
-      numbers[at] = otherNumbers[at] as number;
-      keys[at] = otherKeys[at] as KeyIndex;
-    }
+    yield* inRanges(from, to, (start, end) => {
+      for (let at = start; at < end; at++) {
+        const number = numbers[at] as number;
+        const bits = Math.floor(number / scale) & mask;
+        const taken = places[bits] as number;
+        places[bits] = taken + 1;
+        otherNumbers[taken] = number;
+        otherKeys[taken] = keys[at] as KeyIndex;
+      }
+    });
+    yield* inRanges(from, to, (start, end) => {
+      for (let at = start; at < end; at++) {
+        numbers[at] = otherNumbers[at] as number;
+        keys[at] = otherKeys[at] as KeyIndex;
+      }
+    });
   }
 }
 

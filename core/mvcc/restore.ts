@@ -5,6 +5,7 @@
 import { assert } from "../assert.ts";
 import { type LeaseId, noLease } from "../ids.ts";
 import type { BackendReader } from "../ports.ts";
+import { type Sliced, scanSliced } from "../sliced.ts";
 import { inOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { StoredFields } from "./key-value.ts";
@@ -12,38 +13,50 @@ import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "./re
 import type { TreeIndex } from "./tree-index.ts";
 
 export interface RestoredKeys {
-  /** Highest stored main revision; 0 when there is none. */
-  readonly newest: number;
   readonly liveKeys: number;
   /** The lease of each live key that has one, by key text (see textOfBytes); in no particular order. */
   readonly leases: ReadonlyMap<string, LeaseId>;
 }
 
+/** Returns the highest stored main revision; 0 when there is none. It bisects, because scans only ascend. */
+export function newestRevision(backend: BackendReader): number {
+  const existsFrom = (main: number): boolean => {
+    let exists = false;
+    backend.scanLent("key", { from: encodeRevision(main, 0, false), to: undefined }, () => {
+      exists = true;
+      return false;
+    });
+    return exists;
+  };
+  let step = 1;
+  while (existsFrom(step)) step *= 2;
+  let newest = 0;
+  for (step /= 2; step >= 1; step /= 2) if (existsFrom(newest + step)) newest += step;
+  return Math.trunc(newest);
+}
+
 /** @param index must be empty; receives every stored key */
-export function restoreKeys(backend: BackendReader, index: TreeIndex): RestoredKeys {
+export function* restoreKeys(backend: BackendReader, index: TreeIndex, costPerPiece: number): Sliced<RestoredKeys> {
   const table = new KeyTable();
   const fields = new StoredFields();
   const leases = new Map<string, LeaseId>();
-  let newest = 0;
   let liveKeys = 0;
-  backend.scanLent("key", { from: encodeRevision(0, 0, false), to: undefined }, (revision, value) => {
+  yield* scanSliced(backend, { bucket: "key", costPerPiece }, (revision, value) => {
     fields.read(value);
     const key = table.keyOf(value, fields.keyFrom, fields.keyTo);
     const main = mainRevisionOf(revision);
-    newest = main;
     if (isTombstone(revision)) {
       if (key.isLive) liveKeys -= 1;
       key.tombstone(main, subRevisionOf(revision));
       if (leases.size > 0) leases.delete(key.text);
-      return true;
+      return;
     }
     assert(fields.modRevision === main, "a stored key-value lies under its own revision", fields.modRevision, main);
     if (!key.isLive) liveKeys += 1;
     key.restorePut(main, subRevisionOf(revision), fields);
     if (fields.lease !== noLease) leases.set(key.text, fields.lease);
     else if (leases.size > 0) leases.delete(key.text);
-    return true;
   });
-  index.load(inOrder(table.keys));
-  return { newest, liveKeys, leases };
+  yield* index.load(yield* inOrder(table.keys));
+  return { liveKeys, leases };
 }

@@ -28,7 +28,7 @@ import { KeyIndex } from "./key-index.ts";
 import { decodeKeyValue, encodeKeyValue, encodeTombstone } from "./key-value.ts";
 import { answerRange, fetchLimit, selected, sortRange } from "./range.ts";
 import { RecentReads } from "./recent-reads.ts";
-import { restoreKeys } from "./restore.ts";
+import { newestRevision, restoreKeys } from "./restore.ts";
 import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "./revision.ts";
 import { intervalOf, isSingleKey, type KeyInterval, TreeIndex } from "./tree-index.ts";
 import { markFinished, markUnfinished, removeUnfinished } from "./unfinished.ts";
@@ -68,6 +68,7 @@ export class Store implements HistorySource {
   readonly #compaction: Compaction;
   readonly #holds = new Set<Hold>();
   #reloads = 0;
+  #isLoading = false;
   /** Entries that one piece of a hash reads. */
   readonly #entriesPerPiece: number;
   /** Changes of the current request. */
@@ -95,13 +96,19 @@ export class Store implements HistorySource {
     this.#compaction = new Compaction(backend, this.#index, { hashing: compactHashCheckMs > 0 });
   }
 
+  /** Like {@link load}, but does all the work now. */
+  reload(): void {
+    finish(this.load(Number.POSITIVE_INFINITY));
+  }
+
   /**
-   * Replaces the state by that of the backend.
+   * Replaces the state by that of the backend. Only its revisions may be used before the work is complete.
    *
    * @returns the lease of each live key that has one, by key text (see textOfBytes); in no particular order
    */
-  reload(): ReadonlyMap<string, LeaseId> {
+  *load(costPerPiece: number): Sliced<ReadonlyMap<string, LeaseId>> {
     this.#reloads += 1;
+    this.#isLoading = true;
     this.#holds.clear();
     this.#index.clear();
     this.#recent.clear();
@@ -109,9 +116,10 @@ export class Store implements HistorySource {
     assert(this.#changes.length === 0, "the store is replaced between requests");
     removeUnfinished(this.#backend);
     this.#compacted = this.#compaction.reload();
-    const { newest, liveKeys, leases } = restoreKeys(this.#backend, this.#index);
+    this.#current = revisionOf(Math.max(firstRevision, newestRevision(this.#backend), this.#compacted));
+    const { liveKeys, leases } = yield* restoreKeys(this.#backend, this.#index, costPerPiece);
     this.#liveKeys = liveKeys;
-    this.#current = revisionOf(Math.max(firstRevision, newest, this.#compacted));
+    this.#isLoading = false;
     return leases;
   }
 
@@ -157,6 +165,7 @@ export class Store implements HistorySource {
 
   /** Returns why a read at that revision is refused; undefined when it is allowed. ≤ 0: the current revision. */
   refusalAt(revision: number): RefusalName | undefined {
+    assert(!this.#isLoading, "keys are read after their load");
     if (revision > this.#current) return "futureRevision";
     reached("mvcc/read-of-compacted-revision", revision > 0 && revision < this.#compacted);
     reached("mvcc/read-at-compact-revision", revision > 0 && revision === this.#compacted);
@@ -351,6 +360,7 @@ export class Store implements HistorySource {
   }
 
   #checkHistoryFrom(from: Revision): void {
+    assert(!this.#isLoading, "history is read after its load");
     assert(from >= this.#compacted, "history is read from the compact revision on", from, this.#compacted);
     assert(from <= this.#current + 1, "history is read up to the next revision", from, this.#current);
   }

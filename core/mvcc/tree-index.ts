@@ -8,6 +8,7 @@
 import { assert } from "../assert.ts";
 import { textOfBytes } from "../bytes/bytes.ts";
 import type { KeyRange } from "../request.ts";
+import { inRanges, type Sliced } from "../sliced.ts";
 import type { KeyIndex } from "./key-index.ts";
 
 /** A larger block is split in two. */
@@ -58,14 +59,16 @@ export class TreeIndex {
   }
 
   /** Adds keys to an empty index. They must be in ascending order. */
-  load(keys: readonly KeyIndex[]): void {
+  *load(keys: readonly KeyIndex[]): Sliced<void> {
     assert(this.size === 0, "keys are loaded into an empty index", this.size);
     this.#changes.count += 1;
     if (keys.length === 0) return;
-    for (let position = 1; position < keys.length; position++) {
-      const [before, key] = [keys[position - 1] as KeyIndex, keys[position] as KeyIndex];
-      assert(before.text < key.text, "keys that are loaded ascend", position);
-    }
+    yield* inRanges(1, keys.length, (from, to) => {
+      for (let position = from; position < to; position++) {
+        const [before, key] = [keys[position - 1] as KeyIndex, keys[position] as KeyIndex];
+        assert(before.text < key.text, "keys that are loaded ascend", position);
+      }
+    });
     this.#blocks.length = 0;
     for (let from = 0; from < keys.length; from += blockKeysMax)
       this.#blocks.push(keys.slice(from, from + blockKeysMax));

@@ -1,6 +1,7 @@
 /*
  * Applies committed entries in order, up to `keysPerStepMax` keys in one step. A delete of 300,000 keys takes seconds.
  * Between its slices the member sends heartbeats, appends to its log and serves reads of the state before the delete.
+ * The keys of a received snapshot are loaded in the same way, before the entries after it.
  */
 import type { Applied, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
@@ -10,7 +11,7 @@ import type { WatchHub } from "../watch/hub.ts";
 
 interface ApplierOptions {
   readonly machine: StateMachine;
-  readonly hub: Pick<WatchHub, "isNotifying">;
+  readonly hub: Pick<WatchHub, "isNotifying" | "reset">;
   readonly config: Pick<MemberConfig, "keysPerStepMax">;
   readonly onApplied: (entry: Entry, applied: Applied) => void;
 }
@@ -24,6 +25,8 @@ export class Applier {
   #position = 0;
   /** The rest of the next entry, if an earlier step began it. */
   #suspended: Sliced<Applied> | undefined;
+  /** The rest of the load of a snapshot. */
+  #loading: Sliced<void> | undefined;
   /** Without a limit during the start, when the member has nothing else to do. */
   #costLeft = Number.POSITIVE_INFINITY;
 
@@ -32,9 +35,31 @@ export class Applier {
     this.#costMax = options.config.keysPerStepMax;
   }
 
-  /** True while committed entries wait for a later step. */
+  /** True while committed entries or a load wait for a later step. */
   get isBusy(): boolean {
-    return this.#batches.length > 0;
+    return this.#batches.length > 0 || this.#loading !== undefined;
+  }
+
+  /** True while keys and leases must not be used. */
+  get isLoading(): boolean {
+    return this.#loading !== undefined;
+  }
+
+  /** A snapshot has replaced the backend. A small one is loaded when this returns. */
+  beginLoad(): void {
+    this.#loading = this.#options.machine.load(this.#costMax);
+    this.continueLoad(this.#costMax);
+  }
+
+  continueLoad(costMax: number): void {
+    for (let cost = 0; this.#loading !== undefined && cost < costMax; ) {
+      const piece = this.#loading.next();
+      if (piece.done !== true) cost += piece.value;
+      else {
+        this.#loading = undefined;
+        this.#options.hub.reset();
+      }
+    }
   }
 
   beginStep(): void {
@@ -51,7 +76,7 @@ export class Applier {
     const { machine, hub, onApplied } = this.#options;
     const before = machine.appliedIndex;
     // Watches receive revisions in order, so an entry waits for the events of the previous one.
-    while (this.#costLeft > 0 && !hub.isNotifying) {
+    while (this.#costLeft > 0 && !hub.isNotifying && !this.isLoading) {
       const batch = this.#batches[0];
       const entry = batch?.[this.#position];
       if (batch === undefined || entry === undefined) break;

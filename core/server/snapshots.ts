@@ -30,7 +30,7 @@ import type { LogWriter } from "./log-writer.ts";
 import type { Outbox } from "./outbox.ts";
 
 /** The part of the state machine that snapshots use. */
-interface AppliedState extends Pick<StateMachine, "appliedIndex" | "appliedTerm" | "reload"> {
+interface AppliedState extends Pick<StateMachine, "appliedIndex" | "appliedTerm"> {
   readonly membership: { readonly configuration: Configuration };
 }
 
@@ -51,8 +51,8 @@ export class Snapshots {
   readonly #config: MemberConfig;
   readonly #outbox: Pick<Outbox, "push" | "send" | "event">;
   readonly #logWriter: LogWriter;
-  readonly #hub: Pick<WatchHub, "isNotifying" | "reset">;
-  readonly #applier: Pick<Applier, "isBusy">;
+  readonly #hub: Pick<WatchHub, "isNotifying">;
+  readonly #applier: Pick<Applier, "isBusy" | "beginLoad">;
   readonly #out: SnapshotOutbox;
   readonly #in: SnapshotInbox;
   #sync: BackendSync | undefined;
@@ -69,8 +69,8 @@ export class Snapshots {
     readonly config: MemberConfig;
     readonly outbox: Pick<Outbox, "push" | "send" | "event">;
     readonly writer: LogWriter;
-    readonly hub: Pick<WatchHub, "isNotifying" | "reset">;
-    readonly applier: Pick<Applier, "isBusy">;
+    readonly hub: Pick<WatchHub, "isNotifying">;
+    readonly applier: Pick<Applier, "isBusy" | "beginLoad">;
   }) {
     const { id, machine, backend, config } = options;
     this.#raft = options.raft;
@@ -160,8 +160,7 @@ export class Snapshots {
     const writeId = this.#logWriter.nextWriteId();
     this.#sync = { writeId, purpose: "finishInstall", install: complete };
     this.#outbox.push({ type: "syncBackend", writeId });
-    this.#machine.reload();
-    this.#hub.reset();
+    this.#applier.beginLoad();
     assert(
       this.#machine.appliedIndex === complete.index,
       "an installed snapshot ends at its index",

@@ -1,10 +1,12 @@
 /*
  * Checkpoints of the lessor: which leases are recorded, when, and how a renewal resets the record.
  */
+
 import { describe, expect, test } from "vitest";
 import { defaultMemberConfig, type MemberConfig } from "../../core/config.ts";
 import { type LeaseId, leaseIdOf } from "../../core/ids.ts";
 import { Lessor } from "../../core/lease/lessor.ts";
+import { finish } from "../../core/sliced.ts";
 import { SimBackend } from "../../sim/backend/backend.ts";
 
 const id = (value: number): LeaseId => leaseIdOf(BigInt(value));
@@ -128,7 +130,7 @@ test("a checkpoint is kept after a restart", () => {
   before.grant(id(1), 100, 0);
   before.checkpoint(id(1), 30);
   const after = lessorOf({}, backend);
-  after.reload(new Map());
+  finish(after.load(new Map()));
   after.promote(0, 0);
   expect(after.timeToLive(id(1), 0)).toMatchObject({ ttlSeconds: 30, grantedTtlSeconds: 100 });
 });

@@ -153,7 +153,7 @@ describe("the lessor", () => {
       case "reload": {
         const attached = new Map<string, LeaseId>();
         for (const leaseId of lessor.leaseIds) for (const key of lessor.keysOf(leaseId)) attached.set(key, leaseId);
-        lessor.reload(attached);
+        finish(lessor.load(attached));
         naive.primary = false;
         return;
       }
@@ -229,12 +229,14 @@ describe("the lessor", () => {
     before.grant(id(-7), 40, 0);
     before.checkpoint(id(-7), 11);
     const after = lessorOf({}, backend);
-    after.reload(
-      new Map([
-        ["b", id(-7)],
-        ["a", id(-7)],
-        ["c", id(99)],
-      ]),
+    finish(
+      after.load(
+        new Map([
+          ["b", id(-7)],
+          ["a", id(-7)],
+          ["c", id(99)],
+        ]),
+      ),
     );
     expect(after.leaseIds).toEqual([id(-7)]);
     expect(finish(after.sortedKeysOf(id(-7)))).toEqual(["a", "b"]);

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { KeyIndex } from "../../core/mvcc/key-index.ts";
 import { type KeyInterval, TreeIndex } from "../../core/mvcc/tree-index.ts";
+import { finish } from "../../core/sliced.ts";
 
 interface Revision {
   readonly main: number;
@@ -142,7 +143,7 @@ describe("all keys in byte order", () => {
       fc.property(fc.uniqueArray(names, { maxLength: 600 }), steps, intervals, (loaded, script, interval) => {
         const [tree, reference] = [new TreeIndex(), new TreeIndex()];
         const present = new Set(loaded);
-        tree.load([...loaded].sort((a, b) => (a < b ? -1 : 1)).map((name) => new KeyIndex(name)));
+        finish(tree.load([...loaded].sort((a, b) => (a < b ? -1 : 1)).map((name) => new KeyIndex(name))));
         for (const name of loaded) reference.add(new KeyIndex(name));
         for (const [number, { add, name }] of script.entries()) {
           // Also changes keys that were never looked up.
@@ -168,10 +169,10 @@ describe("all keys in byte order", () => {
   test("keys are loaded only in ascending order and into an empty index", () => {
     const tree = new TreeIndex();
     const keys = ["b", "a"].map((name) => new KeyIndex(name));
-    expect(() => tree.load(keys)).toThrow("ascend");
-    expect(() => tree.load([new KeyIndex("a"), new KeyIndex("a")])).toThrow("ascend");
-    tree.load([new KeyIndex("a")]);
-    expect(() => tree.load([new KeyIndex("b")])).toThrow("empty");
+    expect(() => finish(tree.load(keys))).toThrow("ascend");
+    expect(() => finish(tree.load([new KeyIndex("a"), new KeyIndex("a")]))).toThrow("ascend");
+    finish(tree.load([new KeyIndex("a")]));
+    expect(() => finish(tree.load([new KeyIndex("b")]))).toThrow("empty");
     expect(() => tree.add(new KeyIndex("a"))).toThrow("once");
   });
 

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyIndex } from "../../core/mvcc/key-index.ts";
 import { inOrder } from "../../core/mvcc/key-order.ts";
+import { finish } from "../../core/sliced.ts";
 
 const textsOf = (keys: readonly KeyIndex[]): string[] => keys.map(({ text }) => text);
 const byBytes = (a: string, b: string): number => (a < b ? -1 : 1);
@@ -25,7 +26,7 @@ test("any number of keys is sorted by bytes, whatever prefixes they share", () =
   );
   fc.assert(
     fc.property(texts, (names) => {
-      const sorted = inOrder(names.map((name) => new KeyIndex(name)));
+      const sorted = finish(inOrder(names.map((name) => new KeyIndex(name))));
       expect(textsOf(sorted)).toEqual([...names].sort(byBytes));
     }),
     { numRuns: 20 },
@@ -35,7 +36,7 @@ test("any number of keys is sorted by bytes, whatever prefixes they share", () =
 test.each(["ab", "\0", "\xff\0"])("keys that are prefixes of each other are sorted", (unit) => {
   const names = Array.from({ length: 1_500 }, (_none, number) => unit.repeat(1 + number).slice(0, number + 1));
   const mixed = [...names].sort((a, b) => ((a.length * 7_919) % 1_511) - ((b.length * 7_919) % 1_511));
-  expect(textsOf(inOrder(mixed.map((name) => new KeyIndex(name))))).toEqual(names);
+  expect(textsOf(finish(inOrder(mixed.map((name) => new KeyIndex(name)))))).toEqual(names);
 });
 
 test("very many keys that are equal in the bytes of one round are sorted", () => {
@@ -43,16 +44,16 @@ test("very many keys that are equal in the bytes of one round are sorted", () =>
     const pair = ((number >> 1) * 7_919) % 150_001;
     return `${(pair * 397).toString(36).padStart(5, "0")}${number % 2 === 0 ? "b" : "a"}`;
   });
-  expect(textsOf(inOrder(names.map((name) => new KeyIndex(name))))).toEqual([...names].sort(byBytes));
+  expect(textsOf(finish(inOrder(names.map((name) => new KeyIndex(name)))))).toEqual([...names].sort(byBytes));
 });
 
 test("a duplicate key is a broken invariant", () => {
   const keys = Array.from({ length: 600 }, () => new KeyIndex("twice"));
-  expect(() => inOrder([new KeyIndex("z"), ...keys])).toThrow("twice");
+  expect(() => finish(inOrder([new KeyIndex("z"), ...keys]))).toThrow("twice");
 });
 
 test("keys in ascending order are returned unchanged", () => {
   const keys = ["a", "a\0", "b"].map((name) => new KeyIndex(name));
-  expect(inOrder(keys)).toBe(keys);
-  expect(inOrder([])).toEqual([]);
+  expect(finish(inOrder(keys))).toBe(keys);
+  expect(finish(inOrder([]))).toEqual([]);
 });

@@ -14,7 +14,7 @@ import { oneOf } from "../../random-values.ts";
 export default scenario({
   name: "long-writes",
   why: "A write that takes many steps is atomic for readers, watchers and snapshots, and across a crash.",
-  reaches: ["mvcc/write-took-several-steps", "watch/large-revision-notified"],
+  reaches: ["mvcc/write-took-several-steps", "watch/large-revision-notified", "snapshot/input-waited-for-load"],
   worlds: ["sim"],
   worldsWhy: "a drill would need thousands of keys in each write before it takes several steps",
   cluster: {

@@ -39,8 +39,6 @@ export interface ProcessParts {
 }
 
 const refusedFromRemoved: readonly RaftMessage["type"][] = ["hello", "helloReply", "register", "preVote", "vote"];
-const idleHub = { isNotifying: false, reset: () => undefined };
-const idleApplier = { isBusy: false };
 
 export class Process {
   readonly raft: Raft;
@@ -71,8 +69,8 @@ export class Process {
       config,
       outbox,
       writer,
-      hub: idleHub,
-      applier: idleApplier,
+      hub: { isNotifying: false },
+      applier: { isBusy: false, beginLoad: () => backend.reload() },
     });
     if (log !== undefined) writer.writeHousekeeping(log.operations);
     observer.changed();
