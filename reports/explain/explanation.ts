@@ -90,7 +90,7 @@ export function shortened(text: string, lengthMax = sentenceLengthMax): string {
   const line = text
     .replace(/\n.*/s, "")
     .replace(/\p{Cc}/gu, " ")
-    .replace(/"((?:[^"\\]|\\.)*)"/g, (whole, value: string) =>
+    .replace(/"([^"\\]*(?:\\.[^"\\]*)*)"/g, (whole, value: string) =>
       value.length > valueLengthMax ? `"${value.slice(0, 24)}…${value.slice(-12)}"` : whole,
     );
   return line.length <= lengthMax ? line : `${line.slice(0, lengthMax * 0.6)} … ${line.slice(-lengthMax * 0.35)}`;

@@ -58,7 +58,7 @@ export function parseJson(text: string): Parsed {
 
 /** Returns the position of the first text that is no JSON token, for example a comment. V8 does not always name it. */
 function validTokensEnd(text: string): number {
-  const token = /\s+|"(?:[^"\\\n]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/y;
+  const token = /\s+|"[^"\\\n]*(?:\\.[^"\\\n]*)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|[[\]{},:]/y;
   let end = 0;
   while (end < text.length && token.test(text)) end = token.lastIndex;
   return end;

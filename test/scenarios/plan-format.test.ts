@@ -5,7 +5,7 @@ import { scenarioNamed, scenarios } from "../../scenarios/catalog/index.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { checkPlan, parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { checkPlan, parseJson, parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { forAll } from "../kit/for-all.ts";
@@ -312,3 +312,8 @@ forAll([fc.nat(), fc.string({ unit: "binary", maxLength: 3 })], { numRuns: 200 }
     expect(parsePlan(text.slice(0, cut)).ok).toBe(false);
   },
 );
+
+test("an error after a very long string is reported with its line", () => {
+  const text = `{"a": "${"a".repeat(2 ** 24)}",\n"b": NaN}`;
+  expect(parseJson(text)).toMatchObject({ issue: { problem: "line 2 is not valid JSON" } });
+});

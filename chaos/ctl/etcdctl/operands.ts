@@ -66,7 +66,7 @@ export function countFrom(what: string, text: string): bigint {
 
 /** Splits a line into words, as etcdctl does. Words with spaces are in double or single quotes. */
 export function wordsOf(line: string): string[] {
-  const words = line.match(/"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*[^'"\s]?/g) ?? [];
+  const words = line.match(/"[^"\\]*(?:\\.[^"\\]*)*"|'[^']*'|[^'"\s]\S*[^'"\s]?/g) ?? [];
   return words.map((word) => {
     if (word.startsWith("'")) return word.slice(1, -1);
     return word.startsWith('"') ? unescaped(word.slice(1, -1)) : word;

@@ -92,7 +92,7 @@ const results: { readonly [sign: string]: Result } = {
 
 /** Parses a comparison, for example `version("key") = "1"`. */
 function compareOf(line: string): CompareInit {
-  const match = /^(\w+)\(\s*"((?:[^"\\]|\\.)*)"\)\s*(\S+)\s+"((?:[^"\\]|\\.)*)"$/.exec(line);
+  const match = /^(\w+)\(\s*"([^"\\]*(?:\\.[^"\\]*)*)"\)\s*(\S+)\s+"([^"\\]*(?:\\.[^"\\]*)*)"$/.exec(line);
   if (match === null) throw invalid(`malformed comparison: ${line}`);
   const [, target = "", key = "", sign = "", operand = ""] = match;
   const result = results[sign];

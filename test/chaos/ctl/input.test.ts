@@ -1,6 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { InputLines, readInput } from "../../../chaos/ctl/etcdctl/input.ts";
+import { wordsOf } from "../../../chaos/ctl/etcdctl/operands.ts";
 
 async function* endless(piece: Buffer): AsyncGenerator<Buffer> {
   for (;;) yield piece;
@@ -33,4 +34,8 @@ test("commands are refused at their limit, also in one line and after decompress
 
 test("a value without an end is refused at its limit", async () => {
   await expect(readInput(endless(letters))).rejects.toThrow(tooLarge("512 MiB"));
+});
+
+test("a quoted word may be longer than the stack of a regular expression", () => {
+  expect(wordsOf(`put k "${letters}"`).map(({ length }) => length)).toEqual([3, 1, letters.length]);
 });

@@ -15,7 +15,7 @@ export function refuseRepeats(message: DescMessage, text: string): void {
 
 /** Tokens. */
 const space = /[ \t\r\n]*/y;
-const string = /"(?:[^"\\]|\\.)*"/y;
+const string = /"[^"\\]*(?:\\.[^"\\]*)*"/y;
 const scalar = /[^,\]}\s]+/y;
 
 class Scan {

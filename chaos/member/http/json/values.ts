@@ -85,7 +85,7 @@ export const parseValue = (text: string): unknown => JSON.parse(quoteLongNumbers
 
 /** Puts integers with more than 15 characters in quotes. */
 export function quoteLongNumbers(json: string): string {
-  return json.replace(/"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g, (token) =>
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g, (token) =>
     token[0] !== '"' && token.length > safeDigits && /^-?\d+$/.test(token) ? `"${token}"` : token,
   );
 }
