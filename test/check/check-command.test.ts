@@ -1,8 +1,10 @@
+import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { runCheck } from "../../reports/cli/check-command.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
+import { builtProgram } from "../kit/build.ts";
 import { printedBy } from "../kit/printed.ts";
 
 const history = (name: string): string => fileURLToPath(new URL(`./histories/${name}`, import.meta.url));
@@ -50,6 +52,19 @@ describe("faultline check", () => {
     expect((await run("x", "--frobnicate")).code).toBe(2);
     const mismatch = await run(history("recorded-kv/c01-ok.txt"), "--format", "kv-jsonl");
     expect(mismatch).toMatchObject({ code: 2, stderr: expect.stringContaining("line 1: expected") });
+  });
+
+  test("a history that does not fit into the heap gives exit code 2 and names Node's option", () => {
+    const value = JSON.stringify("v".repeat(200));
+    const write = (id: number) =>
+      `{"id":${id},"client":1,"op":"put","key":"${id}","value":${value},"call":${id},"ret":${id},"status":"ok"}\n`;
+    const header = '{"type":"meta","format":1,"name":"n","seed":1,"startRevision":1}\n';
+    const input = header + Array.from({ length: 100_000 }, (_none, id) => write(id + 1)).join("");
+    const args = ["--max-old-space-size=32", builtProgram, "check", "-"];
+    expect(spawnSync(process.execPath, args, { input, encoding: "utf8" })).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining("NODE_OPTIONS=--max-old-space-size="),
+    });
   });
 
   test("the earlier names of the formats are accepted", async () => {

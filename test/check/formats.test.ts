@@ -172,7 +172,11 @@ describe("an error in a damaged file names the line and what was expected", () =
   }
 
   test("no format is detected for a file of an unknown kind", () => {
-    expect(() => formatOf("root:x:0:0")).toThrow("has a format that is not recognized");
+    expect(() => formatOf("root:x:0:0")).toThrow('has a format that is not recognized: it begins with "root:x:0:0"');
+  });
+
+  test("a wrong type in the first event of Jepsen's JSON is reported as an error of that format", () => {
+    expect(() => formatOf('{"process":0,"type":"INVOKE","f":"read"}')).toThrow("not a valid jepsen history: line 1");
     expect(() => formatOf("")).toThrow("is empty");
   });
 });

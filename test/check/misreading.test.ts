@@ -50,6 +50,9 @@ describe("values are compared as Clojure compares them", () => {
 
 describe("the initial value", () => {
   const fromZero = edn("read | nil | 0", "cas | [0 3]", "read | nil | 3");
+  test("may be a collection that no client writes", () => {
+    expect(check(edn("read | nil | {0 50, 1 50}", "read | nil | {1 50, 0 50}")).verdict).toBe("unknown");
+  });
   test("excuses neither a later violation nor a failed write that took effect", () => {
     expect(check(fromZero + edn("read | nil | 0")).verdict).toBe("violated");
     expect(check(edn("write | 1 | 1 | fail", "read | nil | 1")).verdict).toBe("violated");
@@ -85,6 +88,7 @@ test.each([
   ["{:process 0, :type :invoke, :value [[:append 1 10]]}", "Elle's list-append"],
   [edn("write | [[:w 0 1]]", "read | [[:r 0 nil] [:r 1 nil]]"), "Elle's rw-register"],
   [edn("write | 1", "write | 2", "read | nil | #{1 2}"), "no plain register"],
+  [edn("read | nil | {0 50, 1 50}", "read | nil | {0 45, 1 55}"), "no plain register"],
   [edn("write | 1 | :done"), "no plain register"],
   [edn("add | 1", "read | nil | #{1 ...}"), "did not print in full"],
   [edn("broadcast | 1"), "a broadcast"],

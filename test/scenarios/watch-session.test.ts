@@ -1,62 +1,21 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { WatchEvent, WatchReply } from "../../core/index.ts";
-import { bytesOfText, clusterIdOf, leaseIdOf, memberIdOf, revisionOf, termOf, watchIdOf } from "../../core/index.ts";
+import type { WatchReply } from "../../core/index.ts";
+import { watchIdOf } from "../../core/index.ts";
 import type { PlannedWatch } from "../../scenarios/plan/plan.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { type WatchInput, type WatchOutput, WatchSession } from "../../scenarios/session/watch.ts";
 import { forAll } from "../kit/for-all.ts";
-
-const planned: PlannedWatch = {
-  client: 6,
-  home: 0,
-  atMs: 0,
-  key: "\0",
-  rangeEnd: "\0",
-  startRevision: 1,
-  prevKv: false,
-  noPut: false,
-  noDelete: false,
-  progressNotify: false,
-  progressRequestMs: 0,
-  slowByMs: 0,
-};
-
-const eventAt = (revision: number): WatchEvent => ({
-  type: "put",
-  keyValue: {
-    key: bytesOfText("k"),
-    value: bytesOfText(`v${revision}`),
-    createRevision: revisionOf(2),
-    modRevision: revisionOf(revision),
-    version: 1,
-    lease: leaseIdOf(0n),
-  },
-  prevKv: undefined,
-});
-const replyOf = (revision: number, parts: Partial<WatchReply> = {}): WatchReply => ({
-  type: "watch",
-  header: { clusterId: clusterIdOf(1n), memberId: memberIdOf(1n), revision: revisionOf(revision), raftTerm: termOf(2) },
-  watchId: watchIdOf(0n),
-  created: false,
-  canceled: false,
-  compactRevision: 0,
-  cancelReason: "",
-  fragment: false,
-  events: [],
-  ...parts,
-});
-const eventsOf = (...revisions: number[]): WatchReply =>
-  replyOf(revisions[revisions.length - 1] ?? 1, { events: revisions.map(eventAt) });
+import { eventsOf, plannedWatch, replyOf } from "../kit/watch-replies.ts";
 
 class Conversation {
-  readonly recorder = new Recorder({ plan: { clients: [], watches: [planned] } });
+  readonly recorder = new Recorder({ plan: { clients: [], watches: [plannedWatch] } });
   readonly session: WatchSession;
   outputs: readonly WatchOutput[] = [];
 
   constructor(options: Partial<PlannedWatch> = {}) {
     const members = ["n1", "n2", "n3"];
-    this.session = new WatchSession({ watch: { ...planned, ...options }, members, recorder: this.recorder });
+    this.session = new WatchSession({ watch: { ...plannedWatch, ...options }, members, recorder: this.recorder });
   }
 
   feed(input: WatchInput): readonly WatchOutput[] {
@@ -168,7 +127,7 @@ describe("opening and resuming", () => {
   });
 
   test("a watch from now resumes after the revision at which it was created; if it was not created, from now", () => {
-    const { startRevision: _, ...fromNow } = planned;
+    const { startRevision: _, ...fromNow } = plannedWatch;
     for (const created of [false, true]) {
       const recorder = new Recorder({ plan: { clients: [], watches: [] } });
       const session = new WatchSession({ watch: fromNow, members: ["n1"], recorder });

@@ -62,7 +62,7 @@ export class KvJsonl {
       this.#at(call, foreignFailure(id, client, "failed", "fail"));
       return;
     }
-    if (status !== "ok") throw new FormatError(read.line, `"status" to be ok, unknown or fail, got ${status}`);
+    if (status !== "ok") throw new FormatError(read.line, `"status" to be ok, unknown or fail, got "${status}"`);
     const ret = read.number("ret");
     if (ret < call) throw new FormatError(read.line, `"ret" (${ret}) not to be before "call" (${call})`);
     const revision = read.fields["rev"] === undefined ? unreported : read.number("rev");

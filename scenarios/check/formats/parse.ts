@@ -4,7 +4,7 @@
 import { unreachable } from "../../../core/index.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import { type Fields, JsonRecords, type JsonSink } from "../../history/text/json-records.ts";
-import { FormatError, type RecordReader, TextFeed, UnreadableHistory } from "../../history/text/records.ts";
+import { FormatError, type RecordReader, shorten, TextFeed, UnreadableHistory } from "../../history/text/records.ts";
 import { JepsenCalls } from "../jepsen/calls.ts";
 import { EdnEvents, eventExample, isJepsenObject, jsonEvents, LogEvents } from "../jepsen/events.ts";
 import { type Workload, workloadOf } from "../jepsen/workload.ts";
@@ -81,7 +81,8 @@ export class HistoryParser {
     this.#contents = () => {
       if (calls.length > 0 || calls.nemesis.length > 0) return this.#jepsen(calls, log.otherLines);
       if (this.format !== undefined) throw new FormatError(1, eventExample);
-      throw new UnreadableHistory(`has a format that is not recognized; give --format ${formatNames.join("|")}`);
+      const remedy = `remove what precedes the first operation, or give --format ${formatNames.join("|")}`;
+      throw new UnreadableHistory(`has a format that is not recognized: it begins with "${shorten(head)}"; ${remedy}`);
     };
     return log;
   }

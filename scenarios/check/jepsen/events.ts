@@ -15,7 +15,8 @@ const eventTypes = new Map<unknown, EventType>(
   (["invoke", "ok", "fail", "info"] as const).flatMap((type) => [[type, type] as const, [`:${type}`, type] as const]),
 );
 
-export const isJepsenObject = (fields: Fields): boolean => eventTypes.has(fields["type"]);
+export const isJepsenObject = (fields: Fields): boolean =>
+  eventTypes.has(fields["type"]) || ("process" in fields && "f" in fields);
 
 /** Keywords are strings, with or without their colon. */
 export function jsonEvents(calls: JepsenCalls): JsonSink {

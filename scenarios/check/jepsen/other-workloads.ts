@@ -78,7 +78,10 @@ export function refuseOtherRegisters(calls: JepsenCalls, isRead: (index: number)
   const shows = (index: number): boolean => isRead(index) && calls.answer(index) !== nil;
   const first = calls.find(shows);
   const kind = first === undefined ? "nil" : values.kindOf(calls.answer(first));
-  if (first === undefined || written.size === 0 || kind === "atom" || kind === "string") return;
+  if (first === undefined || kind === "atom" || kind === "string") return;
+  // If all reads agree and nothing is written, this may be the initial value. The balances of a bank do not agree.
+  const differs = (index: number): boolean => shows(index) && calls.answer(index) !== calls.answer(first);
+  if (written.size === 0 && calls.find(differs) === undefined) return;
   const fitting = calls.find((index) => shows(index) && written.has(values.kindOf(calls.answer(index))));
   if (fitting === undefined) refuse(first, `, and no write has a ${kind} as its value`);
 }
