@@ -29,6 +29,7 @@ export { type CoveragePoint, coveragePoints } from "./coverage/points.ts";
 export { reached } from "./coverage/reached.ts";
 export { type Refusal, type RefusalName, refusals, rpcCodeNumbers } from "./errors.ts";
 export * from "./ids.ts";
+export { InflightMap } from "./inflight-map.ts";
 export type { Input } from "./input.ts";
 export { decodeLease } from "./lease/lease-record.ts";
 export type { Member } from "./member.ts";

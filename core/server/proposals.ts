@@ -19,6 +19,7 @@ import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import type { MemberId, RequestId } from "../ids.ts";
+import { InflightMap } from "../inflight-map.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { PeerLinks } from "./peer-links.ts";
 
@@ -77,7 +78,7 @@ export class Proposals {
   readonly #slab = new ByteSlab();
   #sequence = 0;
   /** By sequence number, in rising order: the oldest comes first. */
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new InflightMap<number, Waiting>();
   #unsentCount = 0;
   /** Term of the last applied entry. */
   #appliedTerm = 0;

@@ -101,6 +101,7 @@ const modules: readonly (readonly string[])[] = [
     "config",
     "counts",
     "coverage",
+    "inflight-map",
     "ports",
     "sliced",
     "text",

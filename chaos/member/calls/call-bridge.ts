@@ -8,6 +8,7 @@ import {
   type Answer,
   type Credential,
   type Header,
+  InflightMap,
   type Input,
   type MemberId,
   type RefusalName,
@@ -126,7 +127,7 @@ export const statusOf = (refusal: RefusalName): CallStatus => ({
 
 export class CallBridge {
   readonly #options: CallBridgeOptions;
-  readonly #waiting = new Map<RequestId, WaitingCall>();
+  readonly #waiting = new InflightMap<RequestId, WaitingCall>();
   /** Requests of local services, which need no encoding. */
   readonly #asked = new Map<RequestId, (reply: Reply) => void>();
   readonly #streams = new Map<StreamId, Stream>();

@@ -10,6 +10,7 @@
  * Source: RFC 9113.
  */
 import type { Duplex } from "node:stream";
+import { InflightMap } from "../../../core/index.ts";
 import { ConnectionError, FrameReader, mustBe, mustHaveSize, unpadded } from "./frame-reader.ts";
 import {
   errorCodes,
@@ -67,7 +68,7 @@ export class Connection implements StreamConnection {
   readonly #options: ConnectionOptions;
   readonly #decoder: HpackDecoder;
   readonly #reader: FrameReader;
-  readonly #streams = new Map<number, Stream>();
+  readonly #streams = new InflightMap<number, Stream>();
   readonly #waiting = new Set<Stream>();
   /** Highest stream id seen, and that of the last accepted request. */
   #highestStreamId = 0;
