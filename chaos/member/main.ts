@@ -9,6 +9,7 @@ import { readFlags } from "./flags/flags.ts";
 import { type MemberSetup, RunningMember } from "./lifecycle.ts";
 import { type Log, openLog } from "./log/log.ts";
 import { BackendError, LogError, StartError } from "./start-error.ts";
+import { tuneV8 } from "./v8-tuning.ts";
 import { etcdVersion } from "./version.ts";
 
 const lingerMs = 1_000;
@@ -45,6 +46,7 @@ export async function serve(
     return 1;
   }
   reportUnexpectedErrors(log);
+  tuneV8();
   for (const warning of read.warnings) log.warn(warning);
   log.info("Running: ", { args: ["etcd", ...argv] });
   try {

@@ -19,10 +19,12 @@ const otherHeapBytes = 128 * mib;
 const fullAbove = 0.6;
 const freeBelow = 0.5;
 
+/** The options that Node was started with, from both of their sources. */
+export const nodeOptions = (): string => `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;
+
 /** Limit for long-lived objects. V8's own figure adds 48 MiB or more for new objects, which matters at small limits. */
 function heapLimitBytes(): number {
-  const options = `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;
-  const given = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  const given = [...nodeOptions().matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   return given === undefined ? getHeapStatistics().heap_size_limit : Number(given) * mib;
 }
 
