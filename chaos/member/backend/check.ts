@@ -160,7 +160,7 @@ class Walk {
       throw new BackendDamage(offset + 20, "a page with wrong bounds");
     const length = lower >> 1;
     if (depth > 1 && length < 2) throw new BackendDamage(offset + 20, "a branch page with a single child");
-    let before: Buffer | undefined;
+    let before: number | undefined;
     for (let position = 0; position < length; position++) {
       const at = headerBytes + bytes.readUInt16LE(headerBytes + 2 * position);
       const whole = at >= headerBytes + upper && at + entryHeaderBytes <= bytes.length;
@@ -171,10 +171,9 @@ class Walk {
       }
       // The first key of a branch page is unused: the first child holds everything below the second key.
       if (place.kind !== numberKeys && (depth === 1 || position > 0)) {
-        const key = bytes.subarray(at + entryHeaderBytes, keyEnd);
-        if (before !== undefined && before.compare(key) >= 0)
+        if (before !== undefined && !keysAscend(bytes, before, at))
           throw new BackendDamage(offset + at, "a key out of order");
-        before = key;
+        before = at;
       }
       if (depth > 1) this.#page(childAt(bytes, at), depth - 1, place, counts);
       else {
@@ -247,6 +246,18 @@ class Walk {
       throw new BackendDamage(offset, "the file ends too soon");
     return bytes;
   }
+}
+
+/** Compares the keys of the entries at two offsets of a page. A Buffer for each key would take half of the check's time. */
+function keysAscend(page: Buffer, first: number, second: number): boolean {
+  const firstBytes = page.readUInt16LE(first + 6);
+  const secondBytes = page.readUInt16LE(second + 6);
+  const end = entryHeaderBytes + Math.min(firstBytes, secondBytes);
+  for (let at = entryHeaderBytes; at < end; at++) {
+    const difference = (page[second + at] as number) - (page[first + at] as number);
+    if (difference !== 0) return difference > 0;
+  }
+  return firstBytes < secondBytes;
 }
 
 function treeAt(bytes: Buffer, at: number): Tree {
