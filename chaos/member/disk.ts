@@ -6,7 +6,7 @@
  * in that step.
  *
  * Small batches are written synchronously: the call only fills the page cache and returns before a thread would have
- * started. Syncs wait for the disk and always run on a thread.
+ * started. Syncs wait for the disk, so they run on a thread unless sync-policy.ts decides otherwise.
  *
  * Segments grow ahead of their content by blocks of zeros, so that most syncs change no file metadata. The last record
  * of a segment may therefore be followed by zeros. The log format distinguishes records from zeros.
@@ -46,6 +46,7 @@ import type { DiskReserve } from "./disk/disk-reserve.ts";
 import type { DurableRecord } from "./disk/durable-record.ts";
 import type { FaultPoints } from "./disk/fault-points.ts";
 import { syncDirectory } from "./disk/sync.ts";
+import type { SyncPolicy } from "./disk/sync-policy.ts";
 import { LogError } from "./start-error.ts";
 
 export interface LogDiskOptions {
@@ -59,6 +60,8 @@ export interface LogDiskOptions {
   /** Absent: a full disk is a failure. */
   readonly reserve?: Pick<DiskReserve, "explains" | "takeReserve" | "beforeGrowth" | "isFull">;
   readonly points?: Pick<FaultPoints, "takeSyncFailure" | "slowSyncMs" | "holdsSyncs">;
+  /** Absent: all syncs run on a thread. */
+  readonly policy?: Pick<SyncPolicy, "choose" | "noteSync">;
   /** Records after each sync how far the log is durable, before `onDone` is called. */
   readonly durable?: Pick<DurableRecord, "note">;
   /** Reports each synced batch: durations and size. */
@@ -140,6 +143,8 @@ export class LogDisk {
   #running: Promise<void> | undefined;
   #failed = false;
   #directoryDirty = false;
+  /** Bytes written since the last sync, including zeros. */
+  #unsyncedBytes = 0;
   /** Small appends are copied here first: writing one large buffer costs less than writing a hundred small ones. */
   readonly #slab = new Uint8Array(256 * 1024);
 
@@ -211,6 +216,7 @@ export class LogDisk {
     const startedMs = performance.now();
     await this.#sync();
     const syncMs = performance.now() - startedMs;
+    this.#options.policy?.noteSync(syncMs);
     this.#options.onBatch?.({ writeMs: startedMs - begunMs, syncMs, bytes: pieces.bytes });
     this.#options.onDone(lastSynced);
   }
@@ -279,6 +285,7 @@ export class LogDisk {
     for (const buffer of buffers) end += buffer.length;
     segment.dirty = true;
     segment.writtenBytes = end;
+    this.#unsyncedBytes += end - offset;
     const isSmall = end - offset <= this.#slab.length;
     if (isSmall && end <= segment.allocatedBytes) {
       writeSmall(segment.handle, joined(buffers, this.#slab), offset);
@@ -292,6 +299,7 @@ export class LogDisk {
     await this.#withReserve(async () => {
       const ahead = this.#aheadOf(end, segment);
       this.#options.reserve?.beforeGrowth(ahead - segment.allocatedBytes);
+      this.#unsyncedBytes += ahead - end;
       await writeFully(segment.handle, ahead > end ? [...content, zeros.subarray(0, ahead - end)] : content, offset);
     });
     segment.allocatedBytes = fstatSync(segment.handle).size;
@@ -330,13 +338,16 @@ export class LogDisk {
 
   async #sync(): Promise<void> {
     if (!this.#options.fsync) return;
+    const blocks = this.#options.policy?.choose(this.#unsyncedBytes) === "block";
+    this.#unsyncedBytes = 0;
     let newest: { readonly name: string; readonly segment: OpenSegment } | undefined;
     for (const [name, segment] of this.#segments) {
       if (newest === undefined || name > newest.name) newest = { name, segment };
       if (!segment.dirty) continue;
       segment.dirty = false;
       await this.#applyFaultPoints();
-      await fdatasyncAsync(segment.handle);
+      if (blocks) fdatasyncSync(segment.handle);
+      else await fdatasyncAsync(segment.handle);
     }
     if (this.#directoryDirty) this.#syncNames();
     if (newest !== undefined && newest.segment.writtenBytes > 0) {

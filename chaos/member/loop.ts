@@ -42,7 +42,7 @@ export interface LoopOptions {
   readonly commitWrites: number;
   readonly backend: LmdbBackend;
   readonly disk: Pick<LogDisk, "write">;
-  readonly reserve: Pick<DiskReserve, "explains" | "noteFull" | "beforeGrowth" | "isFull">;
+  readonly reserve: Pick<DiskReserve, "explains" | "noteFailedCommit" | "beforeGrowth" | "isFull">;
   readonly network: Pick<PeerNetwork, "send" | "delivering">;
   readonly callBridge: Pick<CallBridge, "reply" | "streamReply" | "streamEnded">;
   readonly passwords: Pick<Passwords, "hash" | "check">;
@@ -55,7 +55,7 @@ export interface LoopOptions {
   readonly onLaterIncarnation: (incarnation: number) => void;
   readonly onCommit?: (durationMs: number) => void;
   /** Called at the start of each step. */
-  readonly onStep?: (nowMs: number) => void;
+  readonly onStep?: (nowMs: number, inputs: readonly Input[]) => void;
   /** Called after each step with a tick. */
   readonly onTicked?: (nowMs: number, tookMs: number) => void;
 }
@@ -125,11 +125,11 @@ export class Loop {
     const { nowMs } = this.#options.clock;
     do {
       if (this.#stopped) return;
-      const inputs = this.#waiting;
-      this.#waiting = [];
       const atMs = nowMs();
-      this.#options.onStep?.(atMs);
-      const outputs = this.#member.stepAll(inputs.map((input) => Object.assign(input, { nowMs: atMs })));
+      const inputs = this.#waiting.map((input) => Object.assign(input, { nowMs: atMs }));
+      this.#waiting = [];
+      this.#options.onStep?.(atMs, inputs);
+      const outputs = this.#member.stepAll(inputs);
       if (inputs.some(({ type }) => type === "tick")) this.#options.onTicked?.(atMs, nowMs() - atMs);
       this.#carryOut(outputs);
       if (this.#options.backend.pendingWrites >= this.#options.commitWrites) this.#commit();
@@ -236,7 +236,7 @@ export class Loop {
       if (!reserve.explains(error)) {
         throw new CommitFailure(`the backend could not be committed: ${messageOf(error)}`);
       }
-      reserve.noteFull();
+      reserve.noteFailedCommit();
       return false;
     }
     onCommit?.(performance.now() - startedMs);

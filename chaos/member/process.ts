@@ -17,6 +17,7 @@ import { Passwords } from "./calls/passwords.ts";
 import type { SignedTokens } from "./calls/signed-tokens.ts";
 import type { MemberClock } from "./clock.ts";
 import type { DurableRecord } from "./disk/durable-record.ts";
+import { SyncPolicy } from "./disk/sync-policy.ts";
 import { LogDisk } from "./disk.ts";
 import { exitCodeOf, exitCodes, stopTexts } from "./exit-codes.ts";
 import { featureStates } from "./flags/feature-gates.ts";
@@ -29,6 +30,7 @@ import { Loop, type StopReason } from "./loop.ts";
 import type { CallMeter } from "./metrics/call-meter.ts";
 import { Metrics } from "./metrics/metrics.ts";
 import { PeerNetwork } from "./network.ts";
+import { CommitNotices } from "./peers/commit-notices.ts";
 import type { PeerDialler } from "./peers/dial.ts";
 import { transferLeadership } from "./peers/leadership-transfer.ts";
 import type { PeerAddress } from "./peers/link.ts";
@@ -67,7 +69,9 @@ export class MemberProcess {
   readonly #passwords: Passwords;
   readonly #callBridge: CallBridge;
   readonly #network: PeerNetwork;
+  readonly #commitNotices = new CommitNotices((message) => this.#network.send(message));
   readonly #metrics: Metrics;
+  readonly #syncPolicy: SyncPolicy;
   readonly #disk: LogDisk;
   readonly #eventLog: EventLog;
   readonly #loop: Loop;
@@ -125,6 +129,7 @@ export class MemberProcess {
     this.#network = this.#createNetwork();
     this.#metrics = this.#createMetrics();
     this.#callBridge = this.#createCallBridge(tokens);
+    this.#syncPolicy = new SyncPolicy(() => flags.walHome === undefined && directory.backend.pendingWrites > 0);
     this.#disk = this.#createDisk(core.durable);
     this.#eventLog = this.#createEventLog();
     this.#loop = this.#createLoop();
@@ -212,7 +217,10 @@ export class MemberProcess {
       encode: (message) => encodePeerMessage(message, sent),
       decode: (bytes) => decodePeerMessage(bytes, received),
       problemOf: (message) => termProblem(message, this.#member.raft.term),
-      onMessage: (message) => this.#loop.step({ type: "peerMessage", message }),
+      onMessage: (message) => {
+        this.#commitNotices.noteReceived(message);
+        this.#loop.step({ type: "peerMessage", message });
+      },
       log,
       readTimeoutMs: flags.peerTimeouts.readMs,
       writeTimeoutMs: flags.peerTimeouts.writeMs,
@@ -255,6 +263,7 @@ export class MemberProcess {
         this.#loop.fail({ kind: "disk", text: `the log could not be written: ${error.message}; ${remedyFor(error)}` }),
       reserve: directory.reserve,
       points: directory.points,
+      policy: this.#syncPolicy,
       durable,
       onBatch: (batch) => this.#noteBatch(batch),
     });
@@ -289,7 +298,7 @@ export class MemberProcess {
       network: {
         send: (message) => {
           if (message.type === "heartbeat") this.#metrics.noteHeartbeat(message.to);
-          this.#network.send(message);
+          this.#commitNotices.send(message);
         },
         delivering: () => this.#network.delivering(),
       },
@@ -301,7 +310,10 @@ export class MemberProcess {
       onStop: (reason) => (reason.kind === "removed" ? this.#leave(reason.text) : this.#fail(reason)),
       onLaterIncarnation: (incarnation) => this.#startAgain(incarnation),
       onCommit: (durationMs) => this.#metrics.noteCommit(durationMs),
-      onStep: (atMs) => this.#metrics.noteStep(atMs, this.#member.isApplying),
+      onStep: (atMs, inputs) => {
+        this.#metrics.noteStep(atMs, this.#member.isApplying);
+        this.#syncPolicy.noteInputs(inputs);
+      },
       onTicked: (atMs, tookMs) => {
         this.#metrics.noteTick(atMs, tookMs);
         this.#eventLog.afterTick(atMs);

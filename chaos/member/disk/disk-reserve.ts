@@ -93,8 +93,14 @@ export class DiskReserve {
     return this.#freeBytes() < this.#lowBytes;
   }
 
-  /** Reports that a write did not fit. */
-  noteFull(): void {
+  /** Reports that a commit did not fit. While the disk stays this full, the next attempt would fail too, so it waits. */
+  noteFailedCommit(): void {
+    const freeBytes = this.#freeBytes();
+    if (freeBytes < this.#lowBytes) this.#failedAttempt = { freeBytes, atMs: performance.now() };
+    this.#noteFull();
+  }
+
+  #noteFull(): void {
     if (this.#isFull) return;
     this.#isFull = true;
     this.#onChange(true);
@@ -104,7 +110,7 @@ export class DiskReserve {
   takeReserve(): boolean {
     const had = this.#isReserved;
     this.#releaseReserve();
-    this.noteFull();
+    this.#noteFull();
     return had;
   }
 

@@ -166,7 +166,7 @@ describe("a full disk", () => {
       await new Promise((resolve) => setTimeout(resolve, 1_500));
       expect(await alarmed(client)).toEqual([]);
       expect(isAnswered(await call(client, putOf("k1", "w")))).toBe(true);
-      // LMDB prints lines itself: one about the failed write, and two more if it was spilling pages (5 is EIO).
+      // LMDB prints lines itself for each failed commit: one about the write, or two if it was spilling pages (5 is EIO).
       const lines = member.log.split("\n").filter((line) => line !== "");
       const strange = lines.filter((line) => !line.startsWith("{"));
       for (const line of strange) expect(line).toMatch(/^(Write error: [^{]*|mdb_page_spill (flushing )?error 5)$/);

@@ -134,3 +134,28 @@ test("a segment grows ahead of its content, but not beyond its expected size", a
   expect(statSync(join(directory, "a")).size).toBe(1024 * 1024);
   expect(statSync(join(directory, "b")).size).toBe(100);
 });
+
+test("a sync that the policy lets block ends in the turn of its write; the policy learns of the zeros ahead too", async () => {
+  const asked: number[] = [];
+  await disk.close();
+  disk = new LogDisk({
+    directory,
+    fsync: true,
+    onDone: (writeId) => done.push(writeId),
+    onFailure: (error) => failures.push(error),
+    policy: {
+      choose(bytes) {
+        asked.push(bytes);
+        return "block";
+      },
+      noteSync() {},
+    },
+  });
+  disk.write(writeIdOf(1), [create("a"), append("a", 0, "1")], true);
+  await disk.settle();
+  disk.write(writeIdOf(2), [append("a", 1, "22")], true);
+  // Only promises run here. A thread could report its sync in the next turn at the earliest.
+  for (let step = 0; step < 100; step++) await undefined;
+  expect(done).toEqual([1, 2]);
+  expect(asked).toEqual([1024 * 1024, 2]);
+});
