@@ -4,12 +4,15 @@
  * load of the machine. Where no other program can be measured, the reference is a goal for an idle machine with two
  * cores.
  *
- *     npm run bench [-- --only NAME[,NAME…]]        all: about twenty minutes
+ *     npm run bench                          all, in about half an hour
+ *     npm run bench -- --quick               the main rows, within three minutes
+ *     npm run bench -- --only NAME[,NAME…]
  */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { formatNumber, type Row, writeSection } from "./results.ts";
+import { etcdVersion } from "../../chaos/member/version.ts";
+import { formatNumber, mainSection, type Row, writeSection } from "./results.ts";
 import { stockRelease } from "./servers.ts";
 
 type Fields = { readonly [field: string]: unknown };
@@ -46,9 +49,9 @@ const versusEtcd = (file: string, ...args: string[]): Benchmark => ({
   rowsOf: compared,
 });
 
-const load = (members: number): Benchmark => ({
+const load = (members: number, clients = "1,64,256", seconds = "2"): Benchmark => ({
   file: "pair.ts",
-  args: ["--members", String(members), "--clients", "1,64,256", "--rounds", "2", "--seconds", "2"],
+  args: ["--members", String(members), "--clients", clients, "--rounds", "2", "--seconds", seconds],
   reference: "etcd",
   rowsOf: (lines) =>
     lines.flatMap((line) => {
@@ -104,12 +107,29 @@ const programs: Benchmark = {
     }),
 };
 
+/** Keeps the rows whose "what, unit" matches. */
+const only = (pattern: RegExp, benchmark: Benchmark): Benchmark => ({
+  ...benchmark,
+  rowsOf: (lines) => benchmark.rowsOf(lines).filter(({ what, unit }) => pattern.test(`${what}, ${unit}`)),
+});
+
+/** Short runs of the situations that users meet most. */
+const mainRows: readonly Benchmark[] = [
+  versusEtcd("one-client.ts"),
+  only(/calls\/s/, load(3, "64", "1")),
+  only(/^(memory|SIGKILL).* keys/, versusEtcd("large.ts")),
+  only(/caught up, ms/, versusEtcd("catch-up.ts", "--rounds", "1")),
+  only(/median/, versusEtcd("failover.ts", "--kills", "3", "--ends", "0", "--freezes", "0")),
+  versusEtcd("watchers.ts", "--seconds", "2"),
+];
+
 const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
   "load on three members": load(3),
   watchers: versusEtcd("watchers.ts"),
   "late watches": versusEtcd("late-watch.ts", "--revisions", "50000", "--rounds", "1"),
-  "large history": versusEtcd("large.ts", "--revisions", "100000"),
+  "million keys": versusEtcd("large.ts", "--keys", "1000000", "--restarts", "1"),
+  Kubernetes: versusEtcd("kubernetes.ts"),
   "cluster start": versusEtcd("start.ts"),
   commands: versusEtcd("commands.ts"),
   recovery: versusEtcd("recovery.ts"),
@@ -132,9 +152,12 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "history files": versusGoals("history-files.ts"),
 };
 
-function run(name: string, { file, args, reference, rowsOf }: Benchmark): void {
-  const command = ["node --import tsx", `test/bench/${file}`, ...args].join(" ");
-  process.stderr.write(`${command} …\n`);
+const commandOf = ({ file, args }: Benchmark): string => ["node --import tsx", `test/bench/${file}`, ...args].join(" ");
+
+/** Runs one benchmark and prints its rows. */
+function measure(benchmark: Benchmark): readonly Row[] {
+  const { file, args, rowsOf } = benchmark;
+  process.stderr.write(`${commandOf(benchmark)} …\n`);
   const path = join(import.meta.dirname, file);
   const { status, stdout, stderr } = spawnSync(process.execPath, ["--import", "tsx", path, ...args], {
     encoding: "utf8",
@@ -142,20 +165,46 @@ function run(name: string, { file, args, reference, rowsOf }: Benchmark): void {
   if (status !== 0) throw new Error(`${file} ended with ${status}:\n${stderr}`);
   const lines = stdout.trim().split("\n");
   const rows = rowsOf(lines.map((line): Fields => JSON.parse(line)));
-  for (const { what, unit, ours, reference: other, ratio } of rows) {
-    const figures = [ours, other].map((value) => formatNumber(value).padStart(10));
-    process.stdout.write(`${`${what}, ${unit}`.padEnd(84)} ${figures.join(" ")}   ${ratio?.toFixed(2) ?? ""}\n`);
+  for (const { what, unit, ours, reference, ratio } of rows) {
+    printLine(`${what}, ${unit}`, [formatNumber(ours), formatNumber(reference), ratio?.toFixed(2) ?? ""]);
   }
-  writeSection({ name, command, referenceName: reference === "etcd" ? stockRelease() : "goal", rows });
+  return rows;
 }
 
-const { values } = parseArgs({ options: { only: { type: "string", default: Object.keys(benchmarks).join(",") } } });
-const chosen = values.only.split(",").map((name) => {
-  const benchmark = benchmarks[name];
-  if (benchmark === undefined) {
-    throw new Error(`no benchmark is named "${name}"; there are: ${Object.keys(benchmarks).join(", ")}`);
+function printLine(title: string, cells: readonly string[]): void {
+  process.stdout.write(`${title.padEnd(92)}${cells.map((cell) => cell.padStart(12)).join("")}\n`);
+}
+
+/** The minor number of a release of etcd 3. */
+const minorOf = (release: string): number => Number(/\b3\.(\d+)/.exec(release)?.[1]);
+
+/** Returns the heading of the reference's column. */
+function referenceOf(name: string): string {
+  if (benchmarks[name]?.reference === "goal") return "goal";
+  const release = stockRelease();
+  if (name !== "API v2" && minorOf(release) < minorOf(etcdVersion)) {
+    process.stderr.write(`${release} is older than etcd ${etcdVersion}; set FAULTLINE_ETCD to the newest release\n`);
   }
-  return { name, benchmark };
-});
-process.stdout.write(`${"".padEnd(84)} ${"Faultline".padStart(10)} ${"reference".padStart(10)}   ratio\n`);
-for (const { name, benchmark } of chosen) run(name, benchmark);
+  return release;
+}
+
+function run(name: string): void {
+  const referenceName = referenceOf(name);
+  if (name === "API v2" && minorOf(referenceName) >= 6) {
+    process.stderr.write(`skipping "${name}", which ${referenceName} lacks; set FAULTLINE_ETCD to etcd 3.5 for it\n`);
+    return;
+  }
+  printLine(name, ["Faultline", referenceName, "ratio"]);
+  const benchmark = benchmarks[name];
+  const command = benchmark === undefined ? "npm run bench -- --quick" : commandOf(benchmark);
+  const rows = (benchmark === undefined ? mainRows : [benchmark]).flatMap(measure);
+  writeSection({ name, command, referenceName, rows });
+}
+
+const { values } = parseArgs({ options: { only: { type: "string" }, quick: { type: "boolean", default: false } } });
+if (values.quick && values.only !== undefined) throw new Error("give --quick or --only, not both");
+const names = [mainSection, ...Object.keys(benchmarks)];
+const chosen = values.quick ? [mainSection] : (values.only?.split(",") ?? names);
+const unknown = chosen.find((name) => !names.includes(name));
+if (unknown !== undefined) throw new Error(`no benchmark is named "${unknown}"; there are: ${names.join(", ")}`);
+for (const name of chosen) run(name);

@@ -7,7 +7,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { startCluster } from "../../index.ts";
 import { builtProgram } from "../kit/build.ts";
-import { median, print } from "./servers.ts";
+import { median, print, stockTool } from "./servers.ts";
 
 const rounds = 21;
 const cluster = await startCluster();
@@ -24,7 +24,7 @@ try {
   const stock: number[] = [];
   for (let round = 0; round < rounds; round++) {
     ours.push(await timeMs(process.execPath, builtProgram, "etcdctl"));
-    stock.push(await timeMs("etcdctl"));
+    stock.push(await timeMs(stockTool("etcdctl")));
   }
   print({ what: "etcdctl get", unit: "ms, median", ours: median(ours), reference: median(stock), better: "less" });
 } finally {

@@ -1,62 +1,75 @@
 /*
- * Measures a member with many revisions: its memory, and the time from SIGKILL to the first acknowledged put after a
- * restart. Snapshots have compacted the log; recovery.ts measures a restart with all entries in the log. Our member and
- * a stock etcd are filled with one put for each revision, then restarted in turns.
+ * Measures a member with many keys: its memory, and the time from SIGKILL to the first acknowledged put after a restart.
+ * Snapshots have compacted the log; recovery.ts measures a restart with all entries in the log. Our member and a stock etcd
+ * get one put for each key, first for a tenth of the keys and then for the rest. Then they are restarted in turns.
  *
- *     npx tsc -b && node --import tsx test/bench/large.ts [--revisions 1000000] [--keys 100000] [--value 256]
- *         [--restarts 3]
+ *     npm run build && node --import tsx test/bench/large.ts [--keys 100000] [--value 256] [--restarts 3]
  *
- * --keys is the number of different keys.
+ * Memory is the resident size one second after the last put. It includes the pages of the backend that are mapped.
  */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { parseArgs } from "node:util";
-import {
-  fillFast,
-  firstAnswer,
-  historyFlags,
-  median,
-  pause,
-  print,
-  putOf,
-  residentMb,
-  type Server,
-} from "./servers.ts";
-import { onlyServer, sideBySide } from "./side-by-side.ts";
+import { fillFast, firstAnswer, historyFlags, median, pause, print, putOf, residentMb } from "./servers.ts";
+import { type Found, onlyServer, type Pair, printMedians, sideBySide } from "./side-by-side.ts";
 
-const { values } = parseArgs({ options: historyFlags });
-const revisions = Number(values.revisions);
+const { values } = parseArgs({
+  options: { keys: historyFlags.keys, value: historyFlags.value, restarts: historyFlags.restarts },
+});
+const keys = Number(values.keys);
+const tenth = Math.floor(keys / 10);
 
-interface Start {
-  readonly firstPutMs: number;
-  readonly residentMb: number;
+async function emptyNodeMb(): Promise<number> {
+  const child = spawn(process.execPath, ["--eval", "console.log(); process.stdin.resume()"]);
+  await once(child.stdout, "data");
+  const mb = residentMb({ pid: child.pid ?? 0 });
+  child.kill();
+  return mb;
 }
 
-async function startOf(server: Server): Promise<Start> {
-  await server.kill("SIGKILL");
-  const killedMs = performance.now();
-  server.start();
-  await firstAnswer(server.clientPort, putOf("first", new Uint8Array(8)));
-  return { firstPutMs: performance.now() - killedMs, residentMb: residentMb(server) };
+type Memory = Found<{ readonly mb: number }>;
+
+/** Puts the keys with from ≤ number < to. */
+const fill = (pair: Pair, from: number, to: number): Promise<Memory> =>
+  pair.inTurns(1, async (cluster) => {
+    const server = onlyServer(cluster);
+    await fillFast(server.clientPort, { revisions: String(to - from), keys: "0", value: values.value }, from);
+    await pause(1_000);
+    return { mb: residentMb(server) };
+  });
+
+const mbOf = (memory: Memory, side: keyof Memory): number => median(memory[side].map(({ mb }) => mb));
+
+function printBoth(what: string, unit: string, figureOf: (side: keyof Memory) => number): void {
+  print({ what, unit, ours: figureOf("own"), reference: figureOf("reference"), better: "less" });
+}
+
+const nodeMb = await emptyNodeMb();
+
+function printMemory(what: string, memory: Memory): void {
+  printBoth(what, "MB", (side) => mbOf(memory, side));
+  printBoth(what, "MB without an empty Node process", (side) => mbOf(memory, side) - (side === "own" ? nodeMb : 0));
 }
 
 await sideBySide(1, ["--quota-backend-bytes", "8000000000"], async (pair) => {
-  const emptyMb = await pair.inTurns(1, async (cluster) => residentMb(onlyServer(cluster)));
-  const filledMb = await pair.inTurns(1, async (cluster) => {
+  const empty = await pair.inTurns(1, async (cluster) => ({ mb: residentMb(onlyServer(cluster)) }));
+  const few = await fill(pair, 0, tenth);
+  const all = await fill(pair, tenth, keys);
+  const starts = await pair.inTurns(Number(values.restarts), async (cluster) => {
     const server = onlyServer(cluster);
-    await fillFast(server.clientPort, values);
-    await pause(1_000);
-    return residentMb(server);
+    await server.kill("SIGKILL");
+    const killedMs = performance.now();
+    server.start();
+    await firstAnswer(server.clientPort, putOf("first", new Uint8Array(8)));
+    return { firstPutMs: performance.now() - killedMs, mb: residentMb(server) };
   });
-  const starts = await pair.inTurns(Number(values.restarts), (cluster) => startOf(onlyServer(cluster)));
-  const row = (what: string, unit: string, own: readonly number[], reference: readonly number[]): void =>
-    print({ what, unit, ours: median(own), reference: median(reference), better: "less" });
-  const ofStarts = (what: string, unit: string, field: keyof Start): void => {
-    const [own, reference] = [starts.own, starts.reference].map((side) => side.map((each) => each[field]));
-    row(what, unit, own ?? [], reference ?? []);
-  };
-  const of = `${revisions.toLocaleString("en")} revisions of ${Number(values.keys).toLocaleString("en")} keys, ${values.value} bytes`;
-  row("memory, empty", "MB", emptyMb.own, emptyMb.reference);
-  row(`memory, ${of}`, "MB", filledMb.own, filledMb.reference);
-  ofStarts(`SIGKILL to first put, ${of}`, "ms, median", "firstPutMs");
-  ofStarts(`memory after that restart, ${of}`, "MB, median", "residentMb");
+  const of = `${keys.toLocaleString("en")} keys of ${values.value} bytes`;
+  printMemory("memory, empty", empty);
+  printMemory(`memory, ${of}`, all);
+  const growth = `growth of memory from ${tenth.toLocaleString("en")} to ${keys.toLocaleString("en")} keys`;
+  printBoth(growth, "factor", (side) => mbOf(all, side) / mbOf(few, side));
+  printBoth(growth, "bytes a key", (side) => (1e6 * (mbOf(all, side) - mbOf(few, side))) / (keys - tenth));
+  printMedians(starts, "firstPutMs", { what: `SIGKILL to first put, ${of}`, unit: "ms, median", better: "less" });
+  printMemory(`memory after that restart, ${of}`, starts);
 });
 process.exit(0);

@@ -7,13 +7,13 @@
  *         [--calls put,range] [--dist <other checkout>/dist/faultline.js]
  *
  * --dist replaces the stock etcd by another build of Faultline. With three members, connections are distributed over
- * all of them in turn.
+ * all of them in turn, beginning with the leader.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { LoadResult } from "./load.ts";
-import { type Cluster, cpuMs, median, ours, root, startCluster, stock } from "./servers.ts";
+import { type Cluster, cpuOfCluster, leaderOf, median, ours, root, startCluster, stock } from "./servers.ts";
 
 const { values } = parseArgs({
   options: {
@@ -34,15 +34,15 @@ interface Round {
   readonly cpuMicroseconds: number;
 }
 
-const cpuOf = ({ servers }: Cluster): number => servers.reduce((sum, server) => sum + cpuMs(server), 0);
-
 /** Runs the load generator in a separate process, so that it and the server can use one core each. */
 async function load(cluster: Cluster, call: string, clients: number): Promise<Round> {
+  const leader = await leaderOf(cluster);
+  const servers = [leader, ...cluster.servers.filter((server) => server !== leader)];
   const generator = spawn(
     process.execPath,
     [
       ...["--import", "tsx", join(import.meta.dirname, "load.ts"), "--call", call],
-      ...["--port", cluster.servers.map(({ clientPort }) => clientPort).join(",")],
+      ...["--port", servers.map(({ clientPort }) => clientPort).join(",")],
       ...["--connections", String(cluster.servers.length === 1 ? 4 : 6)],
       ...["--clients", String(clients), "--seconds", values.seconds, "--warmup", "1"],
     ],
@@ -53,8 +53,8 @@ async function load(cluster: Cluster, call: string, clients: number): Promise<Ro
   let cpuAfter = 0;
   generator.stdout.on("data", (piece: Buffer) => {
     printed += piece;
-    if (cpuBefore === 0) cpuBefore = cpuOf(cluster);
-    cpuAfter = cpuOf(cluster);
+    if (cpuBefore === 0) cpuBefore = cpuOfCluster(cluster);
+    cpuAfter = cpuOfCluster(cluster);
   });
   await new Promise((resolve) => generator.once("close", resolve));
   const result = JSON.parse(printed.slice("warm\n".length)) as LoadResult;

@@ -8,8 +8,8 @@
  */
 import { parseArgs } from "node:util";
 import { rangeOf } from "../kit/requests.ts";
-import { cpuMs, fillFast, firstAnswer, historyFlags, median, print, residentMb, type Server } from "./servers.ts";
-import { onlyServer, sideBySide } from "./side-by-side.ts";
+import { cpuMs, fillFast, firstAnswer, historyFlags, residentMb, type Server } from "./servers.ts";
+import { onlyServer, printMedians, sideBySide } from "./side-by-side.ts";
 
 const { values } = parseArgs({ options: historyFlags });
 
@@ -36,15 +36,10 @@ await sideBySide(1, flags, async (pair) => {
     await fillFast(server.clientPort, values);
     await server.kill("SIGKILL");
   });
-  const { own, reference } = await pair.inTurns(Number(values.restarts), (cluster) => startOf(onlyServer(cluster)));
+  const starts = await pair.inTurns(Number(values.restarts), (cluster) => startOf(onlyServer(cluster)));
+  const entries = `${Number(values.revisions).toLocaleString("en")} entries in the log`;
   const row = (what: string, unit: string, field: keyof Start): void =>
-    print({
-      what: `${Number(values.revisions).toLocaleString("en")} entries in the log: ${what}`,
-      unit,
-      ours: median(own.map((each) => each[field])),
-      reference: median(reference.map((each) => each[field])),
-      better: "less",
-    });
+    printMedians(starts, field, { what: `${entries}: ${what}`, unit, better: "less" });
   row("start to first linearizable read", "ms, median", "firstReadMs");
   row("CPU until then", "ms, median", "cpuMs");
   row("memory then", "MB", "residentMb");

@@ -29,7 +29,11 @@ const intro = `# Figures
 
 Written by \`npm run bench\`; [README.md](README.md) describes the method. A ratio of 1 or more means that Faultline is not
 worse than the reference. Compare ratios, not figures of different runs.
+[Where members are behind](README.md#where-members-are-behind) gives the causes of the ratios below 1.
 `;
+
+/** The section that the page starts with. The others follow by name. */
+export const mainSection = "main rows";
 
 export function formatNumber(value: number | undefined): string {
   if (value === undefined) return "";
@@ -41,7 +45,9 @@ export function writeSection(section: Section): void {
   const before = existsSync(page) ? readFileSync(page, "utf8") : intro;
   const [, ...sections] = before.split(/^## /m);
   const others = sections.filter((text) => !text.startsWith(`${section.name}\n`));
-  const all = [...others.map((text) => text.trimEnd()), textOf(section)].sort((a, b) => (a < b ? -1 : 1));
+  const placeOf = (text: string): string => (text.startsWith(`${mainSection}\n`) ? "" : text);
+  const all = [...others.map((text) => text.trimEnd()), textOf(section)];
+  all.sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
   writeFileSync(page, `${intro}${all.map((text) => `\n## ${text}\n`).join("")}`);
 }
 

@@ -3,10 +3,10 @@
  * their CPU time and memory; and calls them with little client overhead.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { type Answer, bytesOfText, type Header, noLease, type Request } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
@@ -25,6 +25,12 @@ export const stock: Target = { name: "etcd", command: [process.env["FAULTLINE_ET
 export function stockRelease(): string {
   const [binary = ""] = stock.command;
   return `etcd ${/Version: (\S+)/.exec(execFileSync(binary, ["--version"], { encoding: "utf8" }))?.[1] ?? "of an unknown version"}`;
+}
+
+/** A tool of the stock etcd: the one beside its program, or else that in `PATH`. */
+export function stockTool(name: string): string {
+  const beside = join(dirname(stock.command[0] ?? ""), name);
+  return existsSync(beside) ? beside : name;
 }
 
 export interface Server {
@@ -159,6 +165,8 @@ export function cpuMs({ pid }: Pick<Server, "pid">): number {
   return (Number(fields[11]) + Number(fields[12])) * 10;
 }
 
+export const cpuOfCluster = ({ servers }: Cluster): number => servers.reduce((sum, server) => sum + cpuMs(server), 0);
+
 export function residentMb({ pid }: Pick<Server, "pid">): number {
   const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
   return Math.round(Number(line ?? 0) / 1_000);
@@ -292,16 +300,22 @@ export const historyFlags = {
   restarts: { type: "string", default: "3" },
 } as const;
 
-/** Writes `revisions` puts to `keys` keys in turn, with the load generator in a separate process. */
+/**
+ * Writes `revisions` puts to `keys` keys in turn, with the load generator in a separate process.
+ *
+ * @param firstKey number of the key to begin with
+ */
 export async function fillFast(
   port: number,
   load: { readonly revisions: string; readonly keys: string; readonly value: string },
+  firstKey = 0,
 ): Promise<void> {
   const generator = spawn(
     process.execPath,
     [
       ...["--import", "tsx", join(import.meta.dirname, "load.ts"), "--port", String(port), "--call", "put"],
       ...["--clients", "256", "--calls", load.revisions, "--keys", load.keys, "--value", load.value],
+      ...["--first-key", String(firstKey)],
     ],
     { cwd: root, stdio: ["ignore", "ignore", "inherit"] },
   );

@@ -2,7 +2,7 @@
  * Runs one of our clusters and one of a stock etcd at the same time and measures them in turns, so that other load on
  * the machine affects both. servers.ts starts the servers and calls them.
  */
-import { type Cluster, ours, type Server, startCluster, stock } from "./servers.ts";
+import { type Cluster, type Compared, median, ours, print, type Server, startCluster, stock } from "./servers.ts";
 
 /** The figures of both clusters, in the order of the rounds. */
 export interface Found<Figure> {
@@ -44,6 +44,16 @@ export async function sideBySide(
   } finally {
     for (const cluster of clusters) await cluster.close();
   }
+}
+
+/** Prints one row with the medians of a field over the rounds. */
+export function printMedians<Field extends string>(
+  { own, reference }: Found<Readonly<Record<Field, number>>>,
+  field: Field,
+  row: Pick<Compared, "what" | "unit" | "better">,
+): void {
+  const medianOf = (rounds: typeof own): number => median(rounds.map((round) => round[field]));
+  print({ ...row, ours: medianOf(own), reference: medianOf(reference) });
 }
 
 /** The server of a cluster of one. */

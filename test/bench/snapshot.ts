@@ -6,10 +6,10 @@
  *     npm run build && node --import tsx test/bench/snapshot.ts [--keys 400000] [--value 256] [--rounds 3]
  */
 import { spawn } from "node:child_process";
-import { existsSync, rmSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { rmSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { type Cluster, fillByTransactions, median, ours, print, root, stock, stockRelease } from "./servers.ts";
+import { type Cluster, fillByTransactions, median, ours, print, root, stockRelease, stockTool } from "./servers.ts";
 import { onlyServer, sideBySide } from "./side-by-side.ts";
 
 const { values } = parseArgs({
@@ -27,11 +27,6 @@ async function run(command: readonly string[]): Promise<number> {
   const code = await new Promise((resolve) => child.once("exit", resolve));
   if (code !== 0) throw new Error(`${command.join(" ")} ended with ${code}`);
   return performance.now() - startedMs;
-}
-
-function stockTool(name: string): string {
-  const beside = join(dirname(stock.command[0] ?? ""), name);
-  return existsSync(beside) ? beside : name;
 }
 
 const save = [stockTool("etcdctl"), "snapshot", "save"];
