@@ -6,6 +6,7 @@ import { causeOf } from "../../scenarios/check/verdict.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { countText } from "../html.ts";
 import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "./explanation.ts";
+import { groupBy } from "./groups.ts";
 import { headlineOf, linesOfRun } from "./verdict.ts";
 
 /** A run of a campaign. */
@@ -43,17 +44,13 @@ export function groupOf({ checks, scope }: Pick<RunSummary, "checks" | "scope">)
 
 /** Violations first, then the causes with the most runs. */
 export function causesOf(runs: readonly ListedRun[]): Cause[] {
-  const causes = new Map<string, { example: ListedRun; readonly runs: ListedRun[] }>();
-  for (const run of runs) {
-    const group = run.summary.verdict === "holds" ? undefined : (groupOf(run.summary) ?? "");
-    if (group === undefined) continue;
-    const cause = causes.get(group) ?? { example: run, runs: [] };
-    causes.set(group, cause);
-    cause.runs.push(run);
-    if (isBetterExample(run, cause.example)) cause.example = run;
-  }
+  const failed = runs.filter(({ summary }) => summary.verdict !== "holds");
+  const causes = groupBy(failed, ({ summary }) => groupOf(summary)).map(([, group]) => ({
+    example: group.reduce((best, run) => (isBetterExample(run, best) ? run : best)),
+    runs: group,
+  }));
   const rank = ({ example }: Cause): number => (example.summary.verdict === "violated" ? 0 : 1);
-  return [...causes.values()].sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
+  return causes.sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
 }
 
 function isBetterExample(run: ListedRun, other: ListedRun): boolean {
@@ -65,12 +62,11 @@ function isBetterExample(run: ListedRun, other: ListedRun): boolean {
 
 /** `leader-killed 3, 17; steady 5; and 20 more`. */
 export function seedsText(runs: readonly ListedRun[]): string {
-  const seeds = new Map<string, readonly number[]>();
-  for (const { summary } of runs.slice(0, seedsShownMax)) {
-    seeds.set(summary.scenario, [...(seeds.get(summary.scenario) ?? []), summary.seed]);
-  }
+  const seeds = groupBy(runs.slice(0, seedsShownMax), ({ summary }) => summary.scenario).map(
+    ([scenario, group]) => `${scenario} ${group.map(({ summary }) => summary.seed).join(", ")}`,
+  );
   const more = runs.length > seedsShownMax ? [`and ${countText(runs.length - seedsShownMax)} more`] : [];
-  return [...[...seeds].map(([scenario, numbers]) => `${scenario} ${numbers.join(", ")}`), ...more].join("; ");
+  return [...seeds, ...more].join("; ");
 }
 
 /** The example in full, and the seeds of the other runs. */

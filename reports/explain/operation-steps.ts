@@ -10,6 +10,7 @@ import { operationText, quoteBytes, returnText, watchText } from "../../scenario
 import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
+import { groupBy } from "./groups.ts";
 import { type OperationPair, pairOperations } from "./pairs.ts";
 
 /** A call that takes longer has waited for a fault. */
@@ -111,7 +112,5 @@ function expirySteps({ history }: RunResult, pairs: readonly OperationPair[], en
 }
 
 function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {
-  const first = new Map<unknown, Item>();
-  for (const item of items) if (!first.has(keyOf(item))) first.set(keyOf(item), item);
-  return [...first.values()];
+  return groupBy(items, keyOf).map(([, [first]]) => first);
 }

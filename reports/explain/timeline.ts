@@ -6,6 +6,7 @@ import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { WatchOpenEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
+import { groupBy } from "./groups.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
@@ -111,15 +112,13 @@ const nemesisAction = (detail: string): string => /[\w-]+/.exec(detail)?.[0] ?? 
 
 function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
   const events = history.filter((event) => event.type === "program");
-  return [...new Set(events.map(({ caller }) => caller))].map((label) => ({
+  return groupBy(events, ({ caller }) => caller).map(([label, own]) => ({
     label,
-    events: events
-      .filter(({ caller }) => caller === label)
-      .map((event) => ({
-        atMs: event.atMs,
-        text: programText(event),
-        isOfState: !["log", "output"].includes(event.kind),
-      })),
+    events: own.map((event) => ({
+      atMs: event.atMs,
+      text: programText(event),
+      isOfState: !["log", "output"].includes(event.kind),
+    })),
   }));
 }
 

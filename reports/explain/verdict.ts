@@ -9,6 +9,7 @@ import { exitCodes } from "../exit-code.ts";
 import { countText, durationText } from "../html.ts";
 import { clusterTrialText } from "./cluster-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
+import { groupBy } from "./groups.ts";
 import { repeatLine } from "./repeat-line.ts";
 
 /** Only "holds" passes; "unknown" fails. */
@@ -136,15 +137,4 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
   if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);
   return lines;
-}
-
-function groupBy<Row>(rows: readonly Row[], nameOf: (row: Row) => string): [string, Row[]][] {
-  const groups: [string, Row[]][] = [];
-  for (const row of rows) {
-    const name = nameOf(row);
-    const group = groups.find(([known]) => known === name);
-    if (group === undefined) groups.push([name, [row]]);
-    else group[1].push(row);
-  }
-  return groups;
 }

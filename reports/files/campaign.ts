@@ -9,8 +9,9 @@ import type { PicturedRun } from "../diagram/picture.ts";
 import { causesOf, type ListedRun } from "../explain/causes.ts";
 import type { OtherRuns } from "../explain/totals.ts";
 import { junitOf } from "../page/junit.ts";
-import { isReplayable, overviewOf } from "../page/overview.ts";
+import { overviewOf } from "../page/overview.ts";
 import { picturesMax } from "../page/overview-causes.ts";
+import { isReplayable } from "../page/overview-rows.ts";
 import { simulatorScript } from "../page/scripts.ts";
 import { readRun } from "./read-run.ts";
 

@@ -5,6 +5,7 @@
 import { allChecks } from "../../scenarios/check/all.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { groupBy } from "../explain/groups.ts";
 import { pairOperations } from "../explain/pairs.ts";
 import { callerOf, type ShownEvent, watcherOf } from "../explain/shown-history.ts";
 import { amountText, countText, escapeHtml, htmlTable, secondsText } from "../html.ts";
@@ -102,10 +103,10 @@ const linkTo = (hash: string, text: string): string =>
 const namesOf = (checks: readonly CheckResult[]): string => escapeHtml(checks.map(({ name }) => name).join(", "));
 
 function undecidedBlocks(checks: readonly CheckResult[]): string[] {
-  return [...new Set(checks.map(({ detail }) => detail))].map((reason) => {
-    const names = namesOf(checks.filter(({ detail }) => detail === reason));
-    return `<div class="violation unknown"><span class="word unknown">? ${names}</span> <span class="quiet">undecided, which counts as failed</span><p>${escapeHtml(reason)}</p></div>`;
-  });
+  return groupBy(checks, ({ detail }) => detail).map(
+    ([reason, group]) =>
+      `<div class="violation unknown"><span class="word unknown">? ${namesOf(group)}</span> <span class="quiet">undecided, which counts as failed</span><p>${escapeHtml(reason)}</p></div>`,
+  );
 }
 
 function holdingTable(checks: readonly CheckResult[]): string {

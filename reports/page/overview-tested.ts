@@ -4,9 +4,10 @@
  */
 import { isRepairName } from "../../scenarios/plan/faults.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { OtherRuns } from "../explain/totals.ts";
-import { runsIn } from "../explain/totals.ts";
+import { groupBy } from "../explain/groups.ts";
+import { type OtherRuns, runsIn } from "../explain/totals.ts";
 import { countText, escapeHtml, htmlTable, latencyText } from "../html.ts";
+import { type OverviewRow, openerOf } from "./overview-rows.ts";
 
 export const testedStyle = `
 .tiles { display: flex; flex-wrap: wrap; gap: 10px; } .tiles div { flex: 1 1 140px; background: var(--panel); border: 1px solid var(--line); border-radius: 8px; padding: 8px 14px; color: var(--quiet); }
@@ -15,9 +16,10 @@ export const testedStyle = `
 .bars i { height: 9px; min-width: 2px; border-radius: 2px; background: var(--leader); } .bars span:last-child { text-align: right; font-variant-numeric: tabular-nums; }
 .cause { border-top: 1px solid var(--line); padding: 12px 0; } .cause h3 { font-size: 17px; }`;
 
-export function testedSection(summaries: readonly RunSummary[], { unlisted = [], coverage }: OtherRuns): string {
+export function testedSection(rows: readonly OverviewRow[], { unlisted = [], coverage }: OtherRuns): string {
+  const summaries = rows.map(({ summary }) => summary);
   const faults = faultTotals(summaries);
-  const drills = summaries.filter(({ world }) => world === "real");
+  const drills = rows.filter(({ summary }) => summary.world === "real");
   const points = coverage?.points ?? [];
   const operations = [...summaries, ...unlisted].reduce((sum, run) => sum + run.operations, 0);
   const tiles = [
@@ -55,27 +57,23 @@ function barsOf(counts: readonly (readonly [string, number])[]): string {
   return `<div class="bars">${counts.map(bar).join("")}</div>`;
 }
 
-/** One row for each scenario and target, with the worst value of its runs. */
-function drillTable(drills: readonly RunSummary[]): string {
+/** One row for each scenario and target, with the worst value of its runs. It opens the first of them. */
+function drillTable(drills: readonly OverviewRow[]): string {
   const figures = ["runs", "longest time without a write", "median latency", "p99 latency"];
   const columns = [
     { title: "scenario", look: "name" } as const,
     { title: "target", look: "name" } as const,
     ...figures.map((title) => ({ title, look: "number" }) as const),
   ];
-  const groups = new Map<string, RunSummary[]>();
-  for (const run of drills) {
-    const key = `${run.scenario} ${run.target}`;
-    groups.set(key, [...(groups.get(key) ?? []), run]);
-  }
-  const rows = [...groups.values()].map((runs) => {
+  const rows = groupBy(drills, ({ summary }) => `${summary.scenario} ${summary.target}`).map(([, group]) => {
+    const [[first], runs] = [group, group.map(({ summary }) => summary)];
     const worst = (timeOf: (run: RunSummary) => number | undefined): string => {
       const values = runs.flatMap((run) => timeOf(run) ?? []);
       return values.length === 0 ? "" : latencyText(Math.max(...values));
     };
-    const names = [runs[0]?.scenario ?? "", runs[0]?.target ?? ""].map(escapeHtml);
     return [
-      ...names,
+      openerOf(first, false),
+      escapeHtml(first.summary.target),
       countText(runs.length),
       worst((run) => run.unavailableMs),
       worst((run) => run.latency?.medianMs),

@@ -1,11 +1,8 @@
 /*
- * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first. A run that
- * was kept has a link to its own page. Any other simulated run is replayed in the browser from its seed.
+ * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first.
  */
 
-import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
 import { verdictBadge } from "../diagram/picture.ts";
 import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "../explain/coverage.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
@@ -14,14 +11,9 @@ import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
+import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
 import { testedSection, testedStyle } from "./overview-tested.ts";
-import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
-
-export interface OverviewRow {
-  readonly summary: RunSummary;
-  /** Relative address of the run's page. Undefined if the run was not kept. */
-  readonly link: string | undefined;
-}
+import { replaySection } from "./replay-section.ts";
 
 export interface OverviewExtras extends OtherRuns {
   readonly causes?: readonly PicturedCause[];
@@ -70,12 +62,9 @@ export function overviewOf(rows: readonly OverviewRow[], requested?: number, oth
     causeSection(causes),
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",
-    testedSection(
-      rows.map(({ summary }) => summary),
-      others,
-    ),
+    testedSection(sorted, others),
     coverage === undefined ? "" : coverageSection(coverage),
-    scenarioTable(rows, unlisted),
+    scenarioTable(sorted, unlisted, replays),
     runTable(sorted, done, replays),
   ].join("\n");
   return documentOf({ title: `Faultline: ${holding} of ${planned} runs hold`, body, style: testedStyle, simulator });
@@ -90,23 +79,8 @@ function invitation(rows: readonly OverviewRow[]): string {
   return `<p>${button} This page runs the simulator itself: step through an election, look into each member, and add a fault.</p>`;
 }
 
-/** Whether the seed alone gives the plan. The browser knows only the built-in scenarios. */
-export const isReplayable = ({ world, scope, scenario, varied, known, repeat = "" }: RunSummary): boolean =>
-  world === "sim" &&
-  varied === undefined &&
-  known === undefined &&
-  (scope !== undefined || (scenarioNamed(scenario) !== undefined && !repeat.includes("--from")));
-
-function buttonOf({ scope, scenario, seed, digest, checks }: RunSummary, label: string): string {
-  return replayButton({
-    label,
-    source: { scope: scope ?? "cluster", scenario, seed },
-    digest,
-    ...modeOfChecks(checks),
-  });
-}
-
-function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotals[]): string {
+/** The name of a scenario opens its first row. */
+function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotals[], replays: boolean): string {
   const all = [
     ...rows.map(({ summary }) => ({ ...summary, runs: 1 })),
     ...unlisted.map((totals) => ({ ...totals, verdict: "holds" as const })),
@@ -124,8 +98,9 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
       const count = runsIn(runs.filter((run) => run.verdict === verdict));
       return count === 0 ? "0" : `<span class="word ${verdict}">${countText(count)}</span>`;
     };
+    const first = rows.find(({ summary }) => summary.scenario === name);
     return [
-      escapeHtml(name),
+      first === undefined ? escapeHtml(name) : openerOf(first, replays),
       countText(runsIn(runs)),
       ...(["holds", "violated", "unknown"] as const).map(countOf),
       countText(sum((run) => run.operations)),
@@ -162,13 +137,12 @@ function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean
     { title: "failed checks", look: "name" },
     { title: "run it again", look: "name" },
   ] as const;
-  const cells = sorted.slice(0, rowsShownMax).map(({ summary, link }) => {
-    const name = escapeHtml(summary.scenario);
-    const unkept = replays && isReplayable(summary) ? buttonOf(summary, summary.scenario) : name;
+  const cells = sorted.slice(0, rowsShownMax).map((row) => {
+    const { summary } = row;
     const failed = summary.checks.filter(({ verdict }) => verdict !== "holds" && verdict === summary.verdict);
     return [
       `<span class="word ${summary.verdict}">${summary.verdict}</span>`,
-      link === undefined ? unkept : `<a href="${escapeHtml(link)}">${name}</a>`,
+      openerOf(row, replays),
       String(summary.seed),
       escapeHtml(summary.target),
       escapeHtml(failed.map((check) => check.name).join(", ")),

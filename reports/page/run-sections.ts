@@ -52,9 +52,7 @@ function legendOf({ members, watches, faults }: Timeline): string {
     ...(watches.length > 0 && { reply: "watch events" }),
     ...(faults.length > 0 && { fault: "fault", shade: "fault lasts" }),
   };
-  const swatches = Object.entries(texts).map(
-    ([name, text]) => `<span><i style="background:var(--${name})"></i>${text}</span>`,
-  );
+  const swatches = Object.entries(texts).map(([name, text]) => `<span><i class="${name}"></i>${text}</span>`);
   return `<div class="legend">${swatches.join("")}</div>`;
 }
 

@@ -25,6 +25,10 @@ const colours = `
   }
 }`;
 
+/** The colours that legends explain. */
+const swatches =
+  "ok refused unknown open evidence leader follower candidate paused down unseen reply fault shade".split(" ");
+
 const text = `
 * { box-sizing: border-box; }
 [hidden] { display: none !important; }
@@ -66,7 +70,8 @@ td.name { white-space: nowrap; } td.mono { min-width: 220px; white-space: pre-wr
 .legend { display: flex; flex-wrap: wrap; gap: 2px 14px; margin: 2px 0 8px; color: var(--quiet); font-size: 11.5px; }
 .legend span { display: inline-flex; align-items: center; gap: 5px; }
 .legend i { width: 14px; height: 10px; border-radius: 2px; display: inline-block; }
-${["leader", "candidate", "follower", "down", "paused", "shade", "evidence"].map((name) => `i.${name} { background: var(--${name}); }`).join(" ")}
+${swatches.map((name) => `i.${name} { background: var(--${name}); }`).join(" ")}
+i.unknown, i.open { background-image: repeating-linear-gradient(135deg, rgb(0 0 0 / .35) 0 1px, transparent 1px 4px); }
 .tools { display: flex; flex-wrap: wrap; gap: 8px 10px; align-items: center; margin: 6px 0 8px; }
 .tools label { display: inline-flex; gap: 6px; align-items: center; } .hint { color: var(--quiet); font-size: 12.5px; }
 button, select, input[type=search], input[type=number] { font: inherit; color: inherit; background: var(--panel); border: 1px solid var(--line); border-radius: 6px; padding: 3px 10px; max-width: 100%; }
@@ -83,7 +88,7 @@ const picture = `
 .picture details { margin: 4px 0; } .story { list-style: none; margin: 0; padding: 0; }
 .story li { display: flex; gap: 8px; padding: 3px 6px 3px 4px; border-radius: 5px; }
 .story .number { flex: none; width: 17px; height: 17px; border-radius: 50%; background: var(--text); color: var(--ground); font-size: 10px; line-height: 17px; font-weight: 700; text-align: center; }
-.story .fault { background: var(--shade); } .story .evidence { background: var(--wash); } .story .evidence .number { background: var(--evidence); }
+.story .fault { background: var(--shade); } .story .evidence { background: var(--wash); box-shadow: inset -4px 0 var(--evidence); } .story .evidence .number { background: var(--evidence); }
 .order { margin: 0; padding-left: 34px; font-size: 12.5px; } .order li::marker { color: var(--quiet); }
 .rejected { list-style: "✗  "; padding-left: 22px; } .rejected li::marker, .picture .rejected small { color: var(--violated); font-size: 12px; }
 .diagram { display: block; width: 100%; font-size: 11px; } .picture .narrow { display: none; }

@@ -20,6 +20,7 @@ test("the page of a campaign links to the runs that were kept, and the JUnit fil
     expect([...page.matchAll(/<a href="([^"]*)"/g)].map((link) => link[1])).toEqual([
       "kept-42/report.html",
       "kept-42/report.html",
+      "kept-42/report.html",
     ]);
     expect(readFileSync(join(out, "junit.xml"), "utf8").match(/<testsuite /g)).toHaveLength(2);
   } finally {

@@ -18,7 +18,7 @@ const damages: { readonly [name: string]: (text: string) => string | undefined }
   empty: () => "",
   "cut in its middle": (text) => text.slice(0, text.length >> 1),
   "cut in its last line": (text) => text.trimEnd().slice(0, -1),
-  "without its last line": (text) => text.trimEnd().replace(/[^\n]*$/, ""),
+  "without its last line": (text) => text.slice(0, text.trimEnd().lastIndexOf("\n") + 1),
 };
 
 const writers = {

@@ -7,6 +7,8 @@ import { pathToFileURL } from "node:url";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { programNamed } from "../../chaos/cluster/programs.ts";
+import { writeRun } from "../../sim/commands/write-run-command.ts";
+import { scopes } from "../../sim/scopes.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -52,7 +54,7 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     await page.locator("#cards .card").first().waitFor();
   });
 
-  test("an overview replays a run without a directory; its edited plan gives the same digest in Node", async () => {
+  test("an overview replays a run without a directory; a fault added by keyboard gives the same digest in Node", async () => {
     const out = temporaryFolder({});
     await faultline("sim", "leader-killed", "--seeds", "2", "--jobs", "1", "--out", out);
     expect(existsSync(join(out, "leader-killed-1"))).toBe(false);
@@ -61,13 +63,29 @@ describe.skipIf(process.env["CI"] !== "true" && executablePath === undefined)("i
     const [, original] = /match \((\w+)\)/.exec((await statusOf(page)) ?? "") ?? [];
     expect(original).toBeDefined();
 
-    await page.locator("#add").click();
+    await page.locator("#slider").press("ArrowRight");
+    for (let stop = 0; stop < 3; stop++) await page.keyboard.press("Tab");
+    await page.keyboard.press("Enter");
     const [, edited] = /digest (\w+)/.exec((await page.locator("#replay-status.edited").textContent()) ?? "") ?? [];
     expect(edited).not.toBe(original);
     const [download] = await Promise.all([page.waitForEvent("download"), page.locator("#save").click()]);
     const plan = join(out, "edited.json");
     await download.saveAs(plan);
     expect(JSON.parse((await faultline("replay", plan, "--json", "--out", out)).stdout).digest).toBe(edited);
+  });
+
+  test("keys with markup stay text in the replay, and its page fits 400 px", async () => {
+    const plan = scopes.cluster.run(scopes.cluster.generate({ scenario: "steady", seed: 1 })).plan;
+    const key = "</script><img src=x onerror=document.title=1>";
+    const hostile = JSON.parse(JSON.stringify(plan).replaceAll('"k00"', JSON.stringify(key)));
+    const path = temporaryFolder({});
+    writeRun(path, scopes.cluster.run(hostile));
+    const page = await open(join(path, "report.html"));
+    await page.setViewportSize({ width: 400, height: 900 });
+    await page.locator("[data-move=last]").click();
+    await page.locator("#cards", { hasText: "<img src=x" }).waitFor();
+    expect(await page.locator("img").count()).toBe(0);
+    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(400);
   });
 
   test("the page of a Jepsen history shows the contradiction, and its values stay text", async () => {

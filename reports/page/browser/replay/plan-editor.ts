@@ -14,10 +14,9 @@ import { type EditablePlan, editablePlanOf, type PlanPart } from "./plan-parts.t
 const partsShownMax = 30;
 const savedName = "edited-plan.json";
 
+/** The buttons come before the list, which has two tab stops for each part. */
 export const editorControls = (): Child => [
   element("h3", {}, "Plan", element("span", { class: "quiet" }, " every change runs it again")),
-  element("ol", { id: "parts", tabindex: -1 }),
-  element("p", { id: "parts-note", class: "quiet" }),
   element(
     "div",
     { class: "tools" },
@@ -32,6 +31,8 @@ export const editorControls = (): Child => [
     element("button", { id: "save", type: "button" }, "Save the plan"),
     element("code", { id: "saved-command" }),
   ),
+  element("ol", { id: "parts", tabindex: -1 }),
+  element("p", { id: "parts-note", class: "quiet" }),
 ];
 
 export class PlanEditor {

@@ -92,9 +92,13 @@ class Replay {
     const shownHistory = shownHistoryOf(result.history);
     const list = new EventList(runEventsOf(shownHistory, trace));
     const isPictured = offer.isPictured === true && !isEdited;
+    const origin = element("div", { class: "origin" }, `${result.scenario} · seed ${result.seed}`);
     this.#view.hidden = false;
-    fill(elementOf("replay-verdict", HTMLElement), !isPictured && verdictHeading(result, "h3"));
-    fill(elementOf("replay-picture", HTMLElement), !isPictured && pictureOf({ ...result, trace, shownHistory }));
+    fill(elementOf("replay-verdict", HTMLElement), !isPictured && [origin, verdictHeading(result, "h3")]);
+    fill(
+      elementOf("replay-picture", HTMLElement),
+      !isPictured && [element("h3", {}, "The whole run"), pictureOf({ ...result, trace, shownHistory })],
+    );
     elementOf("undo", HTMLButtonElement).disabled = !isEdited;
     const flags = `${offer.verify ? " --verify" : ""}${offer.invariants === false ? " --without-invariants" : ""}`;
     this.#editor.open(run, list.members, flags);

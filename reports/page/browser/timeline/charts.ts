@@ -15,8 +15,8 @@ const intervalsMin = 8;
 const intervalsMax = 80;
 /** A logarithmic axis has no zero, and a history records a call within one millisecond as 0 ms. */
 const latencyMinMs = 0.1;
-/** Okabe and Ito's colours, which colour-blind readers can tell apart. Further kinds repeat them with dashes. */
-const tones = ["#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#b8a600"];
+/** Four of Okabe and Ito's colours, which colour-blind readers can tell apart as thin lines. Further kinds add dashes. */
+const tones = ["#0072b2", "#e69f00", "#009e73", "#56b4e9"];
 
 export class Charts {
   readonly #view: View;
@@ -48,7 +48,7 @@ export class Charts {
         label,
         stroke,
         width: 1.5,
-        dash: position < tones.length ? [] : [6, 3],
+        ...(position >= tones.length && { dash: [position < 2 * tones.length ? 7 : 3, 3] }),
         points: { size: 4, fill: stroke },
       };
     });
@@ -75,6 +75,7 @@ function optionsOf(view: View, colours: Colours, series: readonly uPlot.Series[]
     width: view.widthPx,
     height: heightPx,
     padding: [8, rightPx, 0, 0],
+    legend: { markers: { dash: (plot, position) => (plot.series[position]?.dash?.length ? "dashed" : "solid") } },
     cursor: { drag: { x: false, y: false }, y: false },
     scales: {
       x: { time: false, range: () => [view.fromMs, view.toMs] },
