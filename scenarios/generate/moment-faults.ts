@@ -8,7 +8,7 @@
  */
 import type { Random } from "../../core/index.ts";
 import { type MessageMoment, momentCalls, type ProgramFault } from "../program/faults.ts";
-import { between, oneOf } from "../random-values.ts";
+import { between, oneOf, withProbability } from "../random-values.ts";
 
 export type MomentAction = "disconnect" | "cutOff" | "killProcess" | "pauseProcess";
 
@@ -31,14 +31,17 @@ const actionTable: {
     readonly offset: number;
     /** Bounds of its duration. A stall must often outlast a lease; a break does its harm at once. */
     readonly boundsMs: readonly [number, ...number[]];
+    /** The share of the seeds in which it is always brief. One long fault can last as long as a short program. */
+    readonly briefPercent: number;
   };
 } = {
-  disconnect: { offset: 0, boundsMs: [10, 10, 1_000, 8_000] },
-  cutOff: { offset: 4, boundsMs: [1_000, 4_000, 8_000, 16_000] },
-  killProcess: { offset: 9, boundsMs: [10, 1_000, 1_000, 8_000] },
-  pauseProcess: { offset: 13, boundsMs: [4_000, 8_000, 16_000, 24_000] },
+  disconnect: { offset: 0, boundsMs: [10, 1_000, 8_000], briefPercent: 70 },
+  cutOff: { offset: 4, boundsMs: [1_000, 4_000, 8_000, 16_000], briefPercent: 0 },
+  killProcess: { offset: 9, boundsMs: [10, 1_000, 1_000, 8_000], briefPercent: 30 },
+  pauseProcess: { offset: 13, boundsMs: [4_000, 8_000, 16_000, 24_000], briefPercent: 0 },
 };
 
+const briefMs = 10;
 /** The first uses of a call each get a fault of their own, so that a rare use is not hidden by a frequent one. */
 const usesMax = 4;
 /** Further faults wait from a time below each of these bounds, because the length of the program is unknown. */
@@ -57,21 +60,31 @@ export function generateMomentFaults(random: Random, { seed, actions, untilMs }:
     const turn = ((seed % rotationSeeds) + actionTable[action].offset) % rotationSeeds;
     const kinds = momentKinds.filter((_kind, position) => position % rotationSeeds === turn);
     const own = random.fork(action);
-    return kinds.flatMap((kind) => faultsAt(own, action, kind, untilMs));
+    const isBrief = withProbability(random.fork(`brief/${action}`), actionTable[action].briefPercent);
+    return kinds.flatMap((kind) => faultsAt(own, kind, { action, isBrief, untilMs }));
   });
 }
 
-function faultsAt(random: Random, action: MomentAction, kind: MessageMoment, untilMs: number): ProgramFault[] {
+interface Series {
+  readonly action: MomentAction;
+  readonly isBrief: boolean;
+  readonly untilMs: number;
+}
+
+function faultsAt(random: Random, kind: MessageMoment, { action, isBrief, untilMs }: Series): ProgramFault[] {
   const fault: ProgramFault["fault"] =
     action === "disconnect" || action === "cutOff"
       ? { fault: action, client: "self" }
       : { fault: action, process: "self" };
   const planned = (atMs: number, when: MessageMoment): ProgramFault[] => {
-    const boundMs = oneOf(random, actionTable[action].boundsMs);
+    const boundMs = isBrief ? briefMs : oneOf(random, actionTable[action].boundsMs);
     const leftMs = untilMs - atMs;
     const forMs = Math.min(between(random, { min: boundMs >> 1, max: boundMs }), Math.floor(leftMs * 0.75));
     const count = oneOf(random, [1, 1, 1, between(random, { min: 2, max: 5 })]);
-    return forMs < 1 ? [] : [{ atMs, fault, forMs, when: { ...when, count, withinMs: leftMs - forMs, alone: true } }];
+    if (forMs < 1) return [];
+    const first = { atMs, fault, forMs, when: { ...when, count, withinMs: leftMs - forMs, alone: true } };
+    // A message causes at most one fault, so the copy interrupts the recovery from the first at the next such message.
+    return isBrief && withProbability(random, 50) ? [first, { ...first }] : [first];
   };
   return [
     ...Array.from({ length: usesMax }, (_none, use) => planned(0, { ...kind, use })).flat(),
