@@ -3,7 +3,7 @@
  * because it joins the faults of `simulate` with the processes of a drill.
  */
 import { mkdtempSync, rmSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { Supervisor } from "./chaos/cluster/supervisor.ts";
@@ -106,7 +106,8 @@ function kindsOf(text: string): readonly ProgramFaultKind[] {
   return text.split(",").map((name) => {
     const kind = faultKinds.find((known) => known === name.trim());
     if (kind !== undefined) return kind;
-    throw new InvalidArgumentError(`"${name}" is unknown; give all, none, or a list of: ${faultKinds.join(", ")}`);
+    const problem = name === "clockJumps" ? "exists only in simulate" : "is unknown";
+    throw new InvalidArgumentError(`"${name}" ${problem}; give all, none, or a list of: ${faultKinds.join(", ")}`);
   });
 }
 
@@ -117,16 +118,10 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
   const interruption = new Interruption();
   const { signal } = interruption;
   const supervisor = new Supervisor();
-  const name = words
-    .slice(0, 2)
-    .map((word) => basename(word))
-    .join(" ");
+  const name = nameOf(words);
   const print = (run: RunResult, directory?: string): void => {
-    const faults = faultRows(run.history).filter(
-      ({ result, fault }) => result === "done" && fault !== "healAll",
-    ).length;
-    if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun({ ...run, scenario: name }, directory))}\n`);
-    else process.stdout.write(`${headlineOf({ ...run, scenario: name })}, ${faults} faults and repairs\n`);
+    const named = { ...run, scenario: name };
+    process.stdout.write(`${flags.json ? JSON.stringify(jsonOfRun(named, directory)) : summaryOf(named)}\n`);
   };
   try {
     const { members, faults, out } = flags;
@@ -147,8 +142,10 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
       newTrial: () => trialOf(words, flags, { signal, directory: mkdtempSync(join(scratch, "seed-")) }),
       shrinkMs: flags.shrinkS * 1_000,
       onPassed: print,
-      onShrinking: ({ run }) =>
-        process.stderr.write(`seed ${run.seed} fails; trying fewer faults for ${flags.shrinkS} s\n`),
+      onShrinking: ({ run, text }) => {
+        const [reason] = text.split("\n");
+        process.stderr.write(`seed ${run.seed} fails: ${reason}\ntrying fewer faults for ${flags.shrinkS} s\n`);
+      },
       discard: ({ memberLogs }) => memberLogs !== undefined && rmSync(memberLogs, { recursive: true, force: true }),
     });
     if (failure === undefined) return exitCodes.passed;
@@ -156,7 +153,7 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
       name,
       command: ["faultline", "run", ...argv].map(shellWord).join(" "),
     });
-    print(failure.run, report && join(report, ".."));
+    print(failure.run, report && dirname(report));
     process.stderr.write(
       `\n${message}\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.\n`,
     );
@@ -187,12 +184,25 @@ function trialOf(
         ...options,
         directory,
         words: options.instance === 0 ? ["/bin/sh", "-c", flags.then ?? ""] : words,
-        onStartError: (error) => {
-          const remedy = "give a program in PATH, or the path of an executable file";
-          options.onStartError(
-            new MisuseError(`${shellWord(words[0] ?? "")} cannot be run (${messageOf(error)}); ${remedy}`),
-          );
-        },
+        onStartError: (error) => options.onStartError(cannotRun(words, error)),
       }),
   };
+}
+
+function cannotRun([program = ""]: readonly string[], error: Error): Error {
+  const remedy = /\s/.test(program)
+    ? "write its arguments as separate words, or put sh -c before it"
+    : "give a program in PATH, or the path of an executable file";
+  return new MisuseError(`${shellWord(program)} cannot be run (${messageOf(error)}); ${remedy}`);
+}
+
+/** The name of the runs in reports, for example "python worker.py". */
+function nameOf(words: readonly string[]): string {
+  const [program = "", next] = words;
+  return next === undefined || /^-|\{/.test(next) ? basename(program) : `${basename(program)} ${basename(next)}`;
+}
+
+function summaryOf(run: RunResult): string {
+  const made = faultRows(run.history).filter(({ result, fault }) => result === "done" && fault !== "healAll");
+  return `${headlineOf(run)}, ${made.length} faults and repairs`;
 }

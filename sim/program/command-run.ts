@@ -9,7 +9,7 @@
 
 import type { ProgramEvent } from "../../scenarios/history/history.ts";
 import { ClientNetwork, type Later } from "../../scenarios/program/client-network.ts";
-import { FaultDriver, type MadeFault } from "../../scenarios/program/fault-driver.ts";
+import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { TargetProcess } from "../../scenarios/program/fault-targets.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
@@ -18,6 +18,7 @@ import { operatorCaller } from "../../scenarios/program/program-failure.ts";
 import { recording } from "../../scenarios/program/recording.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import { SimRandom } from "../random.ts";
+import { CommandOutput } from "./command-output.ts";
 import { MisuseError } from "./errors.ts";
 import { OperatorClient } from "./operator-client.ts";
 import type { TrialResult } from "./run-program.ts";
@@ -59,22 +60,19 @@ export interface CommandTrial {
 class CommandFailed extends Error {}
 
 const thenName = "then";
-const quotedLinesMax = 8;
-/** A command that prints without end must not fill the memory. Its file still has all of its standard output. */
-const recordedLinesMax = 20_000;
-const lineLengthMax = 2_000;
+/** A shell ends with these codes if it cannot find or execute a program. */
+const cannotRun = ["exit code 126", "exit code 127"];
 
 export class CommandRun {
   readonly #trial: CommandTrial;
   readonly #cluster: ProgramCluster;
   readonly #networks = new Map<string, ClientNetwork>();
   readonly #processes = new Map<string, CommandProcess>();
-  readonly #lastLines = new Map<string, string[]>();
+  readonly #output: CommandOutput;
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #moments: Moments;
   readonly #operator: OperatorClient;
   readonly #faults: FaultDriver;
-  #lines = 0;
   #hasCalled = false;
   #error: { readonly error: unknown } | undefined;
   /** Tells `#until` that its condition may have changed. */
@@ -83,6 +81,7 @@ export class CommandRun {
   constructor(trial: CommandTrial, cluster: ProgramCluster) {
     this.#trial = trial;
     this.#cluster = cluster;
+    this.#output = new CommandOutput(cluster);
     this.#moments = new Moments(cluster.nowMs);
     this.#operator = new OperatorClient(this.#recorded(cluster.connect("operator"), operatorCaller), cluster.members);
     this.#faults = new FaultDriver({
@@ -112,30 +111,38 @@ export class CommandRun {
     // The cancellations of a paused instance wait in its network.
     for (const network of this.#networks.values()) network.resume();
     for (const timer of this.#timers) clearTimeout(timer);
-    const made: readonly MadeFault[] = this.#faults.made;
-    return { outcome: this.#error ?? { result: undefined }, faults: this.#faults.begun, made, endedMs };
+    const { begun, made } = this.#faults;
+    return { outcome: this.#error ?? { result: undefined }, faults: begun, made, endedMs };
   }
 
   async #phases(): Promise<void> {
-    const { instances, faultsMs, waitMs, areServers, hasThen, signal } = this.#trial;
+    const { faultsMs, waitMs, areServers, hasThen, signal } = this.#trial;
     signal.throwIfAborted();
-    for (let instance = 1; instance <= instances; instance++) await this.#launch(`instance ${instance}`, instance);
-    const all = [...this.#processes];
-    for (const [, instance] of all) instance.restart();
-    const running = (): string[] => all.filter(([, { state }]) => state !== "exited").map(([name]) => name);
-    const within = `within ${waitMs / 1_000} s`;
-
-    await this.#until(() => this.#hasCalled || running().length === 0, waitMs);
-    if (!this.#hasCalled)
-      throw this.#notConnected(running().length === 0 ? "ended without a call" : `made no call ${within}`);
-    await this.#until(() => running().length === 0, faultsMs);
-    this.#faults.heal();
-    if (!areServers && !(await this.#until(() => running().length === 0, waitMs))) {
-      const remedy = "raise --wait-s, or give --server if it runs until it is stopped";
-      throw this.#failureOf(running()[0] ?? "", `did not end ${within} after the last fault; ${remedy}`);
+    for (let instance = 1; instance <= this.#trial.instances; instance++) {
+      await this.#launch(`instance ${instance}`, instance);
     }
-    if (!hasThen) return;
+    const instances = [...this.#processes];
+    for (const [, instance] of instances) instance.restart();
+    const firstRunning = (): string | undefined => instances.find(([, { state }]) => state !== "exited")?.[0];
+    const haveEnded = (): boolean => firstRunning() === undefined;
 
+    await this.#until(() => this.#hasCalled || haveEnded(), waitMs);
+    if (!this.#hasCalled) {
+      const late = `made no call within ${waitMs / 1_000} s (--wait-s)`;
+      throw this.#notConnected(firstRunning() ?? "instance 1", haveEnded() ? "ended without a call" : late);
+    }
+    await this.#until(haveEnded, faultsMs);
+    this.#faults.heal();
+    if (!areServers && !(await this.#until(haveEnded, waitMs))) {
+      const remedy = "raise --wait-s, or give --server if it runs until it is stopped";
+      throw this.#failureOf(firstRunning() ?? "", `did not end within ${waitMs / 1_000} s after healing; ${remedy}`);
+    }
+    if (hasThen) await this.#runThen();
+  }
+
+  async #runThen(): Promise<void> {
+    const { waitMs } = this.#trial;
+    const within = `within ${waitMs / 1_000} s`;
     let isServing = false;
     this.#operator
       .untilServing((member) => this.#error === undefined && this.#cluster.servesClients(member))
@@ -167,12 +174,8 @@ export class CommandRun {
         if (!this.#hasCalled) this.#beginFaults();
         return recorded(head, listener);
       },
-      onEvent: (kind, text) => this.#record(name, kind, text.slice(0, lineLengthMax)),
-      onExit: (failure) => {
-        if (failure === undefined) this.#wake();
-        else if (this.#hasCalled) this.#fail(this.#failureOf(name, `ended with ${failure}`));
-        else this.#fail(this.#notConnected(`ended with ${failure} before its first call`, name));
-      },
+      onEvent: (kind, text) => this.#output.record(name, kind, text),
+      onExit: (failure) => (failure === undefined ? this.#wake() : this.#fail(this.#errorOfExit(name, failure))),
       onStartError: this.#fail,
     });
     this.#processes.set(name, launched);
@@ -191,27 +194,21 @@ export class CommandRun {
     return recording(transport, { cluster: this.#cluster, caller, random });
   }
 
-  #record(caller: string, kind: ProgramEvent["kind"], text: string): void {
-    if (kind === "output") {
-      this.#lastLines.set(caller, [...(this.#lastLines.get(caller) ?? []), text].slice(-quotedLinesMax));
-      if (++this.#lines > recordedLinesMax) return;
-    }
-    const shown = this.#lines === recordedLinesMax && kind === "output" ? "(further output is not recorded)" : text;
-    this.#cluster.recorder.record({ type: "program", atMs: this.#cluster.nowMs(), caller, kind, text: shown });
+  #errorOfExit(name: string, how: string): Error {
+    if (!this.#hasCalled) return this.#notConnected(name, `ended with ${how} before its first call`);
+    if (name !== thenName || !cannotRun.includes(how)) return this.#failureOf(name, `ended with ${how}`);
+    const remedy = "give a program in PATH, or the path of an executable file";
+    return new MisuseError(`the command of --then cannot be run (${how}); ${remedy}${this.#output.quote(name)}`);
   }
 
   #failureOf(name: string, what: string): Error {
-    return new CommandFailed(`${name === thenName ? "the command of --then" : name} ${what}${this.#outputOf(name)}`);
+    const subject = name === thenName ? "the command of --then" : name;
+    return new CommandFailed(`${subject} ${what}${this.#output.quote(name)}`);
   }
 
-  #notConnected(what: string, name = "instance 1"): Error {
-    const remedy =
-      "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments. If it starts slowly, raise --wait-s";
-    return new MisuseError(`the command ${what}; ${remedy}${this.#outputOf(name)}`);
-  }
-
-  #outputOf(name: string): string {
-    return (this.#lastLines.get(name) ?? []).map((line) => `\n  | ${line.slice(0, 200)}`).join("");
+  #notConnected(name: string, what: string): Error {
+    const remedy = "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments";
+    return new MisuseError(`the command ${what}; ${remedy}${this.#output.quote(name)}`);
   }
 
   /** Resolves to false when the time has passed. @throws the first error of the run */

@@ -38,12 +38,14 @@ export async function launch({
   );
   const outputFile = join(directory, instance === 0 ? "then.out" : `instance-${instance}.out`);
   writeFileSync(outputFile, "");
+  // etcdctl refuses to start if it gets both the variable and the flag.
+  const hasFlag = /etcdctl\b.*\s--endpoints\b/s.test(words.join(" "));
   const env = {
     // Python would otherwise keep its output until it ends, and lose it in a kill.
     PYTHONUNBUFFERED: "1",
     ...process.env,
     ETCD_ENDPOINTS: endpoints,
-    ETCDCTL_ENDPOINTS: endpoints,
+    ETCDCTL_ENDPOINTS: hasFlag ? undefined : endpoints,
     FAULTLINE_INSTANCE: `${instance}`,
     FAULTLINE_DIR: directory,
   };

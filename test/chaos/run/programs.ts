@@ -23,6 +23,7 @@ export const programs = {
     while (readdirSync(process.argv[2]).filter((name) => name.startsWith("read-")).length < 2) await read();
     await write(old + 1);
     console.log("added 1 to", old);`,
+  "once.mjs": `${client} await write(1);`,
   "expect-two.mjs": `${client}
     const stored = await read();
     console.error("the counter is", stored);

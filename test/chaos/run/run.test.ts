@@ -79,6 +79,11 @@ test("gRPC calls pass the proxy, and the member list names the proxy", async () 
   expect(stdout).toMatch(/^holds .* seed 1 on faultline/);
 });
 
+test("etcdctl can take its endpoints from the flag, which it refuses together with the variable", async () => {
+  const command = [node, builtProgram, "etcdctl", "--endpoints", "{endpoints}", "put", "key", "value"];
+  expect(await start([...oneMember, "--seed", "1"], command).ended).toMatchObject({ code: 0, stderr: "" });
+});
+
 test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async (signal) => {
   const { child, ended, pids } = start(
     [...oneMember, "--server", "--faults-s", "200"],
@@ -100,7 +105,15 @@ test.each([
     2,
     /exit code 7 before its first call.*\n +\| no module/,
   ],
-  ["never connects", ["--wait-s", "1"], ["sleep", "600"], 2, /made no call within 1 s; let it read \$ETCD_ENDPOINTS/],
+  [
+    "never connects",
+    ["--wait-s", "1"],
+    ["sleep", "600"],
+    2,
+    /made no call within 1 s \(--wait-s\); let it read \$ETCD_ENDPOINTS/,
+  ],
+  ["is one quoted word", [], ["python worker.py"], 2, /write its arguments as separate words/],
+  ["has a --then that does not exist", ["--then", "no-such-program"], [node, "once.mjs"], 2, /--then cannot be run/],
   ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is unknown; give all, none, or a list of/],
 ])("a command that %s is refused with the remedy", async (_name, options, command, code, text) => {
   expect(await start([...oneMember, ...options], command).ended).toMatchObject({
