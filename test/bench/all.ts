@@ -49,9 +49,9 @@ const versusEtcd = (file: string, ...args: string[]): Benchmark => ({
   rowsOf: compared,
 });
 
-const load = (members: number, clients = "1,64,256", seconds = "2"): Benchmark => ({
+const load = (members: number, clients = "1,64,256"): Benchmark => ({
   file: "pair.ts",
-  args: ["--members", String(members), "--clients", clients, "--rounds", "2", "--seconds", seconds],
+  args: ["--members", String(members), "--clients", clients, "--rounds", "2", "--seconds", "2"],
   reference: "etcd",
   rowsOf: (lines) =>
     lines.flatMap((line) => {
@@ -116,11 +116,9 @@ const only = (pattern: RegExp, benchmark: Benchmark): Benchmark => ({
 /** Short runs of the situations that users meet most. */
 const mainRows: readonly Benchmark[] = [
   versusEtcd("one-client.ts"),
-  only(/calls\/s/, load(3, "64", "1")),
-  only(/^(memory|SIGKILL).* keys/, versusEtcd("large.ts")),
+  only(/calls\/s/, load(3, "64")),
+  only(/^(memory|SIGKILL).* keys/, versusEtcd("large.ts", "--restarts", "5")),
   only(/caught up, ms/, versusEtcd("catch-up.ts", "--rounds", "1")),
-  only(/median/, versusEtcd("failover.ts", "--kills", "3", "--ends", "0", "--freezes", "0")),
-  versusEtcd("watchers.ts", "--seconds", "2"),
 ];
 
 const benchmarks: { readonly [name: string]: Benchmark } = {
