@@ -29,7 +29,7 @@ export function rewriteReport(path: string, simulator: string): RewrittenReport 
   const kept = existsSync(page) ? simulatorOfPage(readFileSync(page, "latin1")) : undefined;
   const extras = { shrunk, steps, simulator: kept ?? simulator };
   if (missing.length === 0) return { run: { ...run, ...new RunDirectory(path).writeVerdict(run, extras) }, missing };
-  const checks = [...run.checks, unknownResult("files", 0, "files of the run are missing or cut off")];
+  const checks = [...run.checks, unknownResult("files", 0, "the directory of the run is incomplete")];
   const incomplete = { ...run, checks, verdict: worstVerdict([run.verdict, "unknown"]) };
   const summary = explainedSummaryOf(incomplete, shrunk);
   writeFileSync(page, pageOf(incomplete, { ...extras, steps: steps?.trace, missing }));

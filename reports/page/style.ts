@@ -88,7 +88,7 @@ const picture = `
 .picture details { margin: 4px 0; } .story { list-style: none; margin: 0; padding: 0; }
 .story li { display: flex; gap: 8px; padding: 3px 6px 3px 4px; border-radius: 5px; }
 .story .number { flex: none; width: 17px; height: 17px; border-radius: 50%; background: var(--text); color: var(--ground); font-size: 10px; line-height: 17px; font-weight: 700; text-align: center; }
-.story .fault { background: var(--shade); } .story .evidence { background: var(--wash); box-shadow: inset -4px 0 var(--evidence); } .story .evidence .number { background: var(--evidence); }
+.story .fault { background: var(--shade); } .story .evidence { background: var(--wash); box-shadow: inset -3px 0 var(--evidence); border-radius: 5px 0 0 5px; } .story .evidence .number { background: var(--evidence); }
 .order { margin: 0; padding-left: 34px; font-size: 12.5px; } .order li::marker { color: var(--quiet); }
 .rejected { list-style: "✗  "; padding-left: 22px; } .rejected li::marker, .picture .rejected small { color: var(--violated); font-size: 12px; }
 .diagram { display: block; width: 100%; font-size: 11px; } .picture .narrow { display: none; }

@@ -16,9 +16,9 @@ type Phrase = (members: string, values: FaultValues) => string;
 const phrases: { readonly [fault: string]: Phrase } = {
   kill: (member, { powerLoss }) => `${member} ${powerLoss ? "loses power" : "is killed"}`,
   killAll: (_all, { powerLoss }) => `all members ${powerLoss ? "lose power" : "are killed"}`,
-  restart: (members) => `restart of ${members}`,
+  restart: (members) => (members === "" ? "restart" : `restart of ${members}`),
   pause: (member) => `${member} is paused`,
-  resume: (members) => `the pause of ${members} ends`,
+  resume: (members) => (members === "" ? "resume" : `the pause of ${members} ends`),
   isolate: (member) => `${member} is cut off from the other members`,
   cutOneWay: (pair) => `messages from ${pair.replace(", ", " to ")} are lost`,
   partition: () => "the members are partitioned",

@@ -163,12 +163,13 @@ class CampaignRunner {
     if (!arePointsRecorded) print(["points   not recorded, because the bundles are outdated; run: npm run build"]);
   }
 
-  /** Writes an overview page and a JUnit file with --out, and the file of a shard unless it was interrupted. */
+  /** Writes an overview page and a JUnit file with --out or after a failure, and the file of a shard unless it was interrupted. */
   #writeResults(coverage: Coverage, isComplete: boolean): void {
     const { out, shard, search } = this.#campaign;
     const { runs, unlisted, planned } = this.#tally;
-    if (out !== undefined && (planned > 1 || search !== undefined)) {
-      print([`report   ${writeCampaign(out, runs, { planned, unlisted, coverage })}`]);
+    const hasFailure = this.#tally.failed.runs.length > 0;
+    if ((out !== undefined || hasFailure) && (planned > 1 || search !== undefined)) {
+      print([`report   ${writeCampaign(out ?? defaultOut, runs, { planned, unlisted, coverage })}`]);
     }
     if (shard === undefined || !isComplete) return;
     this.#writeShard(coverage);

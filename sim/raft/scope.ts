@@ -14,7 +14,7 @@ import { generateSteps } from "./generate/steps.ts";
 import { type RaftSetup, setupShape } from "./plan/setup.ts";
 import { type RaftStep, stepShape } from "./plan/step.ts";
 import { UndetectedLoss } from "./rules/limits.ts";
-import { similarSetup, simplerSetups, simplerSteps, standIn } from "./simplify.ts";
+import { merged, similarSetup, simplerSetups, simplerSteps, standIn } from "./simplify.ts";
 import { finishText, setupText, tell } from "./story.ts";
 import { toCluster } from "./to-cluster.ts";
 import { RaftCluster } from "./world/cluster.ts";
@@ -34,6 +34,7 @@ export const raftScope: SmallScope<RaftSetup, RaftStep> = {
   simplerSetups,
   similarSetup,
   simplerSteps,
+  merged,
   standIn,
   entryText,
   toCluster,

@@ -45,6 +45,11 @@ async function removeParts(small: SmallScope, smallest: SmallestPlan<StepPlan>):
   for (let before: StepPlan | undefined; smallest.plan !== before; ) {
     before = smallest.plan;
     await smallest.removeItems([stepList]);
+    for (let at = smallest.plan.steps.length - 2; at >= 0; at--) {
+      const { plan } = smallest;
+      const step = small.merged?.(plan.steps[at], plan.steps[at + 1]);
+      if (step !== undefined) await smallest.offer({ ...plan, steps: plan.steps.toSpliced(at, 2, step) });
+    }
     while (await smallest.offer(...simplerPlans(smallest.plan)));
   }
 }

@@ -29,6 +29,8 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   similarSetup?(setup: Setup, random: Random): Setup;
   /** The same step with smaller amounts, the smallest first, for shrinking. */
   simplerSteps?(step: Step): readonly Step[];
+  /** One step in place of two that follow each other, for shrinking; undefined if they are not alike. */
+  merged?(first: Step, second: Step): Step | undefined;
   /** A random step that may have the effect of these steps together, for shrinking. The list may be empty. */
   standIn?(steps: readonly Step[], setup: Setup, random: Random): Step;
   /** The content of a log entry in a few words. */

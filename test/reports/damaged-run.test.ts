@@ -67,7 +67,7 @@ describe.each(Object.keys(damages))("a file that is %s", (damage) => {
     expect(stdout).toMatch(new RegExp(`^${verdict} .*missing  ${name}`, "s"));
     expect(read("report.html")).toContain(`<b>Missing:</b> ${name}`);
     expect(read("report.html")).toContain(`class="badge ${verdict}"`);
-    expect(read("junit.xml")).toContain("files of the run are missing");
+    expect(read("junit.xml")).toContain("the directory of the run is incomplete");
     if (left !== undefined) expect(read(name)).toBe(left);
   });
 

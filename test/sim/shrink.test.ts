@@ -87,7 +87,6 @@ test("the steps of a small scope are merged, their amounts are lowered, and no p
   };
   const plan = { ...runSeed(raftScope, 1).plan, steps: Array.from({ length: 30 }, () => ({ step: "run", ticks: 1 })) };
   const { steps } = await shrinkSteps(raftScope, plan, { fails, mayGoOn: () => true });
-  expect(steps.length).toBeLessThanOrEqual(6);
-  expect(steps.reduce((sum: number, step) => sum + ticksOf(step), 0)).toBe(20);
+  expect(steps).toEqual([{ step: "run", ticks: 20 }]);
   expect(new Set(tried).size).toBe(tried.length);
 });
