@@ -190,3 +190,18 @@ describe("generated histories with a watch that starts late and has a filter", (
     }
   });
 });
+
+test("a write that a watch shows twice is a violation, also if the calls alone cannot be decided", () => {
+  const recorder = new Recorder().watch(1, { startRevision: 2 });
+  const ids = Array.from({ length: 12 }, (_none, position) => position + 1);
+  for (const id of ids) recorder.call(id, { op: "put", key: `k${id}`, value: "v" }).lost(id);
+  // The puts cannot fill thirteen revisions. With a delete that finds no key, only a search of their orders shows that.
+  recorder.call(14, { op: "deleteRange", key: "absent" }).lost(14);
+  recorder.put(13, "last", "v", 15);
+  recorder.reply(1, 3, [putEvent(kv("k1", "v", 2)), putEvent({ ...kv("k1", "v", 3), createRevision: 2, version: 2 })]);
+  const [linearizable] = checksByNames(["linearizable"]) ?? [];
+  expect(linearizable?.check(recorder.events, { steps: 50 })).toMatchObject({
+    verdict: "violated",
+    detail: expect.stringContaining("or else a watch or a serializable read is wrong"),
+  });
+});

@@ -85,8 +85,14 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
   for (const facts of claims.facts.values()) if (facts.some((fact) => !fact.firm)) hints = true;
   let contradiction: Contradiction | undefined;
   for (const firmOnly of hints ? [false, true] : [true]) {
-    const placed = orderByRevision(history, claims, { firmOnly, stepsMax: stepsMax - steps });
+    // After a contradiction, the server is certainly wrong. The second search only decides which check reports that.
+    const wanted = contradiction === undefined ? stepsMax : explainingStepsMax + 10 * history.orderedCount;
+    const placed = orderByRevision(history, claims, { firmOnly, stepsMax: Math.min(wanted, stepsMax - steps) });
     steps += placed.steps;
+    if (placed.type === "exhausted" && contradiction !== undefined) {
+      const found = contradictionViolation(history, contradiction);
+      return violated({ ...found, text: `${found.text}; or else a watch or a serializable read is wrong` }, steps);
+    }
     if (placed.type === "exhausted") {
       const where = `the search could not determine the write of revision ${placed.revision} within ${stepsMax} steps`;
       return {
