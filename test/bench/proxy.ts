@@ -1,5 +1,6 @@
 /*
- * Measures the recording proxy of `faultline run`: the same load through the proxy and directly, in turns.
+ * Measures the recording proxy of `faultline run`: the same load through the proxy and directly, in turns. Both go to
+ * the leader, because a follower would add two further messages to each put.
  *
  *     node --import tsx test/bench/proxy.ts
  */
@@ -9,54 +10,43 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { startCluster } from "../../chaos/cluster/start-cluster.ts";
-import { shellWord } from "../../core/text.ts";
 import { builtProgram } from "../kit/build.ts";
 import { printFigure } from "./cost/figure.ts";
 import { median } from "./servers.ts";
 
-const node = (args: readonly string[]) => promisify(execFile)(process.execPath, args);
-const rateOf = (output: string): number => JSON.parse(output.trim().split("\n").at(-1) ?? "").callsPerSecond;
-const load = (port: string, clients: number): string[] => [
-  ...["--import", "tsx", join(import.meta.dirname, "load.ts")],
-  ...["--port", port, "--clients", `${clients}`, "--seconds", "3", "--warmup", "2"],
-];
+/** Many clients come first: the calls of one client are too few to make V8 optimize the servers. */
+const clientCounts = [64, 1];
+const folder = mkdtempSync(join(tmpdir(), "faultline-bench-"));
+const ratesFile = join(folder, "rates.json");
+const loadScript = join(import.meta.dirname, "proxy-load.ts");
+const load = (endpoints: string): string[] => ["--import", "tsx", loadScript, endpoints, `${clientCounts}`, ratesFile];
 
-async function direct(clients: number): Promise<number> {
+/** Runs Node with arguments that include the load, and returns its calls a second. */
+async function ratesOf(args: readonly string[]): Promise<readonly number[]> {
+  await promisify(execFile)(process.execPath, args);
+  return JSON.parse(readFileSync(ratesFile, "utf8"));
+}
+
+async function direct(): Promise<readonly number[]> {
   const cluster = await startCluster({ members: 3 });
-  try {
-    return rateOf((await node(load(new URL(cluster.member("m1").endpoint).port, clients))).stdout);
-  } finally {
-    await cluster.close();
-  }
+  return ratesOf(load(`${cluster.endpoints}`)).finally(() => cluster.close());
 }
 
-async function proxied(clients: number): Promise<number> {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-bench-"));
-  try {
-    const output = join(folder, "output");
-    const options = [
-      "--seed",
-      "1",
-      "--faults",
-      "none",
-      "--out",
-      folder,
-      "--then",
-      `cp {dir}/instance-1.out ${shellWord(output)}`,
-    ];
-    await node([builtProgram, "run", ...options, "--", process.execPath, ...load("{port}", clients)]);
-    return rateOf(readFileSync(output, "utf8"));
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+function proxied(): Promise<readonly number[]> {
+  const options = ["--seed", "1", "--faults", "none", "--out", folder];
+  return ratesOf([builtProgram, "run", ...options, "--", process.execPath, ...load("{endpoints}")]);
 }
 
-for (const clients of [1, 64]) {
-  const rounds: { readonly direct: number; readonly proxied: number }[] = [];
-  for (let round = 0; round < 3; round++)
-    rounds.push({ direct: await direct(clients), proxied: await proxied(clients) });
+const rounds: { readonly direct: readonly number[]; readonly proxied: readonly number[] }[] = [];
+try {
+  for (let round = 0; round < 3; round++) rounds.push({ direct: await direct(), proxied: await proxied() });
+} finally {
+  rmSync(folder, { recursive: true });
+}
+for (const [at, clients] of clientCounts.entries()) {
   const what = `puts of ${clients} clients to three members`;
-  printFigure({ what: `${what}, directly`, unit: "calls/s", value: median(rounds.map((each) => each.direct)) });
-  const share = median(rounds.map((each) => each.proxied / each.direct));
+  const rate = median(rounds.map((each) => Number(each.direct[at])));
+  const share = median(rounds.map((each) => Number(each.proxied[at]) / Number(each.direct[at])));
+  printFigure({ what: `${what}, directly`, unit: "calls/s", value: rate });
   printFigure({ what: `${what}, through the proxy`, unit: "share of the direct calls/s", value: share, atLeast: 0.5 });
 }

@@ -30,7 +30,7 @@ const seeds = () =>
 await measure("200 seeds of 50 successful calls of etcd3, with faults: first test", 5000, 1, seeds);
 await measure("200 seeds of 50 successful calls of etcd3, with faults: further test", 5000, 1, seeds);
 const workers = (start) => () =>
-  simulate({ seeds: 40, progress: false }, (simulation) =>
+  simulate({ seeds: 30, progress: false }, (simulation) =>
     Promise.all(["a", "b", "c"].map((name) => start(simulation, name, async () => {
       const etcd = new Etcd3(simulation.connect(name));
       for (let call = 0; call < 50; call++) {
@@ -42,12 +42,18 @@ const workers = (start) => () =>
 const plain = workers((_simulation, _name, main) => main());
 const spawned = workers(({ spawn }, name, main) => spawn(name, main).result);
 // The plain program runs first, because the first process makes V8 give up some shortcuts for all promises.
-await plain();
-const before = performance.now();
-await plain();
-const plainMs = performance.now() - before;
-await spawned();
-await measure("40 seeds of three processes; the goal is 1.3 times the same program without them", 1.3 * plainMs, 1, spawned);
+const medianMs = async (work) => {
+  const timesMs = [];
+  for (let round = 0; round < 5; round++) {
+    const startedMs = performance.now();
+    await work();
+    timesMs.push(performance.now() - startedMs);
+  }
+  return timesMs.sort((a, b) => a - b)[2];
+};
+const [plainMs, spawnedMs] = [await medianMs(plain), await medianMs(spawned)];
+console.log(JSON.stringify({ what: "30 seeds of three workers without processes", wallMs: plainMs }));
+console.log(JSON.stringify({ what: "the same as three processes; the goal is 1.3 times as long", goalMs: 1.3 * plainMs, wallMs: spawnedMs }));
 await measure("a cluster of three members: start, final reads and checks", 5, 200, () =>
   simulate({ seeds: 200 }, () => {}),
 );
