@@ -69,6 +69,7 @@ function sumOf(first: RaftStep, steps: readonly RaftStep[], random: Random): Raf
   return withAmount(first, Math.min(amountMax, similar.length > 1 ? sum : 1 + random.below(2 * sum)));
 }
 
+/** Adds the ticks of two steps of one kind. */
 export function merged(first: RaftStep, second: RaftStep): RaftStep | undefined {
   const sum = amountOf(first) + amountOf(second);
   return first.step === second.step && "ticks" in first && sum <= amountMax ? withAmount(first, sum) : undefined;
