@@ -3,10 +3,10 @@
  */
 export { releaseOf } from "./apply/cluster-version.ts";
 export { decodeCommand } from "./apply/command.ts";
-export { type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
+export { keyEntryCheck, type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { Credential } from "./auth/identity.ts";
-export { bytesOfId } from "./bytes/byte-io.ts";
+export { ByteWriter, bytesOfId } from "./bytes/byte-io.ts";
 export { ByteSlab } from "./bytes/byte-slab.ts";
 export {
   bytesOfText,
@@ -17,7 +17,7 @@ export {
   utf8Decode,
   utf8Encode,
 } from "./bytes/bytes.ts";
-export { crc32c } from "./bytes/crc32c.ts";
+export { crc32c, crc32cWithSeed } from "./bytes/crc32c.ts";
 export {
   checkMemberConfig,
   defaultMemberConfig,

@@ -7,7 +7,9 @@ import { join } from "node:path";
 import {
   type Bucket,
   crc32c,
+  crc32cWithSeed,
   emptyBytes,
+  keyEntryCheck,
   type LoggedRequest,
   type LogOperation,
   logPlaceKeys,
@@ -63,10 +65,17 @@ export async function restore(source: Buckets, { flags, bumpRevisions, logged = 
     const { backend } = openBackend(join(memberDirectory, "snap"));
     let restoredFrom: string;
     try {
-      copyContent(source, backend);
-      const revision = restoreState({ backend, config: flags.config, logged, members, bumpRevisions });
+      const copiedKeys = copyContent(source, backend);
+      const { revision, hasChangedKeys } = restoreState({
+        backend,
+        config: flags.config,
+        logged,
+        members,
+        bumpRevisions,
+      });
       backend.commit();
-      restoredFrom = `revision ${revision} with hash ${hashOfContent(backend).toString(16)}`;
+      const hash = hashOfContent(backend, hasChangedKeys ? undefined : copiedKeys);
+      restoredFrom = `revision ${revision} with hash ${hash.toString(16)}`;
     } finally {
       backend.close();
     }
@@ -101,33 +110,51 @@ export async function restore(source: Buckets, { flags, bumpRevisions, logged = 
 }
 
 const membershipBuckets: readonly Bucket[] = ["members", "membersRemoved"];
-/** Describes the format of the old file, not its content. */
-const storageVersionKey = "storageVersion";
+/** `storageVersion` describes the format of the old file, not its content. */
+const skippedMetaKeys = ["storageVersion", ...logPlaceKeys];
+
+/** The checksum of all keys and values of bucket `key`, and their length. */
+type KeysSum = Parameters<typeof crc32cWithSeed>[0];
 
 /** Copies all buckets except the members and the position in their log. */
-function copyContent(source: Buckets, backend: LmdbBackend): void {
+function copyContent(source: Buckets, backend: LmdbBackend): KeysSum {
+  const check = keyEntryCheck();
+  // Signed, because V8 needs an allocation for each number of 2^31 or more.
+  let sum = 0;
+  let length = 0;
   const install = backend.beginInstall();
   for (const { bucket, name } of etcdBuckets) {
     if (membershipBuckets.includes(bucket)) continue;
     source.scan(name, (key, value) => {
-      const text = bucket === "meta" ? Buffer.from(key).toString() : "";
-      if (text === storageVersionKey || logPlaceKeys.includes(text)) return true;
-      // etcd's own restore writes an empty record when it skips revisions.
-      if (bucket === "key" && value.length === 0) return true;
+      if (bucket === "meta" && skippedMetaKeys.includes(Buffer.from(key).toString())) return true;
+      if (bucket === "key") {
+        // etcd's own restore writes an empty record when it skips revisions.
+        if (value.length === 0) return true;
+        check(key, value);
+        sum = crc32c(value, crc32c(key, sum)) | 0;
+        length += key.length + value.length;
+      }
       install.put(bucket, key, value);
       return true;
     });
   }
   install.finish();
+  return { sum, seed: 0, length };
 }
 
 /**
  * Hashes users by name only: each member of etcd 3.4 salts a password by itself. The revision of users and roles covers
  * their changes.
+ *
+ * @param keys saves reading bucket `key` again
  */
-function hashOfContent(backend: LmdbBackend): number {
+function hashOfContent(backend: LmdbBackend, keys: KeysSum | undefined): number {
   let hash = 0;
   for (const { bucket } of etcdBuckets) {
+    if (bucket === "key" && keys !== undefined) {
+      hash = crc32cWithSeed(keys, hash);
+      continue;
+    }
     backend.scanLent(bucket, { from: emptyBytes, to: undefined }, (key, value) => {
       hash = crc32c(bucket === "authUsers" ? emptyBytes : value, crc32c(key, hash));
       return true;

@@ -78,7 +78,8 @@ export class SnapshotFile {
     const end = this.#sizeBytes - hashBytes;
     const expected = this.#read(end, hashBytes);
     const hash = createHash("sha256");
-    for (let at = 0; at < end; at += pieceBytes) hash.update(this.#read(at, Math.min(pieceBytes, end - at)));
+    const piece = new Uint8Array(pieceBytes);
+    for (let at = 0; at < end; at += pieceBytes) hash.update(this.#fill(piece.subarray(0, end - at), at));
     const found = new Uint8Array(hash.digest());
     if (compareBytes(expected, found) !== 0) {
       throw new SnapshotError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`);
@@ -114,7 +115,11 @@ export class SnapshotFile {
   }
 
   #read(position: number, length: number): Uint8Array {
-    const bytes = new Uint8Array(length);
+    return this.#fill(new Uint8Array(length), position);
+  }
+
+  #fill(bytes: Uint8Array, position: number): Uint8Array {
+    const { length } = bytes;
     let at = 0;
     while (at < length) {
       const read = readSync(this.#handle, bytes, at, length - at, position + at);

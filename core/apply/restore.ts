@@ -9,7 +9,9 @@ import { bytesOfCount } from "../bytes/byte-io.ts";
 import { utf8Encode } from "../bytes/bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import { indexOf, memberIdOf, type Revision, termOf } from "../ids.ts";
-import { encodeRevision } from "../mvcc/revision.ts";
+import { StoredFields } from "../mvcc/key-value.ts";
+import { encodeRevision, isTombstone, mainRevisionOf } from "../mvcc/revision.ts";
+import { removeUnfinished } from "../mvcc/unfinished.ts";
 import type { LogOperation } from "../output.ts";
 import type { Backend } from "../ports.ts";
 import { blankHardState } from "../raft/hard-state.ts";
@@ -41,17 +43,39 @@ export interface Restoration {
 /** Entries of bucket meta about a member's position in its log. They are not copied from a snapshot. */
 export const logPlaceKeys: readonly string[] = ["consistent_index", "term", "confState", installedAtName];
 
+/** Returns a function that checks one entry of bucket `key`. It throws InvariantViolation for an invalid one. */
+export function keyEntryCheck(): (revision: Uint8Array, value: Uint8Array) => void {
+  const fields = new StoredFields();
+  return (revision, value) => {
+    fields.read(value);
+    const main = mainRevisionOf(revision);
+    assert(
+      isTombstone(revision) || fields.modRevision === main,
+      "a stored key-value lies under its own revision",
+      fields.modRevision,
+      main,
+    );
+  };
+}
+
 /**
  * Writes the remaining state. The caller then commits the backend, makes it durable, and writes {@link restoredLog}.
  *
- * @returns the revision of the content, without skipped revisions
- * @throws InvariantViolation when the backend does not contain a valid state
+ * @returns the revision of the content, without skipped revisions, and whether bucket `key` may have changed
+ * @throws InvariantViolation when the backend does not contain a valid state; see also {@link keyEntryCheck}
  */
-export function restoreState({ backend, config, logged, members, bumpRevisions }: Restoration): Revision {
+export function restoreState({ backend, config, logged, members, bumpRevisions }: Restoration): {
+  readonly revision: Revision;
+  readonly hasChangedKeys: boolean;
+} {
   assert(members.length > 0, "a restored cluster has members");
   // A snapshot from the middle of a membership change names outgoing voters. Without them, no leader could be elected.
   backend.delete("cluster", jointKey);
-  const machine = new StateMachine({ backend, config, bootstrapMembers: members });
+  const wasUnfinished = removeUnfinished(backend);
+  // Loading the keys would take a third of the time, and most restores change none.
+  const machine = new StateMachine({ backend, config, bootstrapMembers: members, withoutKeys: true });
+  const needsKeys = logged.length > 0 || machine.store.compactionCounts.isPending;
+  if (needsKeys) machine.reload();
   assert(machine.appliedIndex === 0, "a restored state has no place in a log yet");
   const base = baseOf(members);
   for (const [sequence, request] of logged.entries()) {
@@ -66,7 +90,7 @@ export function restoreState({ backend, config, logged, members, bumpRevisions }
   }
   backend.put("meta", utf8Encode("consistent_index"), bytesOfCount(base.index));
   backend.put("meta", utf8Encode("term"), bytesOfCount(base.term));
-  return machine.store.currentRevision;
+  return { revision: machine.store.currentRevision, hasChangedKeys: wasUnfinished || needsKeys };
 }
 
 /** Returns the operations that create the log of a restored member. */

@@ -89,6 +89,8 @@ export interface StateMachineOptions {
   readonly config: MemberConfig;
   /** Stored when the backend is empty. */
   readonly bootstrapMembers: readonly MemberRecord[];
+  /** Does only the first piece of `load`. Keys and leases must not be used before a `reload`. */
+  readonly withoutKeys?: boolean;
 }
 
 export class StateMachine {
@@ -105,7 +107,7 @@ export class StateMachine {
   #term: Term = noTerm;
   #isApplying = false;
 
-  constructor({ backend, config, bootstrapMembers }: StateMachineOptions) {
+  constructor({ backend, config, bootstrapMembers, withoutKeys = false }: StateMachineOptions) {
     this.#backend = backend;
     this.store = new Store(backend, config);
     this.lessor = new Lessor(backend, config);
@@ -114,7 +116,8 @@ export class StateMachine {
     this.auth = new AuthStore(backend, config);
     this.cluster = new ClusterVersion(backend);
     this.#space = { store: this.store, lessor: this.lessor, counts: this.counts };
-    this.reload();
+    if (withoutKeys) this.load(1).next();
+    else this.reload();
     if (this.#index === noIndex && this.membership.records.length === 0) this.membership.bootstrap(bootstrapMembers);
   }
 

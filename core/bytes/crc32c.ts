@@ -46,7 +46,7 @@ export function crc32cWithSeed(
   let difference = known.seed ^ seed;
   // x⁸, x¹⁶, x³² and so on. The highest bit is the coefficient of x⁰.
   let power = 1 << 23;
-  for (let left = known.length; left > 0; left >>>= 1) {
+  for (let left = known.length; left > 0; left = Math.floor(left / 2)) {
     if (left & 1) difference = multiply(difference, power);
     power = multiply(power, power);
   }

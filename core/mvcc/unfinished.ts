@@ -21,10 +21,10 @@ export function markFinished(backend: Backend): void {
   backend.delete("meta", unfinishedKey);
 }
 
-/** Removes the changes of the unfinished revision, if there is one. */
-export function removeUnfinished(backend: Backend): void {
+/** Removes the changes of the unfinished revision. Returns false if there is none. */
+export function removeUnfinished(backend: Backend): boolean {
   const from = backend.get("meta", unfinishedKey);
-  if (from === undefined) return;
+  if (from === undefined) return false;
   reached("mvcc/unfinished-write-removed");
   const changes: Uint8Array[] = [];
   backend.scanLent("key", { from, to: undefined }, (key) => {
@@ -33,6 +33,7 @@ export function removeUnfinished(backend: Backend): void {
   });
   for (const key of changes) backend.delete("key", key);
   markFinished(backend);
+  return true;
 }
 
 /** Opens a view of the backend as it was after the last applied entry. */

@@ -3,16 +3,20 @@
  */
 import { closeSync, fdatasync, fdatasyncSync, openSync, writeSync } from "node:fs";
 
-const bytesPerSync = 8 * 1024 * 1024;
-/** If the disk falls further behind, the writer waits for it. Otherwise the last sync could take any time. */
-const unsyncedBytesMax = 128 * 1024 * 1024;
+const bytesPerSync = 16 * 1024 * 1024;
+/**
+ * If the disk falls further behind, the writer waits for it. This bounds the last sync, and leaves one of Node's four
+ * threads for other work.
+ */
+const unsyncedBytesMax = 4 * bytesPerSync;
 
 export class LargeFile {
   readonly #path: string;
   #handle: number | undefined;
   #writtenBytes = 0;
   #syncedBytes = 0;
-  #isSyncing = false;
+  /** Bytes written before the last sync began. */
+  #requestedBytes = 0;
   #failure: Error | undefined;
 
   constructor(path: string) {
@@ -25,9 +29,10 @@ export class LargeFile {
     for (let done = 0; done < bytes.length; )
       done += writeSync(handle, bytes, done, bytes.length - done, position + done);
     this.#writtenBytes += bytes.length;
-    const unsyncedBytes = this.#writtenBytes - this.#syncedBytes;
-    if (unsyncedBytes >= unsyncedBytesMax) this.#sync();
-    else if (unsyncedBytes >= bytesPerSync && !this.#isSyncing) this.#syncInBackground();
+    if (this.#writtenBytes - this.#requestedBytes < bytesPerSync) return;
+    this.#requestedBytes = this.#writtenBytes;
+    if (this.#writtenBytes - this.#syncedBytes >= unsyncedBytesMax) this.#sync();
+    else this.#syncInBackground();
   }
 
   /** Makes the content durable, and closes the file. */
@@ -50,10 +55,8 @@ export class LargeFile {
   #syncInBackground(): void {
     const handle = openSync(this.#path, "r+");
     const writtenBytes = this.#writtenBytes;
-    this.#isSyncing = true;
     fdatasync(handle, (error) => {
       closeSync(handle);
-      this.#isSyncing = false;
       if (error === null) this.#syncedBytes = Math.max(this.#syncedBytes, writtenBytes);
       else this.#failure = error;
     });
