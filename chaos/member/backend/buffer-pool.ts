@@ -41,21 +41,21 @@ const cachedLengthMax = 4_096;
 
 /** Views of the start of one buffer, by length. */
 class BufferViews {
-  #memory: ArrayBufferLike | undefined;
-  #from = 0;
+  #lent: Bytes | undefined;
+  #offset = 0;
   #views: (Bytes | undefined)[] = [];
 
   of(lent: Bytes, offset: number, length: number): Bytes {
-    const from = lent.byteOffset + offset;
-    if (length > cachedLengthMax) return new Uint8Array(lent.buffer, from, length);
-    if (lent.buffer !== this.#memory || from !== this.#from) {
-      this.#memory = lent.buffer;
-      this.#from = from;
+    if (length > cachedLengthMax) return new Uint8Array(lent.buffer, lent.byteOffset + offset, length);
+    // Reading `lent.buffer` for each entry would take a fifth of a scan.
+    if (lent !== this.#lent || offset !== this.#offset) {
+      this.#lent = lent;
+      this.#offset = offset;
       this.#views = [];
     }
     let view = this.#views[length];
     if (view === undefined) {
-      view = new Uint8Array(lent.buffer, from, length);
+      view = new Uint8Array(lent.buffer, lent.byteOffset + offset, length);
       this.#views[length] = view;
     }
     return view;

@@ -46,6 +46,8 @@ export interface ConnectionOptions {
 /** Unsent bytes at which streams wait, and at which the client is no longer read. */
 const fullBytes = 256 * 1024;
 const overfullBytes = 4 * 1024 * 1024;
+/** Pieces of this average size are not joined. New memory of that amount would cause full garbage collections. */
+const uncopiedBytesMin = 2_048;
 /**
  * Calls that a client may cancel right after it sent them. It can start work without end in this way, because cancelled
  * calls do not count as concurrent ones (CVE-2023-44487). Later cancellations are free: when a leader fails, the
@@ -78,7 +80,7 @@ export class Connection implements StreamConnection {
   #frameBytesMax = frameBytesStandard;
   #receiveWindow: number;
   #unreturned = 0;
-  #out: Buffer[] = [];
+  #out: Uint8Array[] = [];
   #outBytes = 0;
   #flushScheduled = false;
   #isReading = true;
@@ -192,7 +194,7 @@ export class Connection implements StreamConnection {
   }
 
   /** Combines all frames of one event loop turn into one write. */
-  send(frames: Buffer): void {
+  send(frames: Uint8Array): void {
     if (this.#isClosed) return;
     this.#out.push(frames);
     this.#outBytes += frames.length;
@@ -236,7 +238,13 @@ export class Connection implements StreamConnection {
     this.#out = [];
     const bytes = this.#outBytes;
     this.#outBytes = 0;
-    this.#socket.write(out.length === 1 ? (out[0] as Buffer) : Buffer.concat(out, bytes));
+    if (out.length === 1) this.#socket.write(out[0] as Uint8Array);
+    else if (bytes < out.length * uncopiedBytesMin) this.#socket.write(Buffer.concat(out, bytes));
+    else {
+      this.#socket.cork();
+      for (const piece of out) this.#socket.write(piece);
+      this.#socket.uncork();
+    }
     if (this.#socket.writableLength >= overfullBytes) this.#pause();
     else if (!this.#socket.writableNeedDrain) this.#pump();
   }

@@ -31,7 +31,7 @@ export interface StreamConnection {
   readonly dataBytesMax: number;
   /** Reduces the connection window by the size of a data frame. */
   spend(bytes: number): void;
-  send(frames: Buffer): void;
+  send(frames: Uint8Array): void;
   /** Whether too many bytes wait for the client to read them. */
   readonly isFull: boolean;
   /** Counts memory that is kept for the client; negative when it is released. */
@@ -211,13 +211,16 @@ export class Stream {
       const first = this.#queue[0] as Uint8Array;
       const length = Math.min(first.length - this.#queueAt, this.#sendableBytes);
       if (length <= 0 && first.length > 0) return;
-      const frame = Buffer.allocUnsafe(frameHeadBytes + length);
+      const data = first.subarray(this.#queueAt, this.#queueAt + length);
+      const isCopied = length <= copiedBytesMax;
+      const frame = Buffer.allocUnsafe(frameHeadBytes + (isCopied ? length : 0));
       writeFrameHead(frame, 0, { length, type: frameTypes.data, flags: 0, streamId: this.id });
-      frame.set(first.subarray(this.#queueAt, this.#queueAt + length), frameHeadBytes);
+      if (isCopied) frame.set(data, frameHeadBytes);
       this.#spend(length);
       this.#queued -= length;
       this.#connection.hold(-length);
       this.#connection.send(frame);
+      if (!isCopied) this.#connection.send(data);
       this.#queueAt += length;
       if (this.#queueAt < first.length) continue;
       this.#queue.shift();
@@ -264,4 +267,6 @@ export class Stream {
   }
 }
 
+/** Longer data is sent after the head of its frame, without a copy. */
+const copiedBytesMax = 4_096;
 const nothing = Buffer.alloc(0);

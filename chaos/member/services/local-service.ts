@@ -2,6 +2,7 @@
  * Turns an asynchronous function over protobuf messages into a local service.
  */
 
+import { setMaxListeners } from "node:events";
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
@@ -48,7 +49,9 @@ export function streamService<In extends DescMessage, Out extends DescMessage>(
     open(options, to) {
       const abort = new AbortController();
       const client = new OwnClient(target, options, abort.signal);
-      /** Resolves when the response has left this process's buffers, so that only one waits there. */
+      // Each response that waits has a listener.
+      setMaxListeners(0, abort.signal);
+      /** Resolves when the response has left this process's buffers. */
       const send = (reply: MessageShape<Out> | Uint8Array): Promise<void> =>
         new Promise((resolve, reject) => {
           if (abort.signal.aborted) {

@@ -19,6 +19,8 @@ import {
 /** Receives the file, mostly in order of position. The first pages come last. */
 export interface FileSink {
   write(bytes: Uint8Array, position: number): void;
+  /** Only the first pages and the size are wanted. Leaves are then counted, but not written. */
+  readonly isMeasuring?: boolean;
 }
 
 /** Collects the elements of a leaf page: their bytes, one after the other, and the length of each part. */
@@ -45,6 +47,13 @@ class Elements {
   /** A copy of the first key. */
   get firstKey(): Uint8Array {
     return this.#bytes.slice(0, this.lengths[0]);
+  }
+
+  /** Like {@link add}, but copies only the first key. */
+  measure(key: Uint8Array, value: Uint8Array): void {
+    if (this.#used === 0) this.#bytes.set(key);
+    this.#used += key.length + value.length;
+    this.lengths.push(key.length, value.length);
   }
 
   add(key: Uint8Array, value: Uint8Array): void {
@@ -94,8 +103,10 @@ export class BboltWriter {
   bucket(name: string): BucketWriter {
     assert(!this.#open, "one bucket is written at a time");
     this.#open = true;
+    const { isMeasuring = false } = this.#sink;
     return new BucketWriter({
-      leaf: (elements) => this.#leaf(elements, 0),
+      isMeasuring,
+      leaf: (elements) => (isMeasuring ? this.#skip(elements.pageBytes) : this.#leaf(elements, 0)),
       end: (leaves) => {
         this.#open = false;
         this.#buckets.push({ name: new TextEncoder().encode(name), value: this.#bucketValue(leaves) });
@@ -154,6 +165,13 @@ export class BboltWriter {
       level = above;
     }
     return (level[0] as Child).page;
+  }
+
+  /** Allocates a page like {@link #take}, without its bytes. */
+  #skip(bytes: number): number {
+    const id = this.#nextPage;
+    this.#nextPage += Math.ceil(bytes / pageSize);
+    return id;
   }
 
   /** @param flags of every element */
@@ -225,20 +243,28 @@ export class BboltWriter {
   }
 }
 
+interface BucketFile {
+  readonly isMeasuring: boolean;
+  /** @returns the id of the page */
+  leaf(elements: Elements): number;
+  end(leaves: readonly Child[]): void;
+}
+
 /** Writes the entries of one bucket. Keys must ascend in byte order. The bytes are copied immediately. */
 export class BucketWriter {
-  readonly #file: { leaf(elements: Elements): number; end(leaves: readonly Child[]): void };
+  readonly #file: BucketFile;
   readonly #elements = new Elements();
   readonly #leaves: Child[] = [];
 
-  constructor(file: { leaf(elements: Elements): number; end(leaves: readonly Child[]): void }) {
+  constructor(file: BucketFile) {
     this.#file = file;
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
     const { count, pageBytes } = this.#elements;
     if (count > 0 && pageBytes + elementBytes + key.length + value.length > pageSize) this.#flush();
-    this.#elements.add(key, value);
+    if (this.#file.isMeasuring) this.#elements.measure(key, value);
+    else this.#elements.add(key, value);
   }
 
   end(): void {
