@@ -116,6 +116,17 @@ export class PeerChannel {
     if (this.#current === undefined && !this.#isRefused) this.#dial();
   }
 
+  /** Closes the connection, and reports the loss before the socket does. A new connection follows. */
+  abandon(): void {
+    this.#isAnswered = false;
+    this.#current?.socket.destroy();
+    this.#current = undefined;
+    this.#queue.clear();
+    this.#cancelDial();
+    this.#options.onStatus();
+    this.#dial();
+  }
+
   /** @returns the number of older messages that were dropped, because the queue was full */
   send(message: Uint8Array): number {
     if (!this.#flushing) {

@@ -63,6 +63,7 @@ export class PeerLink {
   #probeTimer: NodeJS.Timeout | undefined;
   #stopped = false;
   #dropped = 0;
+  #tickedMs = 0;
   /** A problem that persists is logged once, not for each attempt. */
   #lastRefusal = "";
   #lastProblem = "";
@@ -103,6 +104,7 @@ export class PeerLink {
   start(): void {
     this.#health = new PeerHealth(this.memberId, this.#options.log, performance.now());
     for (const channel of this.#channels) channel.start();
+    this.#tickedMs = performance.now();
     this.#probeTimer = setInterval(() => this.#tick(), probeMs);
   }
 
@@ -138,6 +140,11 @@ export class PeerLink {
   }
 
   #tick(): void {
+    const sinceTickMs = performance.now() - this.#tickedMs;
+    this.#tickedMs += sinceTickMs;
+    // After so long a pause of this process, the other member has closed the connections, but they still look open.
+    // A write that is forwarded over them would be lost, and its client would wait for the request timeout.
+    if (sinceTickMs >= peerTimeoutLeastMs) for (const channel of this.#channels) channel.abandon();
     this.#health.check(performance.now(), this.#connectedSinceMs !== undefined);
     if (this.#dropped > 0) {
       this.#log("warn", "dropped internal Raft message since sending buffer is full", { dropped: this.#dropped });

@@ -128,3 +128,18 @@ test.each([
     expect(wire.connections).toHaveLength(3);
   },
 );
+
+test.each([
+  [4_000, [true]],
+  [7_000, [true, false, true]],
+])("after a pause of %i ms of this process, the link is reported as %j", async (pauseMs, expected) => {
+  const { sender, statuses, indexes } = await connect({ bytesPerSecond: megabyte });
+  const now = performance.now.bind(performance);
+  const paused = vi.spyOn(performance, "now").mockImplementation(() => now() + pauseMs);
+  await pass(1_000);
+  sender.send(append(1, 10));
+  await pass(20);
+  paused.mockRestore();
+  expect(statuses).toEqual(expected);
+  expect(indexes()).toEqual([1]);
+});
