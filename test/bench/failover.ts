@@ -2,7 +2,7 @@
  * Measures the longest pause between two acknowledged writes when the leader of three members gets SIGKILL or SIGTERM,
  * for Faultline and a stock etcd in turns, with the same timers. Also measures a write at a leader that was frozen.
  *
- *     npx tsc -b && node --import tsx test/bench/failover.ts [--kills 10] [--ends 5]
+ *     npx tsc -b && node --import tsx test/bench/failover.ts [--kills 10] [--ends 5] [--freezes 1]
  *         [--heartbeat-ms 100] [--election-ms 1000]
  *
  * Clients write to every remaining member with a deadline of 100 ms, so that the figure shows the cluster's pause and
@@ -16,6 +16,7 @@ const { values } = parseArgs({
   options: {
     kills: { type: "string", default: "10" },
     ends: { type: "string", default: "5" },
+    freezes: { type: "string", default: "1" },
     "heartbeat-ms": { type: "string", default: "100" },
     "election-ms": { type: "string", default: "1000" },
   },
@@ -99,15 +100,13 @@ async function writeAfterFreeze(cluster: Cluster): Promise<number> {
 }
 
 await sideBySide(3, flags, async (pair) => {
-  const frozen = await pair.inTurns(1, writeAfterFreeze);
-  print({
-    what: "first write at a leader that was frozen for 7 s",
-    unit: "ms",
-    ours: median(frozen.own),
-    reference: median(frozen.reference),
-    better: "less",
-  });
+  if (values.freezes !== "0") {
+    const { own, reference } = await pair.inTurns(Number(values.freezes), writeAfterFreeze);
+    const what = "first write at a leader that was frozen for 7 s";
+    print({ what, unit: "ms", ours: median(own), reference: median(reference), better: "less" });
+  }
   for (const [signal, count] of [["SIGKILL", values.kills] as const, ["SIGTERM", values.ends] as const]) {
+    if (count === "0") continue;
     const { own, reference } = await pair.inTurns(Number(count), (cluster) => pauseAt(cluster, signal));
     const what = `longest pause of writes around the leader's ${signal} (${count} times each)`;
     print({ what, unit: "ms, median", ours: median(own), reference: median(reference), better: "less" });
