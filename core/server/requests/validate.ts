@@ -127,7 +127,7 @@ function mayClash(operations: readonly TxnOperation[]): boolean {
  * No key may be put twice in one list, or put and deleted; deletes may overlap. The order in which nested transactions
  * are visited is part of the rule. A nested [put q] followed by a nested [delete q] is legal; the reverse is not,
  * because a nested transaction's deletes count only for those visited after it. A delete without an upper end does not
- * count: in etcd 3.4 to 3.6 its interval ends before it begins.
+ * count: in etcd 3.4 to 3.7 its interval ends before it begins.
  */
 function touchedBy(operations: readonly TxnOperation[]): Touched | "duplicateKey" {
   const puts = new Set<string>();
