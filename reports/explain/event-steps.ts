@@ -27,7 +27,7 @@ export function eventSteps(history: readonly HistoryEvent[], error: string): Sto
 }
 
 /** The words of the first line that look like a key or an id, such as `jobs/7` or `order-12`. */
-export const namesIn = (text: string): readonly string[] =>
+const namesIn = (text: string): readonly string[] =>
   (text.split("\n", 1)[0]?.match(/[\w/-]+(?:[.:][\w/-]+)*/g) ?? []).filter((word) => /\/|[a-z].*\d/i.test(word));
 
 function stepOf({ atMs, caller, kind, text }: ProgramEvent): StoryStep {

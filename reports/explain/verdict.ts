@@ -100,7 +100,7 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">): string {
 }
 
 /** The explanation of the first violation, and one line for each other violated check and each reason of `unknown`. */
-export function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation | undefined): string[] {
+function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation | undefined): string[] {
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   // A violation leaves other checks without the order of writes that they need.
