@@ -1,6 +1,6 @@
 /*
- * Copies the declarations that the entry points need to `dist/bundles/types`, so that the package has no others.
- * They count as CommonJS there. An ES module can import those, so one copy serves `import` and `require`.
+ * Copies the declarations that the entry points need, so that the package has no others. ES modules and CommonJS each
+ * need a copy: fast-check has different types for both, and a program must get the same ones from Faultline as from it.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 /** @param entries paths from `dist`, without an extension */
 export function copyDeclarations(
   entries: readonly string[],
-  { from, to }: { readonly from: string; readonly to: string },
+  { from, to, type }: { readonly from: string; readonly to: string; readonly type: "module" | "commonjs" },
 ): void {
   const paths = new Set(entries);
   // The loop also visits the files that it adds.
@@ -24,6 +24,5 @@ export function copyDeclarations(
     mkdirSync(dirname(join(to, path)), { recursive: true });
     writeFileSync(join(to, `${path}.d.ts`), text);
   }
-  writeFileSync(join(to, "package.json"), '{ "type": "commonjs" }\n');
-  for (const entry of entries) writeFileSync(join(to, `${entry}.d.mts`), `export * from "./${entry}.js";\n`);
+  writeFileSync(join(to, "package.json"), `{ "type": "${type}" }\n`);
 }
