@@ -20,7 +20,7 @@ import {
 import { MisuseError } from "./errors.ts";
 import { duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
 import { type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
-import { assertPlan, planOf } from "./plans.ts";
+import { assertPlan, type PlanSettings, planOf } from "./plans.ts";
 import { chooseSeeds, type Progress, progressPrinter, type SeedChoice, seedsMax } from "./seeds.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -66,11 +66,9 @@ export interface SimulateOptions<Fixture = unknown> {
   readonly signal?: AbortSignal;
 }
 
-type Defaulted = "budgetMs" | "members" | "memberSettings" | "faultsForMs" | "limitMs" | "target" | "shrink" | "out";
+type Defaulted = "budgetMs" | "limitMs" | "shrink" | "out";
 
-export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, SeedChoice {
-  readonly kinds: readonly ProgramFaultKind[];
-  readonly planned: readonly ProgramFault[];
+export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, PlanSettings, SeedChoice {
   /**
    * True: each seed first runs with only the basic kinds. A regression test that names its seed and `"all"` thus keeps
    * its faults, however many kinds `"all"` has. Further faults would change the timing, and mostly hide its bug.

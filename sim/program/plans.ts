@@ -2,7 +2,7 @@
  * The plan of each seed of a program: its cluster, its faults, and the selection of some of them that repeats a failure.
  */
 import { isDeepStrictEqual } from "node:util";
-import { generateProgramFaults } from "../../scenarios/generate/program-faults.ts";
+import { generateProgramFaults, type ProgramFaultKind } from "../../scenarios/generate/program-faults.ts";
 import { standardChecks } from "../../scenarios/plan/checks.ts";
 import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
@@ -12,8 +12,18 @@ import { oneOf } from "../../scenarios/random-values.ts";
 import { SimRandom } from "../random.ts";
 import { MisuseError } from "./errors.ts";
 import { dayMs, durationProblemOf } from "./fault-shapes.ts";
-import { configOf } from "./member-settings.ts";
-import type { Settings } from "./options.ts";
+import { configOf, type MemberSettings } from "./member-settings.ts";
+import type { SeedChoice } from "./seeds.ts";
+
+/** The settings of `simulate` that decide the plan of a seed. */
+export interface PlanSettings extends Pick<SeedChoice, "selected"> {
+  readonly members: number;
+  readonly memberSettings: MemberSettings;
+  readonly target: "sim" | "faultline" | "etcd";
+  readonly kinds: readonly ProgramFaultKind[];
+  readonly planned: readonly ProgramFault[];
+  readonly faultsForMs: number;
+}
 
 /** Checks what the shapes cannot: the names of members, and the limits of their settings. @throws MisuseError */
 export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: string): void {
@@ -25,20 +35,21 @@ export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: s
   throw new MisuseError(named.replace(/^plan\.members\S*\.config/, "options.memberSettings"));
 }
 
-const namesOf = ({ members }: Settings): string[] => Array.from({ length: members }, (_none, slot) => `n${slot + 1}`);
+const namesOf = ({ members }: PlanSettings): string[] =>
+  Array.from({ length: members }, (_none, slot) => `n${slot + 1}`);
 
 const memberFaultsOf = (faults: readonly ProgramFault[]): Plan["faults"] =>
   faults.flatMap(({ atMs, fault }) => (isMemberFault(fault) ? [{ atMs, fault }] : [])).sort((a, b) => a.atMs - b.atMs);
 
 /** Returns all faults of the seed. They are the same for all targets. */
-export function faultsOf(settings: Settings, seed: number, { isComplete = false } = {}): readonly ProgramFault[] {
+export function faultsOf(settings: PlanSettings, seed: number, { isComplete = false } = {}): readonly ProgramFault[] {
   const { kinds, planned, faultsForMs: untilMs } = settings;
   const random = new SimRandom(seed).fork("program/faults");
   return generateProgramFaults(random, { seed, kinds, members: namesOf(settings), untilMs, planned, isComplete });
 }
 
 /** Returns the faults of the seed that `FAULTLINE_SEED` selects. */
-export function selectedFaultsOf(settings: Settings, seed: number): readonly ProgramFault[] {
+export function selectedFaultsOf(settings: PlanSettings, seed: number): readonly ProgramFault[] {
   const { selected } = settings;
   if (selected === undefined) return faultsOf(settings, seed);
   return faultsOf(settings, seed, { isComplete: true }).filter((_fault, at) => selected.includes(at));
@@ -49,7 +60,7 @@ export function selectedFaultsOf(settings: Settings, seed: number): readonly Pro
  *
  * @param shrunk its faults, if shrinking has chosen them
  */
-export function selectionOf(settings: Settings, seed: number, shrunk: readonly ProgramFault[] | undefined): string {
+export function selectionOf(settings: PlanSettings, seed: number, shrunk: readonly ProgramFault[] | undefined): string {
   const positions = shrunk ? positionsOf(shrunk, faultsOf(settings, seed, { isComplete: true })) : settings.selected;
   return positions === undefined ? `${seed}` : `${seed}:${positions.join(",") || "none"}`;
 }
@@ -64,7 +75,7 @@ function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]
 }
 
 /** Links lose nothing, so only the listed faults can explain a failure. */
-export function planOf(settings: Settings, seed: number, faults: readonly ProgramFault[]): Plan {
+export function planOf(settings: PlanSettings, seed: number, faults: readonly ProgramFault[]): Plan {
   const random = new SimRandom(seed).fork("program/cluster");
   const isSimulated = settings.target === "sim";
   const [minDelayMs, maxDelayMs] = isSimulated ? [1, oneOf(random, [2, 5, 10, 20])] : [0, 0];
