@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { compareIds, type MemberId } from "../../core/index.ts";
+import { withProbability } from "../../scenarios/random-values.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
 import { plainRange } from "../client/plain-range.ts";
@@ -82,7 +83,8 @@ export class Cluster {
 
   static async #start(options: OwnClusterOptions): Promise<Cluster> {
     const processes = await MemberProcesses.open(options);
-    const clients = loadClientsOf(processes, "root");
+    const hasSmallWindows = withProbability(options.random.fork("windows"), 50);
+    const clients = loadClientsOf(processes, "root", hasSmallWindows ? smallWindowBytes : undefined);
     const cluster = new Cluster(processes.names, clients, processes);
     try {
       await Promise.all(cluster.initialMembers.map((name) => processes.start(name)));
@@ -210,8 +212,18 @@ export class Cluster {
   }
 }
 
-const loadClientsOf = ({ addresses, certificates }: MemberProcesses, user: string): EtcdClient[] =>
-  addresses.map(({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates));
+/** Two large responses exhaust it, so that streams wait for their connection and not only for their own window. */
+const smallWindowBytes = 96 * 1024;
+
+const loadClientsOf = (
+  { addresses, certificates }: MemberProcesses,
+  user: string,
+  windowBytes?: number,
+): EtcdClient[] =>
+  addresses.map(
+    ({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates, windowBytes),
+  );
+
 /** @throws ClusterError if authentication is enabled; a member would refuse its status, and seem to have no leader */
 async function checkNeedsNoUser(client: EtcdClient): Promise<void> {
   const result = await client.call({ ...emptyRead, serializable: true }, { timeoutMs: 10_000 }).result;

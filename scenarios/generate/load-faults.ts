@@ -150,13 +150,17 @@ export const crashWhileCatchingUp: Disturbance = (target, fromMs, { random }) =>
   return [at(crashMs).powerLoss(target), at(crashMs).restart("all")];
 };
 
-/** A slow disk lets the defragmentation overlap with the snapshot. The restart shows which backend is on the disk. */
+/**
+ * The sender and the receiver of the snapshot defragment. A slow disk lets that overlap with the transfer. The restart
+ * shows which backend is on the disk.
+ */
 export const defragmentsWhileCatchingUp: Disturbance = (target, fromMs, { random }) => {
   const byMs = oneOf(random, [20, 50, 100]);
   const untilMs = fromMs + 300 + 6 * byMs;
   return [
     at(fromMs).slowFile(target, { file: "snapshot", call: "sync", byMs }),
-    at(fromMs).interrupt({ after: "snapshotChunkReceived", by: "defragment", delayMs: random.below(2 * byMs) }),
+    at(fromMs).interrupt({ after: "snapshotChunkSent", by: "defragment" }),
+    at(fromMs).interrupt({ after: "snapshotChunkReceived", by: "defragment", delayMs: oneOf(random, [0, 0, byMs]) }),
     at(untilMs).mendDisk(target),
     at(untilMs).kill(target),
     at(untilMs).restart("all"),

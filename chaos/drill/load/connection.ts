@@ -61,6 +61,7 @@ export class Connection implements FrameTarget {
   readonly blockBytesMax = 1024 * 1024;
   isOpen = true;
   readonly #socket: Socket;
+  readonly #windowBytes: number;
   readonly #headers = new HpackDecoder(this.blockBytesMax);
   readonly #streams = new Map<number, Stream>();
   /** Streams that wait for the server's settings or for a larger window. */
@@ -73,9 +74,13 @@ export class Connection implements FrameTarget {
   #owedBytes = 0;
   #out: Buffer[] = [];
 
-  /** @param socket may still be connecting */
-  constructor(socket: Socket) {
+  /**
+   * @param socket may still be connecting
+   * @param windowBytes what the server may send on all streams before it gets new credit; above the standard window
+   */
+  constructor(socket: Socket, windowBytes: number) {
     this.#socket = socket;
+    this.#windowBytes = windowBytes;
     const reader = new FrameReader(this, { hasPreface: false });
     let failure: NodeJS.ErrnoException | undefined;
     socket.on("error", (error) => {
@@ -92,7 +97,7 @@ export class Connection implements FrameTarget {
     });
     this.#write(preface);
     this.#writeFrame(frameTypes.settings, 0, 0, nothing);
-    this.#writeFrame(frameTypes.windowUpdate, 0, 0, number32(windowBytesLimit - windowBytesStandard));
+    this.#writeFrame(frameTypes.windowUpdate, 0, 0, number32(windowBytes - windowBytesStandard));
   }
 
   get takesStreams(): boolean {
@@ -155,7 +160,7 @@ export class Connection implements FrameTarget {
 
   #handleData(stream: Stream | undefined, flags: number, payload: Buffer): void {
     this.#owedBytes += payload.length;
-    if (this.#owedBytes > windowBytesLimit / 2) {
+    if (this.#owedBytes > this.#windowBytes / 2) {
       this.#writeFrame(frameTypes.windowUpdate, 0, 0, number32(this.#owedBytes));
       this.#owedBytes = 0;
     }

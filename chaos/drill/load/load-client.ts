@@ -17,12 +17,14 @@ import {
 } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
+import { windowBytesLimit } from "../../member/grpc/frames.ts";
 import { encodeHeaders } from "../../member/grpc/hpack.ts";
 import { Connection, Stream } from "./connection.ts";
 
 export class LoadClient extends EtcdClient {
   readonly #url: URL;
   readonly #certificates: Certificates | undefined;
+  readonly #windowBytes: number;
   /** Encoded header blocks of calls without metadata, by path. */
   readonly #heads = new Map<string, Buffer>();
   /** Includes earlier shared ones, on which a member that shuts down still answers. */
@@ -32,11 +34,15 @@ export class LoadClient extends EtcdClient {
   #watches = 0;
   #isClosed = false;
 
-  /** @param certificates undefined: no TLS */
-  constructor(url: string, certificates: Certificates | undefined) {
+  /**
+   * @param certificates undefined: no TLS
+   * @param windowBytes the flow control window of each connection
+   */
+  constructor(url: string, certificates: Certificates | undefined, windowBytes = windowBytesLimit) {
     super(new AdminClient(certificates ?? {}).clientOptionsOf(url));
     this.#url = new URL(url);
     this.#certificates = certificates;
+    this.#windowBytes = windowBytes;
   }
 
   override callBytes(path: string, request: Uint8Array, settings: CallSettings = {}): Pending<BytesResult> {
@@ -136,7 +142,7 @@ export class LoadClient extends EtcdClient {
   }
 
   #open(): Connection {
-    const fresh = new Connection(this.#dial());
+    const fresh = new Connection(this.#dial(), this.#windowBytes);
     this.#connections = [...this.#connections.filter(({ isOpen }) => isOpen), fresh];
     return fresh;
   }

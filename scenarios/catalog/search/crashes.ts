@@ -17,7 +17,7 @@ import { deletes, gets, oldGets, puts } from "../../generate/workload/register.t
 import { compareAndSets } from "../../generate/workload/txn.ts";
 import { fromTheCompaction } from "../../generate/workload/watch-kinds.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
-import { type SearchTopic, times } from "./search-scenario.ts";
+import { rareCommits, type SearchTopic, times } from "./search-scenario.ts";
 
 /** A member is started again at once. After a short quiet time it may crash again before it has recovered. */
 const rapid = { quietMs: { min: 40, max: 500 }, lengthMs: { min: 1, max: 20 } } as const;
@@ -120,7 +120,8 @@ export const crashesAtFileSteps: SearchTopic = {
   generate: (random) => ({
     // One member restarts fastest, and no other hides its losses.
     voters: 1,
-    config: { snapshotEntries: 20, snapshotCatchUpEntries: 5, segmentBytesMax: oneOf(random, [2_048, 8_192]) },
+    config: { snapshotEntries: 20, snapshotCatchUpEntries: 5, segmentBytesMax: oneOf(random, [1_024, 2_048]) },
+    flags: rareCommits,
     workload: grouped({
       keys: 10,
       groups: [{ clients: 6, callsPerSecond: 400, sources: [puts(6), deletes(1), lastingLeases(2)] }],

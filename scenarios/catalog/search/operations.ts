@@ -1,14 +1,7 @@
 /*
  * Search topics for the work of operators: shutdowns, changes of the membership, and disks that fail.
  */
-import {
-  absences,
-  crashes,
-  inSuccession,
-  orderlyShutdowns,
-  slowDisksThroughout,
-  undisturbed,
-} from "../../generate/load-faults.ts";
+import { inSuccession, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
 import { failingDefragments, failingFiles } from "../../generate/resource-faults.ts";
 import { closeCompactions } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
@@ -70,24 +63,34 @@ export const changingMembers: SearchTopic = {
   }),
 };
 
-/** Each spare replaces an initial member. After each replacement, members fail that have seen it. */
+/**
+ * Each spare replaces an initial member. The member that stays either misses the addition and returns under the new
+ * member as its leader, or fails after the replacement.
+ */
 function replacements(context: GenerationContext): PlannedFault[] {
   const { random, members, spares } = context;
   const leaving = someOf(random, members, spares.length);
-  const staying = { ...context, members: members.filter((name) => !leaving.includes(name)) };
+  const staying = members.find((name) => !leaving.includes(name)) ?? "follower";
   let nowMs = 0;
   const next = () => {
-    nowMs += between(random, { min: 200, max: 500 });
+    nowMs += between(random, { min: 150, max: 400 });
     return at(nowMs);
   };
+  const join = (spare: string): PlannedFault[] =>
+    withProbability(random, 50) ? [next().addVoter(spare)] : [next().addLearner(spare), next().promoteMember(spare)];
+  const missJoin = (spare: string): PlannedFault[] => [
+    next().kill(staying),
+    next().addLearner(spare),
+    next().promoteMember(spare),
+    next().transferLeader(spare),
+    next().restart("all"),
+  ];
+  const fail = (): PlannedFault[] =>
+    withProbability(random, 50)
+      ? [next().kill(staying), next().restart("all")]
+      : [next().isolate(staying), next().healNetwork()];
   return spares.flatMap((spare, position) => {
-    const joins = withProbability(random, 50)
-      ? [next().addVoter(spare)]
-      : [next().addLearner(spare), next().promoteMember(spare)];
-    const leaves = next().removeMember(leaving[position] ?? "follower");
-    const episode = { fromMs: nowMs + 300, untilMs: nowMs + between(random, { min: 310, max: 700 }) };
-    nowMs = episode.untilMs;
-    const trouble = oneOf(random, [crashes({ powerLoss: false }), absences(undisturbed)]);
-    return [...joins, leaves, ...trouble.generate(episode, staying)];
+    const leave = () => next().removeMember(leaving[position] ?? "follower");
+    return withProbability(random, 60) ? [...missJoin(spare), leave()] : [...join(spare), leave(), ...fail()];
   });
 }

@@ -46,7 +46,7 @@ export const manySnapshots: SearchTopic = {
   name: "many-snapshots",
   why: "Snapshots that follow each other, or meet a defragmentation or a crash, must leave the member intact.",
   generate: (random, world) => {
-    const bytesMax = world === "sim" ? 4_000 : oneOf(random, [100, 50_000, 500_000]);
+    const bytesMax = world === "sim" ? 4_000 : oneOf(random, [50_000, 500_000, 500_000]);
     return {
       voters: 3,
       config: { snapshotEntries: oneOf(random, [5, 20, 20]), snapshotCatchUpEntries: oneOf(random, [1, 10, 10]) },

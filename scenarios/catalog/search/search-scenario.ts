@@ -14,6 +14,7 @@ export interface SearchRun {
   readonly spares?: number;
   readonly config?: Partial<MemberConfig>;
   readonly memberConfig?: NonNullable<Scenario["cluster"]["memberConfig"]>;
+  readonly flags?: readonly string[];
   readonly workload: Workload;
   readonly faults: Scenario["faults"];
   /** Of a drill. Absent: 8 s. */
@@ -38,8 +39,11 @@ const commonConfig = (random: Random): Partial<MemberConfig> => ({
   ...(withProbability(random, 50) ? { segmentBytesMax: 65_536 } : undefined),
 });
 
+/** A timer commits the backend ten times a second, and so soon repairs whatever a member forgot to commit itself. */
+export const rareCommits: readonly string[] = ["--backend-batch-interval=3s"];
+
 export function variantOf(topic: SearchTopic, random: Random, world: World) {
-  const { voters, spares = 0, config, memberConfig, workload, faults, ...run } = topic.generate(random, world);
+  const { voters, spares = 0, config, memberConfig, flags, workload, faults, ...run } = topic.generate(random, world);
   const { durationMs = 8_000 } = run;
   const cluster: Scenario["cluster"] = {
     voters,
@@ -47,6 +51,7 @@ export function variantOf(topic: SearchTopic, random: Random, world: World) {
     swarm: false,
     config: { ...commonConfig(random.fork("config")), ...config },
     ...(memberConfig === undefined ? undefined : { memberConfig }),
+    ...(flags === undefined ? undefined : { flags }),
   };
   return { cluster, workload, faults, durationMs: { sim: 2_500, real: durationMs } };
 }

@@ -14,11 +14,12 @@ import {
   fromTheFarFuture,
   fromTheNearFuture,
   fromThePast,
+  ofFewKeys,
   slowReader,
   stalledReader,
 } from "../../generate/workload/watch-kinds.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
-import { type SearchTopic, times } from "./search-scenario.ts";
+import { rareCommits, type SearchTopic, times } from "./search-scenario.ts";
 
 export const watchEdges: SearchTopic = {
   name: "watch-edges",
@@ -82,6 +83,7 @@ export const longResponses: SearchTopic = {
   why: "Revisions and responses with many keys or large values must stay whole, and in order with the short ones.",
   generate: (random, world) => ({
     voters: oneOf(random, [1, 1, 3]),
+    flags: rareCommits,
     workload: grouped({
       keys: world === "sim" ? 40 : 100,
       groups: [
@@ -89,7 +91,7 @@ export const longResponses: SearchTopic = {
         { clients: 2, callsPerSecond: 40, sources: [largePuts(2, { min: 1_000, max: 20_000 }), ranges(1)] },
         { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 200 })] },
       ],
-      watchers: [fromThePast, slowReader],
+      watchers: [fromThePast, slowReader, ...times(2, () => [ofFewKeys(0), ofFewKeys(1), ofFewKeys(2)]).flat()],
     }),
     faults: inSuccession([crashes({ powerLoss: false }), pauses], {
       quietMs: { min: 300, max: 900 },

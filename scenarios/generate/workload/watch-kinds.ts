@@ -52,6 +52,15 @@ export const fromTheNearFuture: WatchKind = (random) => ({
 /** Stays open, and must receive nothing. */
 export const fromTheFarFuture: WatchKind = () => ({ startRevision: 10_000_000 });
 
+/** Watches one of the first three keys, or two of them, so that watchers get different parts of one revision. */
+export const ofFewKeys =
+  (first: 0 | 1 | 2): WatchKind =>
+  (random) => ({
+    key: `k0${first}`,
+    rangeEnd: `k0${first + oneOf(random, [1, 1, 2])}`,
+    noDelete: withProbability(random, 20),
+  });
+
 export const slowReader: WatchKind = (random) => ({
   slowByMs: oneOf(random, [20, 60, 120, 200, 300]),
   prevKv: withProbability(random, 30),
