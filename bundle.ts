@@ -223,7 +223,6 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   writeForwarders();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
   const packages = await Promise.all(packedPackages.map(writePackage));
-  copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types"), type: "module" });
-  copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types-cjs"), type: "commonjs" });
+  copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
   writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat(), ...packages.flat()]));
 }
