@@ -98,3 +98,14 @@ test.each([
     /was.not.built.*install.(?:the|its).packed.file/,
   );
 });
+
+test.each(["mts", "cts"])("a .%s file can pass the shipped generators to its own fast-check", async (extension) => {
+  const lines = [
+    'import fc from "fast-check";',
+    'import { kvRequest } from "faultline/check";',
+    "fc.tuple(kvRequest());",
+  ];
+  writeFileSync(join(project, `generators.${extension}`), lines.join("\n"));
+  const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", `generators.${extension}`];
+  expect((await node(join(root, "node_modules/typescript/bin/tsc"), ...flags)).stdout).toBe("");
+});
