@@ -173,6 +173,8 @@ export class FinalSession {
     if (answer.op !== "hashKv") return;
     const { hash, compactRevision } = answer;
     const revision = this.#revision === 0 ? answer.hashRevision : this.#revision;
+    // No read has succeeded, and etcd before 3.6 does not say which revision it hashed.
+    if (revision === 0) return;
     this.#recorder.record({ type: "replica", atMs, member: this.#nameOf(step), revision, compactRevision, hash });
   }
 

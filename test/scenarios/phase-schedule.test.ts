@@ -240,6 +240,20 @@ describe("final reads", () => {
     expect(talk.recorder.history.filter((event) => event.type === "replica")).toHaveLength(1);
   });
 
+  test("a hash of an unknown revision is not recorded, because it cannot be compared", () => {
+    const talk = new Final();
+    const answer = { type: "hashKv", hash: 1, compactRevision: -1, hashRevision: 0 } as const;
+    let hashes = 0;
+    for (let nowMs = 0; hashes < 2 && nowMs < 60_000; nowMs += 200) {
+      const { call } = talk;
+      if (call === undefined) talk.outputs = talk.session.step({ type: "wake", nowMs });
+      else if (call.request.type === "hashKv") talk.answer(nowMs, { ok: true, header: header(++hashes), answer });
+      else talk.outputs = talk.session.step({ type: "connectionRefused", nowMs, callId: call.callId });
+    }
+    expect(hashes).toBe(2);
+    expect(talk.recorder.history.filter((event) => event.type === "replica")).toEqual([]);
+  });
+
   test("members are compared at a later revision if theirs was compacted, a limited number of times", () => {
     const talk = new Final();
     let missing: readonly string[] | undefined;

@@ -73,7 +73,7 @@ function readsPastAndWrites(operation: Operation): boolean {
 }
 
 interface Crash {
-  readonly event: FaultEvent;
+  readonly event: { readonly detail: string };
   readonly followsDefragment: boolean;
   readonly interruptsCompaction: boolean;
 }
@@ -89,6 +89,9 @@ function crashesIn(history: readonly HistoryEvent[]): Crash[] {
   for (const event of history) {
     if (event.type === "call" && event.operation.op === "compact") compaction ??= event.id;
     else if (event.type === "return" && event.id === compaction && event.outcome !== "unknown") compaction = undefined;
+    if (event.type === "life" && event.detail.endsWith("by itself")) {
+      crashes.push({ event, followsDefragment: false, interruptsCompaction: false });
+    }
     if (event.type !== "fault") continue;
     // A defragmentation that the crash interrupts is recorded as skipped, so it counts whatever its result.
     if (event.result === "done" && (event.fault === "kill" || event.fault === "killAll")) {

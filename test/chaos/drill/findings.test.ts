@@ -51,6 +51,10 @@ describe("causes", () => {
     ["revision-claimed-twice without a crash", []],
     ["wrong after a crash of one of several members", [compact, answer(1), fault("kill")]],
     ["wrong after a power loss of one of several members", [fault("killAll", "power lost: n1")]],
+    [
+      "wrong after a crash of one of several members",
+      [{ type: "life", atMs: 0, member: "n1", event: "ended", detail: "exit code 1, by itself" }],
+    ],
     ["wrong after a crash during a compaction", [compact, fault("kill")]],
     ["wrong after a crash that followed a defragmentation", [fault("defragment"), fault("kill")]],
   ])("all violations of a wrong store are one finding: %s", (words, history) => {
