@@ -340,6 +340,8 @@ function usersOf({ clients, watches }: Plan): string[] {
   return users.length === 0 ? [] : [...new Set(["root", ...users])];
 }
 
+const firstReadsMax = 3;
+
 /**
  * Returns the current revision of an empty store. The store must be empty because the checks know only what the drill
  * wrote.
@@ -348,7 +350,10 @@ function usersOf({ clients, watches }: Plan): string[] {
  */
 async function emptyStoreRevision(cluster: Cluster): Promise<number> {
   const count = requestOf({ op: "range", key: "\0", rangeEnd: "\0", countOnly: true });
-  const result = await cluster.clients[0]?.call(count, { timeoutMs: 30_000 }).result;
+  const read = () => cluster.clients[0]?.call(count, { timeoutMs: 10_000 }).result;
+  let result = await read();
+  // A read fails if the leader changes meanwhile.
+  for (let attempts = 1; attempts < firstReadsMax && result?.type !== "reply"; attempts++) result = await read();
   if (result?.type !== "reply" || result.reply.answer.type !== "range") {
     throw new ClusterError(`${cluster.names[0]} did not answer how many keys it has`);
   }

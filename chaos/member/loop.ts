@@ -91,7 +91,7 @@ export class Loop {
     this.#guarded(() => this.#carryOut(outputs));
     const { clock, tickMs, network } = this.#options;
     this.#ticking = clock.startTicks(tickMs, () => this.step({ type: "tick", delivering: network.delivering() }));
-    this.#commitTimer = setInterval(() => this.#guarded(() => this.#commit()), this.#options.commitMs);
+    this.#commitTimer = setInterval(() => this.commitNow(), this.#options.commitMs);
   }
 
   /** Stops ticks and commits. Further inputs are ignored. */
@@ -136,6 +136,11 @@ export class Loop {
     } while (this.#waiting.length > 0);
     // Deferred to the next turn, so that sockets are read first and their inputs join that step.
     if (this.#member.hasPostponed) this.#schedule();
+  }
+
+  /** Commits the backend without waiting for the timer. Call it between two steps. */
+  commitNow(): void {
+    this.#guarded(() => this.#commit());
   }
 
   /**

@@ -339,6 +339,8 @@ export class MemberProcess {
   }
 
   #serveClients(): void {
+    // Only the backend shows that the member had a log. With an empty one, a start without its --wal-dir would look new.
+    this.#loop.commitNow();
     this.#listeners
       .serveClients()
       .then(() => {

@@ -38,7 +38,7 @@ const writeScenario = (): void =>
       },
     };`,
   );
-const search = "drill --search-s 1 --from future.ts --seed 1 --out out";
+const search = "drill --search-s 1 --jobs 1 --from future.ts --seed 1 --out out";
 
 test.skipIf(whyNoStockEtcd !== undefined)(
   "a new cause fails a search and is repeated; once it is known the search passes, and the first run is kept",

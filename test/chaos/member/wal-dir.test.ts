@@ -68,7 +68,8 @@ async function refusedWith(member: RealMember): Promise<string> {
 
 describe("a separate log directory", () => {
   test("contains the whole log and survives a crash", async () => {
-    const member = memberWith("--wal-dir", at("wal"));
+    // The next test needs a commit of the backend, and must not get it from the timer.
+    const member = memberWith("--wal-dir", at("wal"), "--backend-batch-interval=1h");
     await member.logged("serving client traffic");
     await put("a");
     await member.end("SIGKILL");
