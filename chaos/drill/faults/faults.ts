@@ -39,7 +39,7 @@ export interface FaultOptions {
   readonly makeLater: (fault: Fault) => Promise<void>;
 }
 
-/** Together they cover the time in which a final read must succeed. */
+/** A new member is started again for about 15 s, which is the time limit of a final read. */
 const joinAttemptsMax = 30;
 const joinPauseMs = 500;
 const staleMemberList = /error validating peerURLs|cannot fetch cluster info from peer urls/;

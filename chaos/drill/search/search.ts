@@ -2,8 +2,8 @@
  * The search on real processes: runs generated plans until its time is over, and groups their findings by cause. It
  * continues after a finding, and keeps the directories of the first runs of each cause.
  *
- * A member that hangs only misses a time limit, which proves nothing while the machine is busy. The search itself keeps
- * the machine busy, so it repeats such a plan once, with no other cluster beside it.
+ * A hanging member shows only as a missed time limit, which proves nothing on a busy machine. The search itself keeps
+ * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
 import { explainedSummaryOf } from "../../../reports/files/run-directory.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
