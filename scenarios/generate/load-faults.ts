@@ -167,6 +167,21 @@ export const defragmentsWhileCatchingUp: Disturbance = (target, fromMs, { random
   ];
 };
 
+/** A slow link stretches the transfer of the snapshot, so that a fault of its sender or receiver meets the middle of it. */
+export const faultsInTransfer: Disturbance = (target, fromMs, { random }) => {
+  const faultAfter = (after: CriticalMoment): PlannedFault => {
+    const by = withProbability(random, 65) ? "defragment" : oneOf(random, ["kill", "powerLoss", "terminate"]);
+    return at(fromMs).interrupt({ after, by, delayMs: random.below(200), forMs: 20 });
+  };
+  return [
+    at(fromMs).slowLinks(target, { bytesPerSecond: oneOf(random, [4_000_000, 8_000_000]) }),
+    faultAfter("snapshotChunkSent"),
+    faultAfter("snapshotChunkReceived"),
+    at(fromMs + 1_200).healNetwork(),
+    at(fromMs + 1_200).restart("all"),
+  ];
+};
+
 /** The member falls behind again while it installs a snapshot. */
 export const slowWhileCatchingUp: Disturbance = (target, fromMs, { random }) => [
   at(fromMs).slowDisk(target, oneOf(random, [30, 100, 300])),

@@ -138,6 +138,8 @@ export const crashesInSync: SearchTopic = {
     const kills = inSuccession([crashes({ powerLoss: withProbability(random, 70) })], rapid);
     return {
       voters: oneOf(random, [1, 1, 1, 3]),
+      // Batches then span segments, and the log alone holds the last seconds.
+      ...(withProbability(random, 60) ? { config: { segmentBytesMax: 4_096 }, flags: rareCommits } : undefined),
       workload: grouped({ keys: 10, groups: [{ clients: 16, callsPerSecond: 1_500, sources: [puts(8), gets(1)] }] }),
       faults: (context) => [...slowDisksThroughout(context), ...kills(context)],
     };

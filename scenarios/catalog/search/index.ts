@@ -13,9 +13,16 @@ import {
   crashesInSync,
 } from "./crashes.ts";
 import { changingMembers, failingDisks, gracefulStops } from "./operations.ts";
-import { largestRequests, lateMessages, manySnapshots, snapshotsUnderFlood, stalledPeers } from "./replication.ts";
+import {
+  largestRequests,
+  lateMessages,
+  longSnapshots,
+  manySnapshots,
+  snapshotsUnderFlood,
+  stalledPeers,
+} from "./replication.ts";
 import { type SearchTopic, searchScenario } from "./search-scenario.ts";
-import { longResponses, slowWatchers, watchEdges } from "./watches.ts";
+import { lastingStreams, longResponses, slowWatchers, watchEdges } from "./watches.ts";
 
 export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
   everyOperation,
@@ -31,7 +38,9 @@ export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
   snapshotsUnderFlood,
   crashesInDefragment,
   changingMembers,
+  lastingStreams,
   stalledPeers,
+  longSnapshots,
   crashesInLongCompaction,
   failingDisks,
   crashesAtEvents,

@@ -6,6 +6,7 @@ import {
   absences,
   crashWhileCatchingUp,
   defragmentsWhileCatchingUp,
+  faultsInTransfer,
   inSuccession,
   lateLeaders,
   longDelays,
@@ -77,6 +78,32 @@ export const manySnapshots: SearchTopic = {
       ),
     };
   },
+};
+
+export const longSnapshots: SearchTopic = {
+  name: "long-snapshots",
+  why: "A snapshot that is on its way for a second must survive whatever happens to its sender and its receiver.",
+  generate: (random, world) => ({
+    voters: 3,
+    config: { tickMs: 50, snapshotEntries: 20, snapshotCatchUpEntries: oneOf(random, [1, 10]) },
+    workload: grouped({
+      keys: 20,
+      groups: [
+        { clients: 4, callsPerSecond: 200, sources: [puts(6), deletes(1), gets(1), lastingLeases(1)] },
+        {
+          clients: 2,
+          callsPerSecond: 10,
+          sources: [largePuts(1, world === "sim" ? { min: 1, max: 4_000 } : { min: 200_000, max: 700_000 })],
+        },
+      ],
+      isWatched: false,
+    }),
+    faults: inSuccession([absences(faultsInTransfer)], {
+      quietMs: { min: 700, max: 1_100 },
+      lengthMs: { min: 300, max: 500 },
+    }),
+    durationMs: 7_500,
+  }),
 };
 
 export const lateMessages: SearchTopic = {

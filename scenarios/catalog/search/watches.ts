@@ -100,3 +100,26 @@ export const longResponses: SearchTopic = {
     durationMs: 5_000,
   }),
 };
+
+export const lastingStreams: SearchTopic = {
+  name: "lasting-streams",
+  why: "A stream or connection that never ends must keep working, although no restart repairs its counters and queues.",
+  generate: (random, world) => ({
+    voters: oneOf(random, [1, 3]),
+    config: { tickMs: 50 },
+    workload: grouped({
+      keys: 10,
+      groups: [
+        { clients: 48, callsPerSecond: 1_500, burstEveryMs: 25, sources: [puts(8), deletes(1), wideTxns(1)] },
+        {
+          clients: 2,
+          callsPerSecond: 10,
+          sources: [largePuts(1, { min: 1_000, max: world === "sim" ? 4_000 : 200_000 }), ranges(1)],
+        },
+      ],
+      watchers: [stalledReader, ofFewKeys(0), askingForProgress(ofFewKeys(1))],
+    }),
+    faults: inSuccession([pauses, defragments], { quietMs: { min: 400, max: 900 }, lengthMs: { min: 10, max: 150 } }),
+    durationMs: 4_000,
+  }),
+};
