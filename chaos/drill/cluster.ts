@@ -18,8 +18,8 @@ import { driveOperator } from "./faults/operator-driver.ts";
 import { LoadClient } from "./load/load-client.ts";
 import { MemberProcesses, type OwnClusterOptions } from "./member-processes.ts";
 import { emptyRead, Nodes } from "./nodes/nodes.ts";
+import { startLimitMs } from "./observe/stall-meter.ts";
 import { allServe, serverClientsOf } from "./server/server-client.ts";
-import { startLimitMs } from "./stall-meter.ts";
 import type { Target } from "./target.ts";
 
 /** The status that one member reports. */

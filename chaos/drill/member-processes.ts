@@ -189,6 +189,11 @@ export class MemberProcesses {
     return this.#supervisor.stateOf(name);
   }
 
+  /** The processes of the members that are not down. */
+  get pids(): readonly number[] {
+    return this.names.flatMap((name) => this.#supervisor.pidOf(name) ?? []);
+  }
+
   /** The planned settings that the members' program does not have, as phrases. */
   async lackingSettings(): Promise<readonly string[]> {
     const all = await Promise.all(this.#options.planned.map((member) => this.#settingsOf(member)));

@@ -23,12 +23,14 @@ import type { NetworkKind } from "./machine/capabilities.ts";
 import { effectChecks } from "./nodes/fault-effect.ts";
 import { withoutOtherWriters } from "./nodes/other-writers.ts";
 import { AlarmObserver } from "./observe/alarm-observer.ts";
+import { BusyMachine } from "./observe/busy-machine.ts";
 import { checkLearners } from "./observe/learners.ts";
 import { MemberLogs } from "./observe/member-logs.ts";
+import { checkResponses } from "./observe/responses.ts";
 import { RoleObserver } from "./observe/roles.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
+import { withoutMissedLimits } from "./observe/stall-meter.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
-import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
 import { type Target, targetName } from "./target.ts";
 
 /** A running drill, for code that makes its own calls and faults. */
@@ -69,9 +71,6 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
   return run.run();
 }
 
-/** The time limits of these checks begin with the healing. */
-const checksAfterHealing = ["progress", "final-reads", "learners", "watch"];
-
 class DrillRun {
   readonly #options: DrillOptions;
   readonly #plan: Plan;
@@ -82,9 +81,7 @@ class DrillRun {
   readonly #unexpectedEnds: string[] = [];
   #roles: RoleObserver | undefined;
   #alarms: AlarmObserver | undefined;
-  readonly #stalls = new StallMeter();
-  /** Measures from the healing on. The time limits of that phase do not depend on the load before it. */
-  #laterStalls: StallMeter | undefined;
+  readonly #busy: BusyMachine;
   #logs: MemberLogs | undefined;
   /** The checks that need the running cluster. */
   readonly #liveChecks: CheckResult[] = [];
@@ -97,6 +94,7 @@ class DrillRun {
   constructor(options: DrillOptions) {
     this.#options = options;
     this.#plan = options.plan;
+    this.#busy = new BusyMachine(options.plan);
     this.#recorder = new Recorder({ plan: options.plan, sink: options.sink });
   }
 
@@ -104,13 +102,12 @@ class DrillRun {
     try {
       return await this.#run();
     } catch (error) {
-      const { problem } = this.#stalls;
+      const { problem } = this.#busy;
       if (error instanceof EndedError) throw error;
       if (!(error instanceof ClusterError) || problem === undefined || this.#options.signal.aborted) throw error;
       throw new ClusterError(`${problem}; ${error.message}`);
     } finally {
-      this.#stalls.close();
-      this.#laterStalls?.close();
+      this.#busy.close();
     }
   }
 
@@ -132,11 +129,13 @@ class DrillRun {
     try {
       const startRevision = await emptyStoreRevision(cluster);
       this.#zeroMs = performance.now();
-      if (cluster.processes !== undefined) {
+      const { processes } = cluster;
+      if (processes !== undefined) {
+        this.#busy.observeMembers(() => processes.pids);
         this.#logs = new MemberLogs(new Map(cluster.names.map((name) => [name, logFileOf(name)])));
       }
       this.#recordMeta(cluster, startRevision);
-      for (const detail of (await cluster.processes?.lackingSettings()) ?? []) {
+      for (const detail of (await processes?.lackingSettings()) ?? []) {
         const atMs = this.#nowMs();
         this.#recorder.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", detail });
       }
@@ -154,6 +153,7 @@ class DrillRun {
 
   async #close(cluster: Cluster): Promise<void> {
     this.#closing = true;
+    this.#busy.close();
     this.#logs?.endCalm();
     this.#roles?.close();
     this.#alarms?.close();
@@ -197,7 +197,7 @@ class DrillRun {
     this.#unexpectedEnds.push(`${name} ended by itself at ${Math.round(this.#nowMs())} ms (${how})${quoted}`);
     const voters = this.#cluster?.names.filter((_name, member) => this.#cluster?.servesClients(member)) ?? [];
     const crashed = voters.filter((voter) => this.#hasCrashed(voter));
-    if (this.#laterStalls !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
+    if (this.#busy.isHealing && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
   }
 
   /** Runs the plan and records roles and alarms meanwhile. */
@@ -234,7 +234,9 @@ class DrillRun {
     }).finally(() => contending.abort());
     if (contended !== undefined) this.#liveChecks.push(await contended);
     if (!outcome.interrupted && outcome.missing.length === 0) {
-      this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, this.#options.signal)));
+      const { signal } = this.#options;
+      this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, signal)));
+      this.#liveChecks.push(...(await checkResponses(cluster, signal)));
     }
     return outcome;
   }
@@ -246,7 +248,7 @@ class DrillRun {
   async #makeFault(fault: Fault, cluster: Cluster): Promise<void> {
     if (this.#closing) return;
     this.#logs?.endCalm();
-    if (fault.fault === "healAll" || fault.fault === "healCore") this.#laterStalls ??= new StallMeter();
+    if (fault.fault === "healAll" || fault.fault === "healCore") this.#busy.noteHealing();
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await this.#faults?.make(fault);
     for (const name of cluster.names) {
@@ -270,7 +272,6 @@ class DrillRun {
       this.#recorder.record({ type: "otherWrites", atMs, revisions: others.revisions });
     }
     const { history } = this.#recorder;
-    const [problem, laterProblem] = [this.#stalls.problem, this.#laterStalls?.problem];
     const logs = this.#logs?.read();
     const situations = situationsOf(history, logs?.snapshots);
     const planned = withoutOtherWriters(await checkUntilInterrupted(history, this.#plan), others?.problem);
@@ -284,7 +285,7 @@ class DrillRun {
     ];
     let tooBusy: string | undefined;
     const checks = withoutUnpromised(all, history, this.#options.target).map((check) => {
-      const busy = checksAfterHealing.includes(check.name) ? laterProblem : problem;
+      const busy = this.#busy.problemOf(check.name);
       const [judged = check] = busy === undefined ? [] : withoutMissedLimits([check], busy);
       if (judged.verdict === "unknown") tooBusy ??= busy;
       return judged;

@@ -28,7 +28,7 @@ export type FinalOutput =
 /** Time limit of one attempt, pause before the next, and time limit of all attempts of one step. */
 const attemptMs = 5_000;
 const pauseMs = 200;
-const stepBoundMs = 15_000;
+export const stepBoundMs = 15_000;
 const lagMsMax = 1_000;
 /** Enough for the leases of a run to end, after which no key changes. */
 const roundsMax = 5;

@@ -43,6 +43,8 @@ export class Stream {
   owedBytes = 0;
   /** Bytes of complete messages that the client has not read yet. */
   unreadBytes = 0;
+  /** All data bytes of the response; undefined until its headers have arrived. */
+  receivedBytes: number | undefined;
 
   /** @param head the encoded header block */
   constructor(head: Buffer, isUnary: boolean, handlers: StreamHandlers) {
@@ -104,6 +106,11 @@ export class Connection implements FrameTarget {
     return this.isOpen && !this.#isDraining;
   }
 
+  /** The size so far of each response to a unary call that has begun and not ended. */
+  get unfinishedResponseBytes(): number[] {
+    return [...this.#streams.values()].flatMap(({ isUnary, receivedBytes }) => (isUnary ? (receivedBytes ?? []) : []));
+  }
+
   /** Sends a message. The first one opens the stream. A unary stream ends with it. */
   send(stream: Stream, message: Uint8Array): void {
     if (stream.id !== 0 && !this.#streams.has(stream.id)) return;
@@ -149,7 +156,9 @@ export class Connection implements FrameTarget {
   block(streamId: number, endsStream: boolean, block: Buffer): void {
     const { headers } = this.#headers.decode(block);
     const stream = this.#streams.get(streamId);
-    if (stream === undefined || !endsStream) return;
+    if (stream === undefined) return;
+    stream.receivedBytes ??= 0;
+    if (!endsStream) return;
     const { "grpc-status": status, "grpc-message": text = "" } = headers;
     if (stream.unsent.length > 0 || !stream.isUnary) this.cancel(stream);
     const code = codeNames.get(Number(status)) ?? "UNKNOWN";
@@ -166,6 +175,7 @@ export class Connection implements FrameTarget {
     }
     if (stream === undefined) return;
     stream.owedBytes += payload.length;
+    stream.receivedBytes = (stream.receivedBytes ?? 0) + payload.length;
     const problem = stream.reader.add(unpadded(flags, payload));
     if (problem !== undefined) this.#socket.destroy(new Error(problem.text));
     if (stream.reader.heldBytes > 0) stream.handlers.receiving?.();

@@ -45,6 +45,11 @@ export class LoadClient extends EtcdClient {
     this.#windowBytes = windowBytes;
   }
 
+  /** See {@link Connection.unfinishedResponseBytes}. It includes calls that the client has given up. */
+  get unfinishedResponseBytes(): number[] {
+    return this.#connections.flatMap((connection) => connection.unfinishedResponseBytes);
+  }
+
   override callBytes(path: string, request: Uint8Array, settings: CallSettings = {}): Pending<BytesResult> {
     if (this.#isClosed) return { result: Promise.resolve({ type: "connectionRefused" }), cancel: () => undefined };
     const connection = this.#connection();
@@ -64,7 +69,8 @@ export class LoadClient extends EtcdClient {
       ended: finish,
     });
     const giveUp = (code: string, text: string): void => {
-      connection.cancel(stream);
+      // observe/responses.ts checks that a response that has begun also ends.
+      if (stream.receivedBytes === undefined) connection.cancel(stream);
       finish({ type: "status", code, text });
     };
     const { timeoutMs } = settings;

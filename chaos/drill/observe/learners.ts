@@ -3,10 +3,11 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { stepBoundMs } from "../../../scenarios/session/final.ts";
 import type { Cluster } from "../cluster.ts";
 
 /** As for a final read. */
-const catchUpMs = 15_000;
+const catchUpMs = stepBoundMs;
 const askEveryMs = 100;
 const askTimeoutMs = 1_000;
 

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { StallMeter, withoutMissedLimits } from "../../../chaos/drill/stall-meter.ts";
+import { StallMeter, withoutMissedLimits } from "../../../chaos/drill/observe/stall-meter.ts";
 import { exitCodeOfRuns } from "../../../reports/explain/verdict.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 

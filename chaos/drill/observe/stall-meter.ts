@@ -5,9 +5,9 @@
  */
 import { availableParallelism, loadavg } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import { defaultMemberConfig } from "../../core/index.ts";
-import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
-import type { PlannedMember } from "../../scenarios/plan/plan.ts";
+import { defaultMemberConfig } from "../../../core/index.ts";
+import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
+import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 
 const timerEveryMs = 20;
 /**
@@ -25,6 +25,7 @@ const timedRules: ReadonlySet<string> = new Set([
   "connections-break",
   "shutdown-late",
   "learner-behind",
+  "response-stuck",
 ]);
 /** The errors of a final read that a slow machine can cause. */
 const slowAnswer = /no answer|timed out|no leader|leader changed|connection (?:refused|lost)|too many requests/;
