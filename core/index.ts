@@ -50,6 +50,7 @@ export {
   type BackendView,
   type Bucket,
   buckets,
+  type Checksum,
   type Random,
   type Visit,
 } from "./ports.ts";

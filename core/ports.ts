@@ -1,6 +1,6 @@
 /*
- * Interfaces that a world provides to a member and that answer at once: random numbers and the backend. Everything that
- * takes time is an Input or an Output instead.
+ * Interfaces that a world provides to a member and that answer at once: random numbers, checksums and the backend.
+ * Everything that takes time is an Input or an Output instead.
  */
 
 /** A named, independent stream of random numbers. Using one stream never changes another. */
@@ -12,6 +12,9 @@ export interface Random {
   /** The sub-stream with that name. The same name always returns the same stream, from its start. */
   fork(name: string): Random;
 }
+
+/** Returns the CRC-32C of the bytes, like `crc32c`. A world may have a faster implementation for long inputs. */
+export type Checksum = (bytes: Uint8Array) => number;
 
 /** The ordered maps of a backend. */
 export type Bucket =

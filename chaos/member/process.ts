@@ -4,7 +4,14 @@
  */
 
 import { join } from "node:path";
-import { ByteSlab, decodePeerMessage, encodePeerMessage, type Member, type MemberEvent } from "../../core/index.ts";
+import {
+  ByteSlab,
+  type Checksum,
+  decodePeerMessage,
+  encodePeerMessage,
+  type Member,
+  type MemberEvent,
+} from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { watchHeap } from "./backend/heap-limit.ts";
 import { type StartedCore, startCore } from "./bootstrap/core-start.ts";
@@ -126,7 +133,7 @@ export class MemberProcess {
     });
     const { flags, directory, log, tlsBySide, tokens } = start;
     this.#passwords = this.#createPasswords();
-    this.#network = this.#createNetwork();
+    this.#network = this.#createNetwork(core.checksum);
     this.#metrics = this.#createMetrics();
     this.#callBridge = this.#createCallBridge(tokens);
     this.#syncPolicy = new SyncPolicy(() => flags.walHome === undefined && directory.backend.pendingWrites > 0);
@@ -198,7 +205,7 @@ export class MemberProcess {
     });
   }
 
-  #createNetwork(): PeerNetwork {
+  #createNetwork(checksum: Checksum): PeerNetwork {
     const { flags, directory, dialler, log } = this.#start;
     const { memberId, clusterId } = directory.identity;
     // Received entries stay in the log, and would keep sent messages of the same slab in memory.
@@ -214,8 +221,8 @@ export class MemberProcess {
       onRemoved: (by) =>
         this.#loop.step({ type: "peerMessage", message: { type: "memberRemoved", from: by, to: memberId } }),
       onLink: (id, connected) => this.#loop.step({ type: "peerLink", memberId: id, connected }),
-      encode: (message) => encodePeerMessage(message, sent),
-      decode: (bytes) => decodePeerMessage(bytes, received),
+      encode: (message) => encodePeerMessage(message, sent, checksum),
+      decode: (bytes) => decodePeerMessage(bytes, received, checksum),
       problemOf: (message) => termProblem(message, this.#member.raft.term),
       onMessage: (message) => {
         this.#commitNotices.noteReceived(message);

@@ -5,6 +5,7 @@
  *
  * Measured: 1.7 gigabytes per second with a DataView, 1.2 without.
  */
+import type { Checksum } from "../ports.ts";
 
 const polynomial = 0x82f63b78;
 
@@ -15,6 +16,8 @@ const tables: Int32Array = makeTables();
 
 /** Smallest input for which a DataView is created. */
 const viewedBytesMin = 1_024;
+/** Smallest input for which the call of a world's checksum is worth its cost. */
+const delegatedBytesMin = 16_384;
 
 /**
  * CRC-32C of the bytes, as an unsigned 32-bit number. `seed` is the checksum of the preceding bytes, 0 for none:
@@ -31,6 +34,16 @@ export function crc32cOfSlice(
   seed = 0,
 ): number {
   return signedCrc(bytes, slice.from, slice.to, seed | 0) >>> 0;
+}
+
+/** {@link crc32cOfSlice} without a seed. A long slice goes to the world's implementation, if it has one. */
+export function crc32cBy(
+  checksum: Checksum | undefined,
+  bytes: Uint8Array,
+  { from, to }: { readonly from: number; readonly to: number },
+): number {
+  const isDelegated = checksum !== undefined && to - from >= delegatedBytesMin;
+  return isDelegated ? checksum(bytes.subarray(from, to)) : signedCrc(bytes, from, to, 0) >>> 0;
 }
 
 /**

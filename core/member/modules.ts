@@ -4,7 +4,7 @@
 import { encodeCommand } from "../apply/command.ts";
 import type { Applied, StateMachine } from "../apply/state-machine.ts";
 import type { MemberConfig } from "../config.ts";
-import type { Backend, Random } from "../ports.ts";
+import type { Backend, Checksum, Random } from "../ports.ts";
 import type { Entry } from "../raft/message.ts";
 import { Raft } from "../raft/raft.ts";
 import type { DiskEvidence } from "../raft/recovery/recovery-state.ts";
@@ -39,6 +39,8 @@ export interface MemberOptions {
   readonly config: MemberConfig;
   readonly backend: Backend;
   readonly random: Random;
+  /** For snapshots. Default: the core's own. */
+  readonly checksum?: Checksum;
   /** Number of this incarnation, from {@link nextIncarnation}. Higher than that of every earlier start. */
   readonly incarnation: number;
   /** Whether the disk is the one that the previous incarnation wrote. Default: `unknown`. */
@@ -157,6 +159,7 @@ export function createModules(
     writer: logWriter,
     applier,
     hub,
+    checksum: start.checksum,
   });
   const statusEvents = new StatusEvents({ raft, outbox, alarms: machine.alarms.records });
   const attributePublisher = new AttributePublisher({ raft, config, proposals, outbox, identity: start.identity });

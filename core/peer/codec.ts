@@ -8,10 +8,11 @@
  */
 import { unreachable } from "../assert.ts";
 import type { ByteSlab } from "../bytes/byte-slab.ts";
-import { crc32cOfSlice } from "../bytes/crc32c.ts";
+import { crc32cBy } from "../bytes/crc32c.ts";
 import { UntrustedReader } from "../bytes/untrusted-reader.ts";
 import type { MemberId, Term } from "../ids.ts";
 import type { CompactionHash } from "../mvcc/hash.ts";
+import type { Checksum } from "../ports.ts";
 import type { RaftMessage } from "../raft/message.ts";
 import { type RoundFlag, roundFlags, visitFields } from "./fields.ts";
 import type { PeerMessage } from "./message.ts";
@@ -75,7 +76,7 @@ const kindBytes: { readonly [Kind in PeerMessage["type"]]: number } = Object.fro
 ) as { [Kind in ListedKind]: number };
 
 /** A slab, kept by the caller for all its messages, saves an allocation for each of them. */
-export function encodePeerMessage(message: PeerMessage, slab?: ByteSlab): Uint8Array {
+export function encodePeerMessage(message: PeerMessage, slab?: ByteSlab, checksum?: Checksum): Uint8Array {
   const sizeBytes = sizeGuess(message);
   const writer = new MessageWriter(slab?.take(sizeBytes) ?? new Uint8Array(sizeBytes));
   writer.byte(peerCodecVersion);
@@ -86,15 +87,15 @@ export function encodePeerMessage(message: PeerMessage, slab?: ByteSlab): Uint8A
   const end = writer.length;
   for (let left = sumBytes; left > 0; left--) writer.byte(0);
   const bytes = writer.finish();
-  const sum = crc32cOfSlice(bytes, { from: 0, to: end });
+  const sum = crc32cBy(checksum, bytes, { from: 0, to: end });
   for (let position = 0; position < sumBytes; position++) bytes[end + position] = sum >>> (24 - 8 * position);
   return bytes;
 }
 
 /** Whether the last bytes are the checksum of those before. */
-function isWhole(bytes: Uint8Array, end: number): boolean {
+function isWhole(bytes: Uint8Array, end: number, checksum: Checksum | undefined): boolean {
   if (end < 2) return false;
-  const sum = crc32cOfSlice(bytes, { from: 0, to: end });
+  const sum = crc32cBy(checksum, bytes, { from: 0, to: end });
   for (let position = 0; position < sumBytes; position++) {
     if (bytes[end + position] !== ((sum >>> (24 - 8 * position)) & 255)) return false;
   }
@@ -105,14 +106,19 @@ function isWhole(bytes: Uint8Array, end: number): boolean {
  * Decodes a message. Its byte strings are copies, so the caller may reuse the input. One slab for all messages of a
  * connection saves an allocation for each of them.
  */
-export function decodePeerMessage(bytes: Uint8Array, slab?: ByteSlab): PeerMessage | { readonly malformed: string } {
+export function decodePeerMessage(
+  bytes: Uint8Array,
+  slab?: ByteSlab,
+  checksum?: Checksum,
+): PeerMessage | { readonly malformed: string } {
   const version = bytes[0];
   if (version === undefined) return { malformed: "peer message is empty" };
   if (version !== peerCodecVersion) {
     return { malformed: `peer message has format version ${version}, expected ${peerCodecVersion}` };
   }
   const end = bytes.length - sumBytes;
-  if (!isWhole(bytes, end)) return { malformed: "peer message was changed on its way: its checksum is wrong" };
+  if (!isWhole(bytes, end, checksum))
+    return { malformed: "peer message was changed on its way: its checksum is wrong" };
   const reader = new UntrustedReader(bytes, { from: 1, to: end }, slab);
   const kindByte = reader.byte();
   const kind = kinds[kindByte];

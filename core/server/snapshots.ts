@@ -19,7 +19,7 @@ import type { SnapshotCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
 import { indexOf, type LogIndex, type MemberId, type Term, type WriteId } from "../ids.ts";
 import { openAppliedView } from "../mvcc/unfinished.ts";
-import type { Backend } from "../ports.ts";
+import type { Backend, Checksum } from "../ports.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
 import type { Raft } from "../raft/raft.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../storage/snapshot.ts";
@@ -71,8 +71,9 @@ export class Snapshots {
     readonly writer: LogWriter;
     readonly hub: Pick<WatchHub, "isNotifying">;
     readonly applier: Pick<Applier, "isBusy" | "beginLoad">;
+    readonly checksum?: Checksum | undefined;
   }) {
-    const { id, machine, backend, config } = options;
+    const { id, machine, backend, config, checksum } = options;
     this.#raft = options.raft;
     this.#machine = machine;
     this.#config = config;
@@ -87,6 +88,7 @@ export class Snapshots {
     this.#out = new SnapshotOutbox({
       config,
       id,
+      checksum,
       openView: () => ({
         view: openAppliedView(backend),
         index: machine.appliedIndex,
@@ -94,7 +96,7 @@ export class Snapshots {
         configuration: machine.membership.configuration,
       }),
     });
-    this.#in = new SnapshotInbox({ backend, id });
+    this.#in = new SnapshotInbox({ backend, id, checksum });
   }
 
   /**

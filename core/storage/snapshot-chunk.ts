@@ -4,9 +4,9 @@
  * one counts as damaged. snapshot.ts decides when chunks are sent.
  */
 import { ByteWriter } from "../bytes/byte-io.ts";
-import { crc32cOfSlice, crc32cWithSeed } from "../bytes/crc32c.ts";
+import { crc32cBy, crc32cOfSlice, crc32cWithSeed } from "../bytes/crc32c.ts";
 import { UntrustedReader } from "../bytes/untrusted-reader.ts";
-import { type Bucket, buckets } from "../ports.ts";
+import { type Bucket, buckets, type Checksum } from "../ports.ts";
 import type { SnapshotChunk } from "../raft/message.ts";
 
 const formatVersion = 1;
@@ -44,10 +44,12 @@ export interface WholeChunk {
 /** Collects the entries of one chunk. */
 export class ChunkWriter {
   readonly #writer: ByteWriter;
+  readonly #checksum: Checksum | undefined;
   #entries = 0;
   #entryBytes = 0;
 
-  constructor(sizeBytes: number) {
+  constructor(sizeBytes: number, checksum?: Checksum) {
+    this.#checksum = checksum;
     // Tags and lengths need space too.
     this.#writer = new ByteWriter(new Uint8Array(sizeBytes + (sizeBytes >> 3) + 64));
     this.#writer.byte(formatVersion);
@@ -70,7 +72,7 @@ export class ChunkWriter {
   /** @param before total of the chunks before this one */
   finish(place: ChunkPlace, before: SnapshotTotal): { readonly bytes: Uint8Array; readonly total: SnapshotTotal } {
     const writer = this.#writer;
-    const body = bodySumOf(writer.written(), writer.length);
+    const body = bodySumOf(writer.written(), writer.length, this.#checksum);
     const sum = crc32cWithSeed(body, before.sum);
     const total = { entries: before.entries + this.#entries, sum };
     if (place.last) {
@@ -89,11 +91,11 @@ export class ChunkWriter {
 }
 
 /** Returns undefined unless the bytes were sent as this chunk of this transfer. */
-export function checkChunk(message: SnapshotChunk): WholeChunk | undefined {
+export function checkChunk(message: SnapshotChunk, checksum?: Checksum): WholeChunk | undefined {
   const { bytes } = message;
   const end = bytes.length - 4;
   if (end < 2) return undefined;
-  const body = bodySumOf(bytes, Math.max(1, bytes.length - trailerBytesMax));
+  const body = bodySumOf(bytes, Math.max(1, bytes.length - trailerBytesMax), checksum);
   const ownSum = new UntrustedReader(bytes, { from: end, to: bytes.length }).fixed32();
   return ownSumOf(bytes, body, message) === ownSum ? { message, body } : undefined;
 }
@@ -130,8 +132,8 @@ export function readChunk(
   return tag === endTag && reader.complete ? { entries, sum } : undefined;
 }
 
-function bodySumOf(bytes: Uint8Array, to: number): BodySum {
-  return { sum: crc32cOfSlice(bytes, { from: 1, to }), seed: 0, length: to - 1 };
+function bodySumOf(bytes: Uint8Array, to: number, checksum: Checksum | undefined): BodySum {
+  return { sum: crc32cBy(checksum, bytes, { from: 1, to }), seed: 0, length: to - 1 };
 }
 
 /** Returns the checksum of the bytes after the version up to `to`. It reads only those after the body. */

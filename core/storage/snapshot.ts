@@ -18,7 +18,14 @@ import type { MemberConfig } from "../config.ts";
 import type { SnapshotCounts } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
 import { compareIds, indexOf, type LogIndex, type MemberId, type Term } from "../ids.ts";
-import { type Backend, type BackendInstall, type BackendReader, type BackendView, buckets } from "../ports.ts";
+import {
+  type Backend,
+  type BackendInstall,
+  type BackendReader,
+  type BackendView,
+  buckets,
+  type Checksum,
+} from "../ports.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
 import {
   ChunkWriter,
@@ -73,6 +80,7 @@ export class SnapshotOutbox {
   readonly #config: Pick<MemberConfig, "snapshotChunkBytes" | "electionTicks">;
   readonly #openView: () => SnapshotSource;
   readonly #id: MemberId;
+  readonly #checksum: Checksum | undefined;
   /** In id order, at most one for each follower. */
   readonly #transfers: Transfer[] = [];
   #lastTransferId = 0;
@@ -83,10 +91,12 @@ export class SnapshotOutbox {
     readonly config: Pick<MemberConfig, "snapshotChunkBytes" | "electionTicks">;
     readonly openView: () => SnapshotSource;
     readonly id: MemberId;
+    readonly checksum?: Checksum | undefined;
   }) {
     this.#config = options.config;
     this.#openView = options.openView;
     this.#id = options.id;
+    this.#checksum = options.checksum;
   }
 
   /** Begins a transfer to that follower, and ends an earlier one. */
@@ -213,7 +223,7 @@ export class SnapshotOutbox {
   #readChunk(transfer: Transfer): SnapshotChunk {
     const { source, to, term, transferId } = transfer;
     const sizeBytes = this.#config.snapshotChunkBytes;
-    const writer = new ChunkWriter(sizeBytes);
+    const writer = new ChunkWriter(sizeBytes, this.#checksum);
     let full = false;
     for (; transfer.bucket < buckets.length; transfer.bucket++, transfer.from = emptyBytes) {
       const bucket = buckets[transfer.bucket] ?? "key";
@@ -282,11 +292,17 @@ interface Reception {
 export class SnapshotInbox {
   readonly #backend: Pick<Backend, "beginInstall">;
   readonly #id: MemberId;
+  readonly #checksum: Checksum | undefined;
   #reception: Reception | undefined;
 
-  constructor(options: { readonly backend: Pick<Backend, "beginInstall">; readonly id: MemberId }) {
+  constructor(options: {
+    readonly backend: Pick<Backend, "beginInstall">;
+    readonly id: MemberId;
+    readonly checksum?: Checksum | undefined;
+  }) {
     this.#backend = options.backend;
     this.#id = options.id;
+    this.#checksum = options.checksum;
   }
 
   /** The sender of the current snapshot; undefined if there is none, or all of it has arrived. */
@@ -302,7 +318,7 @@ export class SnapshotInbox {
     reply: SnapshotChunkReply | undefined;
     complete: ReceivedSnapshot | undefined;
   } {
-    const whole = checkChunk(chunk);
+    const whole = checkChunk(chunk, this.#checksum);
     if (whole === undefined) return nothing;
     const reception = this.#receptionOf(chunk);
     // The first chunk is still on its way, or this member has restarted. The sender finds out by its timeout.

@@ -26,7 +26,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
     packages: [
       node,
       /^@grpc\//,
-      /^@node-rs\/bcrypt$/,
+      /^@node-rs\/(?:bcrypt|crc32)$/,
       /^grpc-health-check$/,
       /^jose$/,
       /^koffi$/,

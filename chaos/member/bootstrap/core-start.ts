@@ -3,6 +3,7 @@
  */
 
 import {
+  type Checksum,
   hexOf,
   type Member,
   type MemberStart,
@@ -18,6 +19,7 @@ import { DurableRecord, endOfLog } from "../disk/durable-record.ts";
 import { rewriteDoubtful } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
+import { nativeChecksum } from "../native-checksum.ts";
 import { realRandom } from "../random.ts";
 import { BackendError, StartError } from "../start-error.ts";
 import { etcdVersion } from "../version.ts";
@@ -27,6 +29,7 @@ import { warnAboutPeerUrlMismatch } from "./peer-url-mismatch.ts";
 export interface StartedCore {
   readonly member: Member;
   readonly clock: MemberClock;
+  readonly checksum: Checksum;
   readonly durable: DurableRecord;
   /** Outputs of the start. The loop must carry them out before the first step. */
   readonly outputs: readonly Output[];
@@ -56,12 +59,14 @@ export function startCore(start: {
   });
   let reportApplied = (_operation: string, _ok: boolean): void => {};
   const clock = new MemberClock(directory.points);
+  const checksum = nativeChecksum(log);
   const started = startFrom(directory.backend, {
     identity: { name: flags.name, memberId, clusterId, clientUrls: flags.advertiseClientUrls },
     config: flags.config,
     segments: directory.segments,
     members,
     random: realRandom(),
+    checksum,
     incarnation,
     disk: directory.disk,
     nowMs: clock.nowMs(),
@@ -85,6 +90,7 @@ export function startCore(start: {
   return {
     member: started.member,
     clock,
+    checksum,
     durable,
     outputs: started.outputs,
     onApplied: (listener) => {
