@@ -244,6 +244,15 @@ export class MemberProcesses {
     await this.start(name);
   }
 
+  /** The next start of a member that could not join lists today's members. The cluster refuses an outdated list. */
+  renewJoin(name: string): void {
+    if (!this.#joinedAmong.has(name)) return;
+    this.#joinedAmong.set(
+      name,
+      this.names.filter((other) => this.membershipOf(other) === "now"),
+    );
+  }
+
   promote(name: string): void {
     this.#learners.delete(name);
   }

@@ -80,14 +80,15 @@ export class Faults {
   }
 
   /**
-   * A new member asks one other member for the member list, and ends if that list is older than its own addition. An
-   * operator starts it again then. Returns false if the member ended for another reason, or did so too often.
+   * A new member asks one other member for the member list, and ends if that list differs from its own. Either may be
+   * outdated. An operator starts it again then. Returns false if the member ended for another reason, or did so too often.
    */
   repeatJoin(name: string): boolean {
     const attempts = (this.#joinAttempts.get(name) ?? 0) + 1;
     const reason = this.#options.cluster.processes?.crashReason(name) ?? "";
     if (attempts > joinAttemptsMax || !staleMemberList.test(reason)) return false;
     this.#joinAttempts.set(name, attempts);
+    this.#options.cluster.processes?.renewJoin(name);
     this.#interrupts.inBackground(async ({ signal, makeFault }) => {
       if (await hasWaited(joinPauseMs, signal)) await makeFault({ fault: "restart", target: name });
     });

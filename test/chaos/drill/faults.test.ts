@@ -66,6 +66,21 @@ test("only Faultline's member promises to survive an old disk", () => {
   expect(isPromised(plan, { kind: "etcd", binary: "etcd" })).toBe(false);
 });
 
+test("a new member starts again with today's members if one was removed before it could join", async () => {
+  const plan = drillPlanOf([at(200).addLearner("n4"), at(200).removeMember("n1")], 500);
+  const joiner = { name: "n4", config: {}, clockOffsetMs: 0, clockDriftPpm: 0, joins: true } as const;
+  const wasRefused = ({ history }: Drilled): boolean =>
+    history.some((event) => event.type === "life" && event.member === "n4" && event.event === "ended");
+  const run = await atMachineSpeed(
+    { ...plan, members: [...plan.members, joiner], phases: { ...plan.phases, settleMs: 3_000 } },
+    (timed) => drill(timed, { kind: "faultline" }),
+    wasRefused,
+  );
+  expect(wasRefused(run)).toBe(true);
+  expect(run.checks).toContainEqual(expect.objectContaining({ name: "learners", verdict: "holds" }));
+  expect(failedChecks(run)).toEqual([]);
+});
+
 const whyNotHere = whyNoStockEtcd ?? whyNoFuse;
 
 describe.skipIf(whyNotHere !== undefined)(`a sole stock etcd ${whyNotHere ?? ""}`, () => {
