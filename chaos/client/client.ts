@@ -16,6 +16,7 @@ import {
   status as statusNumbers,
 } from "@grpc/grpc-js";
 import type { Answer, Header, KeepAliveReply, LeaseId, Request, StreamRequest, WatchReply } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
 
 /** The result of a call: the inputs of a session, without time and call id. */
@@ -91,6 +92,8 @@ const keepaliveLeastMs = 10_000;
 const identity = (bytes: Buffer): Buffer => bytes;
 
 export class EtcdClient {
+  /** What was wrong with the first response that could not be decoded. Its call has failed with INTERNAL. */
+  malformed: string | undefined;
   readonly #client: Client;
 
   constructor(options: ClientOptions) {
@@ -111,7 +114,10 @@ export class EtcdClient {
     return {
       result: result.then((answered) =>
         answered.type === "bytes"
-          ? { type: "reply", reply: { ok: true, ...wire.decodeAnswer(answered.bytes) } }
+          ? this.decoded(
+              wire.path,
+              (): CallResult => ({ type: "reply", reply: { ok: true, ...wire.decodeAnswer(answered.bytes) } }),
+            )
           : answered,
       ),
       cancel,
@@ -147,8 +153,9 @@ export class EtcdClient {
     const stream = this.open(wire.path, settings);
     const result = new Promise<KeepAliveResult>((resolve) => {
       stream.on("data", (bytes: Buffer) => {
-        const reply = wire.decodeReply(bytes);
+        const reply = this.decoded(wire.path, () => wire.decodeReply(bytes));
         if (reply.type === "leaseKeepAlive") resolve({ type: "reply", reply });
+        else if (reply.type === "status") resolve(reply);
         stream.end();
         stream.cancel();
       });
@@ -172,8 +179,12 @@ export class EtcdClient {
     stream.on("data", (bytes: Buffer) => {
       if (!open) return;
       stream.pause();
-      const reply = wire.decodeReply(bytes);
+      const reply = this.decoded(wire.path, () => wire.decodeReply(bytes));
       if (reply.type === "watch") handlers.reply(reply);
+      else if (reply.type === "status") {
+        end(`${reply.code}: ${reply.text}`);
+        stream.cancel();
+      }
     });
     stream.on("error", (error: ServiceError) => end(`${statusNumbers[error.code]}: ${error.details}`));
     stream.on("end", () => end("ended by the member"));
@@ -214,6 +225,17 @@ export class EtcdClient {
 
   close(): void {
     this.#client.close();
+  }
+
+  /** Returns the result of `decode`, or the status that a gRPC library gives to a response that it cannot decode. */
+  protected decoded<Result>(path: string, decode: () => Result): Result | Extract<CallResult, { type: "status" }> {
+    try {
+      return decode();
+    } catch (error) {
+      const text = `the response to ${path} cannot be decoded: ${messageOf(error)}`;
+      this.malformed ??= text;
+      return { type: "status", code: "INTERNAL", text };
+    }
   }
 }
 

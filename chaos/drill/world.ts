@@ -26,7 +26,7 @@ import { AlarmObserver } from "./observe/alarm-observer.ts";
 import { BusyMachine } from "./observe/busy-machine.ts";
 import { checkLearners } from "./observe/learners.ts";
 import { MemberLogs } from "./observe/member-logs.ts";
-import { checkResponses } from "./observe/responses.ts";
+import { checkResponses, responseSilenceMs } from "./observe/responses.ts";
 import { RoleObserver } from "./observe/roles.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
 import { withoutMissedLimits } from "./observe/stall-meter.ts";
@@ -233,11 +233,11 @@ class DrillRun {
       signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
     }).finally(() => contending.abort());
     if (contended !== undefined) this.#liveChecks.push(await contended);
-    if (!outcome.interrupted && outcome.missing.length === 0) {
-      const { signal } = this.#options;
-      this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, signal)));
-      this.#liveChecks.push(...(await checkResponses(cluster, signal)));
-    }
+    const { signal } = this.#options;
+    const allAnswer = !outcome.interrupted && outcome.missing.length === 0;
+    if (allAnswer) this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, signal)));
+    const waiting = allAnswer ? { signal, silenceMs: responseSilenceMs } : undefined;
+    this.#liveChecks.push(...(await checkResponses(cluster, waiting)));
     return outcome;
   }
 

@@ -64,6 +64,7 @@ export class Connection implements FrameTarget {
   isOpen = true;
   readonly #socket: Socket;
   readonly #windowBytes: number;
+  readonly #onMalformed: (problem: string) => void;
   readonly #headers = new HpackDecoder(this.blockBytesMax);
   readonly #streams = new Map<number, Stream>();
   /** Streams that wait for the server's settings or for a larger window. */
@@ -79,8 +80,10 @@ export class Connection implements FrameTarget {
   /**
    * @param socket may still be connecting
    * @param windowBytes what the server may send on all streams before it gets new credit; above the standard window
+   * @param onMalformed called when the server breaks the protocol; the connection then closes
    */
-  constructor(socket: Socket, windowBytes: number) {
+  constructor(socket: Socket, windowBytes: number, onMalformed: (problem: string) => void) {
+    this.#onMalformed = onMalformed;
     this.#socket = socket;
     this.#windowBytes = windowBytes;
     const reader = new FrameReader(this, { hasPreface: false });
@@ -94,7 +97,7 @@ export class Connection implements FrameTarget {
         reader.read(piece);
       } catch (error) {
         if (!(error instanceof Error && ["ConnectionError", "HpackError"].includes(error.name))) throw error;
-        socket.destroy(error);
+        this.#reject(error.message);
       }
     });
     this.#write(preface);
@@ -177,7 +180,7 @@ export class Connection implements FrameTarget {
     stream.owedBytes += payload.length;
     stream.receivedBytes = (stream.receivedBytes ?? 0) + payload.length;
     const problem = stream.reader.add(unpadded(flags, payload));
-    if (problem !== undefined) this.#socket.destroy(new Error(problem.text));
+    if (problem !== undefined) this.#reject(problem.text);
     if (stream.reader.heldBytes > 0) stream.handlers.receiving?.();
     this.#grantCredit(stream);
   }
@@ -192,6 +195,11 @@ export class Connection implements FrameTarget {
     this.#writeFrame(frameTypes.settings, flagBits.ack, 0, nothing);
     this.#isReady = true;
     for (const stream of this.#waiting) this.#transmit(stream);
+  }
+
+  #reject(problem: string): void {
+    this.#onMalformed(problem);
+    this.#socket.destroy(new Error(problem));
   }
 
   #handleClose(error: NodeJS.ErrnoException | undefined): void {

@@ -100,14 +100,18 @@ export class LoadClient extends EtcdClient {
         const bytes = arrived.shift();
         if (bytes === undefined) break;
         unreadBytes -= bytes.length;
-        const reply = wire.decodeReply(bytes);
+        const reply = this.decoded(wire.path, () => wire.decodeReply(bytes));
         isTaken = reply.type !== "watch";
         if (reply.type === "watch") handlers.reply(reply);
+        else if (reply.type === "status") {
+          connection.cancel(stream);
+          stream.handlers.ended(reply);
+        }
       }
       isDelivering = false;
       connection.setUnread(stream, unreadBytes);
     };
-    const stream = new Stream(this.#headOf(wire.path, settings), false, {
+    const stream: Stream = new Stream(this.#headOf(wire.path, settings), false, {
       message: (bytes) => {
         arrived.push(bytes);
         unreadBytes += bytes.length;
@@ -148,7 +152,9 @@ export class LoadClient extends EtcdClient {
   }
 
   #open(): Connection {
-    const fresh = new Connection(this.#dial(), this.#windowBytes);
+    const fresh = new Connection(this.#dial(), this.#windowBytes, (problem) => {
+      this.malformed ??= `a frame cannot be decoded: ${problem}`;
+    });
     this.#connections = [...this.#connections.filter(({ isOpen }) => isOpen), fresh];
     return fresh;
   }

@@ -1,6 +1,6 @@
 /*
- * Checks that a member finishes each response that it has begun. A client that times out takes its call for lost, which no
- * other check objects to. A mistake in flow control would therefore stay unnoticed while other calls succeed.
+ * Checks that each response of a member can be decoded, and ends once it has begun. A client takes any other call for lost,
+ * which no other check objects to. A mistake in framing or flow control would therefore stay unnoticed.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type CheckResult, resultOf } from "../../../scenarios/check/verdict.ts";
@@ -11,20 +11,41 @@ import { LoadClient } from "../load/load-client.ts";
 export const responseSilenceMs = 5_000;
 const askEveryMs = 20;
 
+interface Members {
+  readonly names: readonly string[];
+  /** In the order of the names. */
+  readonly clients: readonly EtcdClient[];
+}
+
 /**
- * Call this after everything is healed. Returns the check `responses`, or nothing if all of them end.
+ * Returns the check `responses`, or nothing if no response is wrong.
  *
- * @param members the client of each member
+ * @param waiting undefined: the members may be unable to finish their responses, because the run did not end in order
  */
 export async function checkResponses(
-  members: { readonly names: readonly string[]; readonly clients: readonly EtcdClient[] },
-  signal: AbortSignal,
-  silenceMs = responseSilenceMs,
+  members: Members,
+  waiting: { readonly signal: AbortSignal; readonly silenceMs: number } | undefined,
 ): Promise<CheckResult[]> {
+  const stuck = waiting === undefined ? [] : await stuckResponses(members, waiting);
+  const malformed = members.clients.flatMap((client, position) =>
+    client.malformed === undefined ? [] : `at ${members.names[position]}, ${client.malformed}`,
+  );
+  const violations = [
+    ...malformed.map((text) => ({ rule: "response-malformed", text, calls: [], watches: [] })),
+    ...stuck.map((text) => ({ rule: "response-stuck", text, calls: [], watches: [] })),
+  ];
+  return violations.length === 0 ? [] : [resultOf("responses", violations, violations.length, "no response is wrong")];
+}
+
+/** Waits until all responses have ended or none grows any more, and describes those that remain. */
+async function stuckResponses(
+  { names, clients }: Members,
+  { signal, silenceMs }: { readonly signal: AbortSignal; readonly silenceMs: number },
+): Promise<string[]> {
   const describe = (): string[] =>
-    members.clients.flatMap((client, position) =>
+    clients.flatMap((client, position) =>
       (client instanceof LoadClient ? client.unfinishedResponseBytes : []).map(
-        (bytes) => `${members.names[position]} sent ${bytes} bytes of a response, and then nothing for ${silenceMs} ms`,
+        (bytes) => `${names[position]} sent ${bytes} bytes of a response, and then nothing for ${silenceMs} ms`,
       ),
     );
   let texts = describe();
@@ -35,6 +56,5 @@ export async function checkResponses(
     texts = describe();
     if (texts.join() !== before.join()) sinceMs = performance.now();
   }
-  const violations = texts.map((text) => ({ rule: "response-stuck", text, calls: [], watches: [] }));
-  return texts.length === 0 ? [] : [resultOf("responses", violations, texts.length, "every response ended")];
+  return texts;
 }
