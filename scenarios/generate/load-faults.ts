@@ -48,13 +48,30 @@ export const shutdowns: FaultClass = {
   generate: ({ fromMs, untilMs }, context) => [at(fromMs).terminate(anyMember(context)), at(untilMs).restart("all")],
 };
 
-/** etcd needs up to a request timeout, because it waits for its open watches. */
+/** etcd needs up to a request timeout for a leadership transfer, and another one for its open watches. */
+const shutdownLimitMs = ({ config }: GenerationContext): number => 3 * config.requestTimeoutMs;
+
 export const orderlyShutdowns: FaultClass = {
   name: "orderlyShutdowns",
   generate: ({ fromMs, untilMs }, context) => [
-    at(fromMs).shutDown(anyMember(context), { withinMs: 3 * context.config.requestTimeoutMs }),
+    at(fromMs).shutDown(anyMember(context), { withinMs: shutdownLimitMs(context) }),
     at(untilMs).restart("all"),
   ],
+};
+
+/** A leader tries to transfer its leadership before it ends. It must also end if no other member answers. */
+export const isolatedShutdowns: FaultClass = {
+  name: "isolatedShutdowns",
+  generate: ({ fromMs, untilMs }, context) => {
+    const target = context.members[0] ?? "leader";
+    return [
+      at(fromMs).transferLeader(target),
+      at(fromMs).isolate(target),
+      at(fromMs).shutDown(target, { withinMs: shutdownLimitMs(context) }),
+      at(untilMs).healNetwork(),
+      at(untilMs).restart("all"),
+    ];
+  },
 };
 
 /** Makes one of these events happen at a member, which fails at a random step of its work on it. */

@@ -51,7 +51,7 @@ const versusEtcd = (file: string, ...args: string[]): Benchmark => ({
 
 const load = (members: number, clients = "1,64,256"): Benchmark => ({
   file: "pair.ts",
-  args: ["--members", String(members), "--clients", clients, "--rounds", "2", "--seconds", "2"],
+  args: ["--members", String(members), "--clients", clients, "--rounds", "3", "--seconds", "2"],
   reference: "etcd",
   rowsOf: (lines) =>
     lines.flatMap((line) => {

@@ -1,7 +1,7 @@
 /*
  * Search topics for the work of operators: shutdowns, changes of the membership, and disks that fail.
  */
-import { inSuccession, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
+import { inSuccession, isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
 import { failingDefragments, failingFiles } from "../../generate/resource-faults.ts";
 import { closeCompactions } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
@@ -26,9 +26,13 @@ export const gracefulStops: SearchTopic = {
   name: "graceful-stops",
   why: "A member that is shut down must end in time, and tell the truth about its calls in progress.",
   generate: (random) => {
-    const stops = inSuccession([orderlyShutdowns], { quietMs: { min: 200, max: 500 }, lengthMs: { min: 1, max: 20 } });
+    const voters = oneOf(random, [1, 3, 3]);
+    const stops = inSuccession(voters === 1 ? [orderlyShutdowns] : [orderlyShutdowns, isolatedShutdowns], {
+      quietMs: { min: 200, max: 500 },
+      lengthMs: { min: 1, max: 20 },
+    });
     return {
-      voters: oneOf(random, [1, 3]),
+      voters,
       workload: grouped({ keys: 10, groups: [{ clients: 12, callsPerSecond: 600, sources: [puts(8), gets(1)] }] }),
       faults: (context) => [...slowDisksThroughout(context), ...stops(context)],
       durationMs: 4_000,

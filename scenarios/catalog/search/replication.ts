@@ -154,7 +154,8 @@ export const stalledPeers: SearchTopic = {
         context,
       ),
     ],
-    durationMs: 5_000,
+    // The link to the other follower carries tens of megabytes in this time.
+    durationMs: 9_000,
   }),
 };
 
