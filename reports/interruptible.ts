@@ -13,7 +13,9 @@ let caller: { readonly script: Script; readonly context: { work?: () => unknown 
  * @param work stops at any instruction, without its `finally` blocks, so it must hold no resource
  */
 export async function unlessInterrupted<Result>(work: () => Result): Promise<Result | undefined> {
-  // Lets the process handle signals that have arrived already.
+  // Node removes the handlers during the computation, and drops a signal that it has not handled by then. The first
+  // immediate may run in this turn of the event loop. Before the second one, Node has read the waiting signals.
+  await setImmediate();
   await setImmediate();
   // Without a handler, the signal ends the process.
   if (process.listenerCount("SIGINT") === 0) return work();

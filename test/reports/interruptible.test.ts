@@ -29,3 +29,11 @@ test("an error of the computation reaches the caller", () => {
     await unlessInterrupted(() => { throw new RangeError("mine"); }).catch((error) => console.log(String(error)));`);
   expect(stdout).toBe("RangeError: mine\n");
 });
+
+test("a SIGINT that has arrived during a callback of I/O is not lost", () => {
+  const { stdout } = runScript(`process.on("SIGINT", () => console.log("handled"));
+    await (await import("node:fs/promises")).stat(".");
+    process.kill(process.pid, "SIGINT");
+    console.log(await unlessInterrupted(() => 1));`);
+  expect(stdout).toBe("handled\n1\n");
+});
