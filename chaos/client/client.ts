@@ -228,7 +228,7 @@ export class EtcdClient {
   }
 
   /** Returns the result of `decode`, or the status that a gRPC library gives to a response that it cannot decode. */
-  protected decoded<Result>(path: string, decode: () => Result): Result | Extract<CallResult, { type: "status" }> {
+  decoded<Result>(path: string, decode: () => Result): Result | Extract<CallResult, { type: "status" }> {
     try {
       return decode();
     } catch (error) {

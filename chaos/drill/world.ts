@@ -131,7 +131,8 @@ class DrillRun {
       this.#zeroMs = performance.now();
       const { processes } = cluster;
       if (processes !== undefined) {
-        this.#busy.observeMembers(() => processes.pids);
+        // A command template may only start a container, whose processes are not its descendants.
+        if (target.kind !== "server") this.#busy.observeMembers(() => processes.pids);
         this.#logs = new MemberLogs(new Map(cluster.names.map((name) => [name, logFileOf(name)])));
       }
       this.#recordMeta(cluster, startRevision);

@@ -109,8 +109,9 @@ export class Contenders {
     this.#holder = lease;
     await delay(random.below(pauseMs));
     if (this.#holder === lease) this.#holder = undefined;
-    const [releasePath, release] = service.release(result.bytes);
-    await client.callBytes(releasePath, release, settings).result;
+    const release = client.decoded(path, () => service.release(result.bytes));
+    // After a malformed answer, the revocation of the lease ends the turn.
+    if (!("type" in release)) await client.callBytes(release[0], release[1], settings).result;
   }
 
   /** Revokes the lease of a waiting call. If another client holds the lock all that time, the call must fail. */

@@ -1,7 +1,7 @@
 /*
  * Measures the time that a run loses to other work: the drill's thread is late, or a member waits for a processor. A member
- * that hangs loses none, however busy the machine is, because it does not ask for a processor. So a missed time limit proves
- * a hang if little of that time was lost. Source: Linux, Documentation/scheduler/sched-stats.rst.
+ * that hangs seldom asks for a processor, and so loses little time even on a busy machine. A limit that is missed with little
+ * loss therefore proves a hang. Source: Linux, Documentation/scheduler/sched-stats.rst.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 

@@ -49,3 +49,21 @@ test.each([
     return;
   }
 });
+
+test("a grant that cannot be decoded is noted for the check of responses", async () => {
+  const cluster = await startCluster({ members: 1 });
+  onTestFinished(() => cluster.close());
+  const stop = new AbortController();
+  class Client extends LoadClient {
+    override callBytes(path: string, request: Uint8Array, settings?: CallSettings): Pending<BytesResult> {
+      if (!path.endsWith("Campaign")) return super.callBytes(path, request, settings);
+      stop.abort();
+      return { result: Promise.resolve({ type: "bytes", bytes: Uint8Array.of(0x47) }), cancel: () => undefined };
+    }
+  }
+  const client = new Client(cluster.member("m1").endpoint, undefined);
+  onTestFinished(() => client.close());
+  const world = { clients: [client], random: seededRandom("1"), nowMs: () => 0, signal: stop.signal };
+  await new Contenders({ service: "election", clients: 1 }, world).run();
+  expect(client.malformed).toContain("the response to /v3electionpb.Election/Campaign cannot be decoded");
+});
