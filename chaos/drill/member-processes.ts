@@ -244,7 +244,7 @@ export class MemberProcesses {
     await this.start(name);
   }
 
-  /** The next start of a member that could not join lists today's members. The cluster refuses an outdated list. */
+  /** Updates the member list for the next start of a member that could not join. It refuses to start with an old list. */
   renewJoin(name: string): void {
     if (!this.#joinedAmong.has(name)) return;
     this.#joinedAmong.set(

@@ -1,7 +1,7 @@
 /*
- * Decides for each check of a run whether the machine was too busy for its time limit. Late timers (stall-meter.ts) suffice
- * to doubt a short limit. A limit of several seconds also needs to have lost half of its time (lost-time.ts). Otherwise a
- * few timers that were 20 ms late would excuse a member that hangs for ever.
+ * Decides for each check of a run whether the machine was too busy for its time limit. Late timers (stall-meter.ts) excuse
+ * a missed short limit. They excuse a limit of several seconds only if the run also lost half of that time (lost-time.ts).
+ * Otherwise a few timers that were 20 ms late would excuse a member that hangs for ever.
  */
 import { defaultCheckOptions } from "../../../scenarios/check/context.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

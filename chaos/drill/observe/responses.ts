@@ -1,6 +1,7 @@
 /*
- * Checks that each response of a member can be decoded, and ends once it has begun. A client takes any other call for lost,
- * which no other check objects to. A mistake in framing or flow control would therefore stay unnoticed.
+ * Checks that each response of a member can be decoded, and ends once it has begun. A client records the outcome of a
+ * broken response as unknown, and the other checks accept that. A mistake in framing or flow control would therefore
+ * stay unnoticed.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type CheckResult, resultOf } from "../../../scenarios/check/verdict.ts";
