@@ -3,6 +3,7 @@
  */
 import { shellWord } from "../../../core/text.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
+import { fillShellCommand } from "../../cluster/placeholders.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { shell } from "../machine/tools.ts";
 import type { CommandName, Damage, Node, NodesFile } from "./nodes-file.ts";
@@ -42,7 +43,8 @@ const notStarted = [126, 127];
 export function commandOf(file: NodesFile, { node, peer }: NodeFault, name: CommandName): NodeCommand {
   const written = node.commands[name];
   if (written === undefined) throw new Error(`${node.name} has no command ${name}`);
-  const line = written.replaceAll("{peer}", peer?.address ?? "").replaceAll("{container}", node.container ?? "");
+  const values = new Map(Object.entries({ peer: peer?.address ?? [], container: node.container ?? [] }));
+  const line = fillShellCommand(written, (placeholder) => values.get(placeholder));
   return commandOn(file, node, line);
 }
 

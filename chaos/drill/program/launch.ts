@@ -4,6 +4,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Transport } from "../../../scenarios/program/transport.ts";
+import { fillArguments } from "../../cluster/placeholders.ts";
 import { Instance, type InstanceOptions } from "./instance.ts";
 import { openProxy } from "./proxy.ts";
 import { withServices } from "./services.ts";
@@ -33,9 +34,7 @@ export async function launch({
   const { hostname: host, port } = new URL(endpoint);
   const endpoints = urls.join(",");
   const values = new Map(Object.entries({ endpoints, endpoint, host, port, instance: `${instance}`, dir: directory }));
-  const words = options.words.map((word) =>
-    word.replace(/(?<!\$)\{(\w+)\}/g, (text, name) => values.get(name) ?? text),
-  );
+  const words = fillArguments(options.words, (name) => values.get(name));
   const outputFile = join(directory, instance === 0 ? "then.out" : `instance-${instance}.out`);
   writeFileSync(outputFile, "");
   // etcdctl refuses to start if it gets both the variable and the flag.

@@ -1,10 +1,10 @@
 /*
  * The command line of a server that is neither Faultline nor etcd, with placeholders for what a drill chooses.
  */
-import { shellWord } from "../../../core/text.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import type { Command } from "../../cluster/link/links.ts";
 import { type InitialCluster, type MemberAddresses, memberFlags } from "../../cluster/member-flags.ts";
+import { fillShellCommand, placeholdersIn } from "../../cluster/placeholders.ts";
 import type { FileSystemKind } from "../disk/fuse/file-tree.ts";
 import type { ServerApi } from "./features.ts";
 
@@ -17,28 +17,24 @@ export interface ServerTarget {
   readonly fileSystem?: FileSystemKind;
 }
 
-type Fill = (member: MemberAddresses, cluster: InitialCluster) => readonly string[];
+type Fill = (member: MemberAddresses, cluster: InitialCluster) => string | readonly string[];
 
 const placeholders: ReadonlyMap<string, Fill> = new Map<string, Fill>([
-  ["name", ({ name }) => [name]],
-  ["data-dir", ({ dataDir }) => [dataDir]],
-  ["client-url", ({ clientUrl }) => [clientUrl]],
-  ["client-address", ({ clientUrl }) => [new URL(clientUrl).host]],
-  ["client-port", ({ clientUrl }) => [new URL(clientUrl).port]],
-  ["listen-peer-url", ({ peerListenUrl }) => [peerListenUrl]],
-  ["peer-url", ({ peerUrl }) => [peerUrl]],
-  ["initial-cluster", (_member, { members }) => [members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")]],
-  ["initial-cluster-state", (_member, { state }) => [state]],
+  ["name", ({ name }) => name],
+  ["data-dir", ({ dataDir }) => dataDir],
+  ["client-url", ({ clientUrl }) => clientUrl],
+  ["client-address", ({ clientUrl }) => new URL(clientUrl).host],
+  ["client-port", ({ clientUrl }) => new URL(clientUrl).port],
+  ["listen-peer-url", ({ peerListenUrl }) => peerListenUrl],
+  ["peer-url", ({ peerUrl }) => peerUrl],
+  ["initial-cluster", (_member, { members }) => members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")],
+  ["initial-cluster-state", (_member, { state }) => state],
   ["etcd-flags", memberFlags],
 ]);
 
-/** `${NAME}` is a variable of the shell. */
-const placeholder = /(?<!\$)\{([a-z][a-z-]*)\}/g;
-const namesIn = (template: string): string[] => [...template.matchAll(placeholder)].map(([, name = ""]) => name);
-
 /** @returns `problem` names the error and the remedy */
 export function serverTarget(template: string): ServerTarget | { readonly problem: string } {
-  const used = namesIn(template);
+  const used = placeholdersIn(template);
   const known = [...placeholders.keys()];
   const unknown = used.find((name) => !placeholders.has(name));
   if (unknown !== undefined) {
@@ -55,11 +51,10 @@ export function serverTarget(template: string): ServerTarget | { readonly proble
 
 /** Whether several processes of the server form a cluster. Otherwise each run has one process. */
 export const formsCluster = ({ template }: ServerTarget): boolean =>
-  namesIn(template).some((name) => name === "initial-cluster" || name === "etcd-flags");
+  placeholdersIn(template).some((name) => name === "initial-cluster" || name === "etcd-flags");
 
 /** The shell only splits the words. The server replaces it, so that the drill's signals reach the server. */
 export function serverCommand({ template }: ServerTarget, member: MemberAddresses, cluster: InitialCluster): Command {
-  const fill = (_all: string, name: string): string =>
-    (placeholders.get(name)?.(member, cluster) ?? []).map(shellWord).join(" ");
-  return { command: "/bin/sh", args: ["-c", `exec env ${template.replace(placeholder, fill)}`] };
+  const line = fillShellCommand(template, (name) => placeholders.get(name)?.(member, cluster));
+  return { command: "/bin/sh", args: ["-c", `exec env ${line}`] };
 }
