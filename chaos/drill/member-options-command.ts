@@ -3,12 +3,12 @@
  */
 import { shellWord } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { fileSystemKinds } from "../../scenarios/disk/file-tree.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { memberFlag } from "../../scenarios/plan/plan-shape.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import { stockEtcd } from "../cluster/programs.ts";
-import { fileSystemKinds } from "./disk/fuse/file-tree.ts";
 import type { Target } from "./target.ts";
 
 /**

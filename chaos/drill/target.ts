@@ -2,12 +2,13 @@
  * The target of a drill: Faultline's own member, a stock etcd binary, another server that a command starts, or a
  * cluster that is already running. The last gets faults only if a file describes its nodes.
  */
+
+import type { FileSystemKind } from "../../scenarios/disk/file-tree.ts";
 import { addressOfEndpoint, endpointsOf } from "../client/endpoints.ts";
 import { OptionError } from "../cluster/cluster-error.ts";
 import type { Command } from "../cluster/link/links.ts";
 import { type InitialCluster, jsonLogFlags, type MemberAddresses, memberFlags } from "../cluster/member-flags.ts";
 import { etcdCommand, type MemberProgram, stockEtcd } from "../cluster/programs.ts";
-import type { FileSystemKind } from "./disk/fuse/file-tree.ts";
 import { type NodesFile, readNodesFile } from "./nodes/nodes-file.ts";
 import { type ServerTarget, serverCommand, serverTarget } from "./server/template.ts";
 

@@ -4,6 +4,7 @@
  * An observer sees each message before and after it passes, and may make a fault of this network at once.
  */
 import { callsByPath } from "../../core/wire/calls.ts";
+import type { Later } from "../later.ts";
 import type { CallObserver, Side } from "./moments.ts";
 import {
   type CallHead,
@@ -14,9 +15,6 @@ import {
   type Status,
   type Transport,
 } from "./transport.ts";
-
-/** Calls `work` after that time; with 0, after the program has handled what it has just received. */
-export type Later = (delayMs: number, work: () => void) => void;
 
 interface NetworkOptions {
   readonly members: Transport;

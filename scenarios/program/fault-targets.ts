@@ -1,8 +1,10 @@
 /*
  * The parts of a run that the faults of a program act on. Each world provides them.
  */
+
+import type { Later } from "../later.ts";
 import { didYouMean } from "../similar-names.ts";
-import type { ClientNetwork, Later } from "./client-network.ts";
+import type { ClientNetwork } from "./client-network.ts";
 import type { Moments } from "./moments.ts";
 import type { ProgramCluster } from "./program-cluster.ts";
 

@@ -8,7 +8,8 @@
  */
 
 import type { ProgramEvent } from "../../scenarios/history/history.ts";
-import { ClientNetwork, type Later } from "../../scenarios/program/client-network.ts";
+import type { Later } from "../../scenarios/later.ts";
+import { ClientNetwork } from "../../scenarios/program/client-network.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { TargetProcess } from "../../scenarios/program/fault-targets.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";

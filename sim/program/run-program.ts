@@ -3,8 +3,8 @@
  * limit and its outcome.
  */
 import { assert, type Request } from "../../core/index.ts";
+import type { Later } from "../../scenarios/later.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { Later } from "../../scenarios/program/client-network.ts";
 import { FaultDriver, type MadeFault } from "../../scenarios/program/fault-driver.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { Moments } from "../../scenarios/program/moments.ts";

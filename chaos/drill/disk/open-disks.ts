@@ -2,11 +2,12 @@
  * Chooses the disks of a drill. The drill serves them itself only if the plan needs that, because each call then takes
  * longer and all files are in memory.
  */
+
+import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import type { Ability, Capabilities } from "../machine/abilities.ts";
 import { type NetworkKind, whyNot } from "../machine/capabilities.ts";
 import type { Disks } from "./disks.ts";
 import type { FaultPointFiles } from "./fault-point-files.ts";
-import type { FileSystemKind } from "./fuse/file-tree.ts";
 import { PlainDisks } from "./plain-disks.ts";
 import { ServedDisks } from "./served-disks.ts";
 

@@ -6,16 +6,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync } from "node:fs";
 import { join } from "node:path";
+import type { Random } from "../../../core/index.ts";
+import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
+import { describeLoss, type FileSystemKind, type PowerLoss } from "../../../scenarios/disk/file-tree.ts";
 import { compiledFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
 import { problemOf, ToolError } from "../machine/tools.ts";
 import type { Disks } from "./disks.ts";
-import type { CallPattern, CallRule, Trap } from "./fuse/call-faults.ts";
-import type { FileSystemKind, PowerLoss } from "./fuse/file-tree.ts";
 import { type Mount, mountFuse } from "./fuse/mount.ts";
 import type { DiskCommand, DiskMessage } from "./fuse/server.ts";
-
-const allSyncs: CallPattern = { calls: ["sync", "directorySync"], file: "any" };
 
 /** Mounts a file system once, to see whether this machine allows it. */
 export async function probeServedDisks(): Promise<Answer> {
@@ -96,9 +95,9 @@ export class ServedDisks implements Disks {
     await Promise.all([this.free(member), this.#tell({ type: "repair", member })]);
   }
 
-  async losePower(member: string): Promise<string> {
-    const { lostBytes = 0, lostNames = 0 } = (await this.#ask({ type: "losePower", member })) ?? {};
-    return `${lostBytes} unsynced bytes and ${lostNames} unsynced changes of names are lost`;
+  async losePower(member: string, random: Random): Promise<string> {
+    const loss = await this.#ask({ type: "losePower", member, seed: random.nextUint32() });
+    return describeLoss(loss ?? { lostBytes: 0, lostNames: 0 });
   }
 
   /** Afterwards all files count as synced. */

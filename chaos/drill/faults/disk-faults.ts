@@ -3,9 +3,9 @@
  */
 import { join } from "node:path";
 import { unreachable } from "../../../core/index.ts";
+import { patternOf } from "../../../scenarios/disk/call-faults.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { backendsOf, flipStoredValue } from "../disk/backend-file.ts";
-import type { CallPattern } from "../disk/fuse/call-faults.ts";
 import { flipBitInLog } from "../disk/log-damage.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
@@ -104,15 +104,5 @@ export async function makeDiskFault(fault: DiskFault, { cluster, processes }: Fa
   }
 }
 
-type Selection = Pick<FaultOf<"slowFile">, "call" | "file">;
-
-const callsOf: { readonly [Call in Selection["call"]]: CallPattern["calls"] } = {
-  write: ["write"],
-  sync: ["sync", "directorySync"],
-  rename: ["rename"],
-  any: ["write", "resize", "sync", "directorySync", "create", "rename", "remove"],
-};
-
-const patternOf = ({ call, file }: Selection): CallPattern => ({ calls: callsOf[call], file });
-const callText = ({ call, file }: Selection): string =>
+const callText = ({ call, file }: Pick<FaultOf<"slowFile">, "call" | "file">): string =>
   `${call === "any" ? "change" : call} of its ${file === "any" ? "files" : file}`;

@@ -4,6 +4,7 @@
  * the member is held in that call until a fault without delay has been made.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import type { Trap } from "../../../scenarios/disk/call-faults.ts";
 import type { Fault, Interrupt } from "../../../scenarios/plan/faults.ts";
 import { faultsOfInterrupt } from "../../../scenarios/plan/interrupt-faults.ts";
 import {
@@ -13,7 +14,6 @@ import {
   isLogMoment,
   type RequestMoment,
 } from "../../../scenarios/plan/moments.ts";
-import type { Trap } from "../disk/fuse/call-faults.ts";
 import type { MemberProcesses } from "../member-processes.ts";
 import { type FaultResult, skipped } from "./fault-targets.ts";
 import { followLog } from "./log-moments.ts";

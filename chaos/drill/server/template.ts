@@ -1,11 +1,12 @@
 /*
  * The command line of a server that is neither Faultline nor etcd, with placeholders for what a drill chooses.
  */
+
+import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import type { Command } from "../../cluster/link/links.ts";
 import { type InitialCluster, type MemberAddresses, memberFlags } from "../../cluster/member-flags.ts";
 import { fillShellCommand, placeholdersIn } from "../../cluster/placeholders.ts";
-import type { FileSystemKind } from "../disk/fuse/file-tree.ts";
 import type { ServerApi } from "./features.ts";
 
 export interface ServerTarget {

@@ -4,7 +4,8 @@
  *     grpc-js ─▶ channel ─▶ process ─▶ lock and election services ─▶ recording ─▶ client's network ─▶ member
  */
 import type { Random } from "../../../core/index.ts";
-import { ClientNetwork, type Later } from "../../../scenarios/program/client-network.ts";
+import type { Later } from "../../../scenarios/later.ts";
+import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
 import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";

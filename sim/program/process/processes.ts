@@ -5,7 +5,7 @@
 import { syncBuiltinESMExports } from "node:module";
 import { messageOf } from "../../../core/text.ts";
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
-import type { Later } from "../../../scenarios/program/client-network.ts";
+import type { Later } from "../../../scenarios/later.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
 import { MisuseError } from "../errors.ts";
 import { replace } from "../sandbox/replace.ts";

@@ -3,7 +3,7 @@
  * syncs and changes of names pass through `CallFaults`, which may delay them or make them fail.
  */
 import { constants } from "node:os";
-import { type CallFaults, type FileCall, fileKindOf } from "./call-faults.ts";
+import { type CallFaults, type FileCall, fileKindOf } from "../../../../scenarios/disk/call-faults.ts";
 import {
   type DirectoryNode,
   type FileNode,
@@ -11,8 +11,9 @@ import {
   FileTree,
   type Place,
   pathOf,
+  type TreeError,
   type TreeNode,
-} from "./file-tree.ts";
+} from "../../../../scenarios/disk/file-tree.ts";
 import * as protocol from "./protocol.ts";
 
 type ErrorCode = keyof typeof constants.errno;
@@ -55,7 +56,7 @@ export class FileSystem {
 
   constructor(members: readonly string[], kind: FileSystemKind, faults: CallFaults) {
     this.#faults = faults;
-    const newTree = (): FileTree => new FileTree(kind, () => ++this.#lastNumber);
+    const newTree = (): FileTree => new FileTree({ kind, nowMs: Date.now, nextInode: () => ++this.#lastNumber });
     this.#trees = new Map(members.map((member) => [member, newTree()]));
     const tree = newTree();
     for (const [member, { root }] of this.#trees) tree.root.entries.set(member, root);
@@ -72,7 +73,7 @@ export class FileSystem {
   }
 
   /** Returns the parts of the reply; none if the request needs no reply. */
-  async answer({ unique, id, operation }: protocol.Request): Promise<readonly Buffer[]> {
+  async answer({ unique, id, operation }: protocol.Request): Promise<readonly Uint8Array[]> {
     if (operation?.type === "forget") {
       for (const each of operation.counts) this.#forget(each);
       return [];
@@ -86,7 +87,7 @@ export class FileSystem {
     }
   }
 
-  async #carryOut(operation: Exclude<protocol.Operation, { type: "forget" }>, id: number): Promise<Buffer> {
+  async #carryOut(operation: Exclude<protocol.Operation, { type: "forget" }>, id: number): Promise<Uint8Array> {
     if (operation.type === "init") return protocol.encodeInit();
     const known = this.#knownAs(id);
     const { tree, node } = known;
@@ -103,7 +104,7 @@ export class FileSystem {
         return protocol.encodeBirth(node);
       case "setAttributes":
         if (operation.size !== undefined) await this.#resize(known, operation.size);
-        if (operation.mode !== undefined) node.mode = operation.mode;
+        if (operation.mode !== undefined) node.permissions = operation.mode & permissionBits;
         return protocol.encodeAttributes(node);
       case "allocate":
         if (operation.flags !== 0) refuse("EOPNOTSUPP");
@@ -126,7 +127,7 @@ export class FileSystem {
         await this.#write(known, operation);
         return protocol.encodeWritten(operation.bytes.length);
       case "sync":
-        await this.#call(known, node.type === "file" ? "sync" : "directorySync", node, tree.beginSync(node));
+        await this.#sync(known);
         return nothing;
       case "makeDirectory":
         return this.#add(known, operation.name, tree.newDirectory(operation.mode & permissionBits));
@@ -137,18 +138,14 @@ export class FileSystem {
       case "link":
         return this.#add(known, operation.name, this.#onSameDisk(known, operation.fileId));
       case "remove": {
-        const place = removable({ directory: directoryOf(node), name: operation.name });
-        await this.#call(known, "remove", { place }, () => tree.changeNames([place]));
+        const place = { directory: directoryOf(node), name: operation.name };
+        await this.#call(known, "remove", { place }, () => tree.remove(place));
         return nothing;
       }
       case "rename": {
         const from = { directory: directoryOf(node), name: operation.name };
-        const to = removable({
-          directory: directoryOf(this.#onSameDisk(known, operation.toId)),
-          name: operation.toName,
-        });
-        const moved = from.directory.entries.get(from.name) ?? refuse("ENOENT");
-        await this.#call(known, "rename", { place: from }, () => tree.changeNames([from, { ...to, node: moved }]));
+        const to = { directory: directoryOf(this.#onSameDisk(known, operation.toId)), name: operation.toName };
+        await this.#call(known, "rename", { place: from }, () => tree.rename({ from, to }));
         return nothing;
       }
       default:
@@ -158,32 +155,43 @@ export class FileSystem {
 
   async #add(known: Known, name: string, node: TreeNode): Promise<Buffer> {
     const place = { directory: directoryOf(known.node), name };
-    if (place.directory.entries.has(name)) refuse("EEXIST");
-    await this.#call(known, "create", { place }, () => known.tree.changeNames([{ ...place, node }]));
+    await this.#call(known, "create", { place }, () => known.tree.add(place, node));
     return protocol.encodeEntry(this.#idOf(node, known), node);
   }
 
   #write(known: Known, { offset, bytes }: { readonly offset: number; readonly bytes: Buffer }): Promise<void> {
     const file = fileOf(known.node);
-    return this.#call(known, "write", file, () => {
-      if (!known.tree.allocate(file, Math.max(file.content.size, offset + bytes.length))) refuse("ENOSPC");
-      file.content.write(offset, bytes);
-      file.modifiedMs = Date.now();
-    });
+    return this.#call(known, "write", file, () => known.tree.write(file, offset, bytes));
   }
 
   #resize(known: Known, size: number): Promise<void> {
     const file = fileOf(known.node);
-    return this.#call(known, "resize", file, () => {
-      if (!known.tree.allocate(file, size)) refuse("ENOSPC");
-      file.content.resize(size);
-      file.modifiedMs = Date.now();
-    });
+    return this.#call(known, "resize", file, () => known.tree.resize(file, size));
+  }
+
+  #sync(known: Known): Promise<void> {
+    const endSync = known.tree.beginSync(known.node);
+    const call = known.node.type === "file" ? "sync" : "directorySync";
+    return this.#call(
+      known,
+      call,
+      known.node,
+      () => void endSync(),
+      () => endSync("failed"),
+    );
   }
 
   /** Makes a change, unless a fault makes the call fail. */
-  async #call({ member }: Known, call: FileCall["call"], at: { place?: Place }, change: () => void): Promise<void> {
-    const error = await this.#faults.pass({ member, call, file: fileKindOf(pathOf(at)) }, change);
+  async #call(
+    { member }: Known,
+    call: FileCall["call"],
+    at: { place?: Place },
+    change: () => TreeError | undefined,
+    fail = (): void => undefined,
+  ): Promise<void> {
+    const error = await new Promise<ErrorCode | undefined>((end) => {
+      this.#faults.pass({ member, call, file: fileKindOf(pathOf(at)) }, { change, fail, end });
+    });
     if (error !== undefined) refuse(error);
   }
 
@@ -219,9 +227,3 @@ export class FileSystem {
 
 const fileOf = (node: TreeNode): FileNode => (node.type === "file" ? node : refuse("EISDIR"));
 const directoryOf = (node: TreeNode): DirectoryNode => (node.type === "directory" ? node : refuse("ENOTDIR"));
-
-/** Refuses the name of a directory that has entries. */
-function removable(place: Place): Place {
-  const node = place.directory.entries.get(place.name);
-  return node?.type === "directory" && node.entries.size > 0 ? refuse("ENOTEMPTY") : place;
-}

@@ -2,7 +2,8 @@
  * The messages between the Linux kernel and a FUSE file system, as far as the drill's disks need them. No maintained
  * npm package implements them. Source: the kernel's header linux/fuse.h, version 7.31, on little-endian machines.
  */
-import type { TreeNode } from "./file-tree.ts";
+import { constants } from "node:fs";
+import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 
 export const writeBytesMax = 1024 * 1024;
 /** The kernel refuses to fill a smaller buffer. */
@@ -116,6 +117,8 @@ const cachedSeconds = 3_600;
 const blockBytes = 4096;
 const owner = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
 const sizeOf = (node: TreeNode): number => (node.type === "file" ? node.content.size : blockBytes);
+const modeOf = (node: TreeNode): number =>
+  (node.type === "file" ? constants.S_IFREG : constants.S_IFDIR) | node.permissions;
 const secondsOf = (ms: number): number => Math.floor(ms / 1_000);
 const nanosOf = (ms: number): number => (ms % 1_000) * 1_000_000;
 
@@ -123,7 +126,7 @@ function attributesOf(node: TreeNode): Field[] {
   const [seconds, nanos] = [secondsOf(node.modifiedMs), nanosOf(node.modifiedMs)];
   return [
     ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), seconds, seconds, seconds),
-    ...all(4, nanos, nanos, nanos, node.mode, 1, ...owner, 0, blockBytes),
+    ...all(4, nanos, nanos, nanos, modeOf(node), 1, ...owner, 0, blockBytes),
   ];
 }
 
@@ -141,7 +144,7 @@ export function encodeBirth(node: TreeNode): Buffer {
   return structure(
     288,
     [...all(8, cachedSeconds, 0, 0, 0), ...all(4, basicAndBirth, blockBytes), ...all(8, 0)],
-    [...all(4, 1, ...owner, node.mode), ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), 0)],
+    [...all(4, 1, ...owner, modeOf(node)), ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), 0)],
     ...[node.modifiedMs, node.bornMs, node.modifiedMs, node.modifiedMs].map(time),
   );
 }
@@ -166,7 +169,11 @@ export function encodeListing(
     const size = 24 + Math.ceil(name.length / 8) * 8;
     left -= size;
     if (left < 0) break;
-    const part = structure(size, all(8, node.inode, offset + parts.length + 1), all(4, name.length, node.mode >> 12));
+    const part = structure(
+      size,
+      all(8, node.inode, offset + parts.length + 1),
+      all(4, name.length, modeOf(node) >> 12),
+    );
     part.write(name, 24, "latin1");
     parts.push(part);
   }

@@ -5,18 +5,19 @@
  *
  *   node server.js KIND MEMBER…
  */
-import { randomInt } from "node:crypto";
 import { read, writevSync } from "node:fs";
-import { CallFaults, type CallRule, type Trap } from "./call-faults.ts";
+import { CallFaults, type CallRule, type Trap } from "../../../../scenarios/disk/call-faults.ts";
+import type { PowerLoss } from "../../../../scenarios/disk/file-tree.ts";
+import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
-import type { PowerLoss } from "./file-tree.ts";
 import { decodeRequest, requestBytesMax } from "./protocol.ts";
 
 export type DiskCommand =
   | {
-      readonly type: "attach" | "holdSyncs" | "repair" | "syncAll" | "losePower" | "fill" | "free";
+      readonly type: "attach" | "holdSyncs" | "repair" | "syncAll" | "fill" | "free";
       readonly member: string;
     }
+  | { readonly type: "losePower"; readonly member: string; readonly seed: number }
   | { readonly type: "detach"; readonly member: string; readonly wasKilled: boolean }
   | { readonly type: "addRule"; readonly member: string; readonly rule: CallRule }
   | { readonly type: "addTrap"; readonly trap: Trap }
@@ -30,7 +31,10 @@ export type DiskMessage =
 const device = 3;
 const [kind, ...members] = process.argv.slice(2);
 const send = (message: DiskMessage): void => void process.send?.(message);
-const faults = new CallFaults((id, member) => send({ type: "trapped", id, member }));
+const faults = new CallFaults(
+  (delayMs, work) => setTimeout(work, delayMs),
+  (id, member) => send({ type: "trapped", id, member }),
+);
 const fileSystem = new FileSystem(members, kind === "ext4" ? kind : "posix", faults);
 
 function carryOut(command: DiskCommand): PowerLoss | undefined {
@@ -61,7 +65,7 @@ function carryOut(command: DiskCommand): PowerLoss | undefined {
       return undefined;
     case "losePower":
       fileSystem.dropCaches(command.member);
-      return fileSystem.treeOf(command.member).losePower({ below: (bound) => randomInt(bound) });
+      return fileSystem.treeOf(command.member).losePower(seededRandom(String(command.seed)));
     default:
       return command satisfies never;
   }

@@ -1,15 +1,17 @@
 import { closeSync, existsSync, readFileSync, readlinkSync } from "node:fs";
-import { mkdir, open, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { programNamed } from "../../../../chaos/cluster/programs.ts";
 import { mountFuse } from "../../../../chaos/drill/disk/fuse/mount.ts";
 import { ServedDisks } from "../../../../chaos/drill/disk/served-disks.ts";
+import { SimRandom } from "../../../../sim/random.ts";
 import { whyNoFuse } from "./why.ts";
 
 describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () => {
   let disks: ServedDisks;
   let data: string;
+  const random = new SimRandom(1);
   beforeEach(async () => {
     disks = await ServedDisks.open(["n1"], "posix");
     data = await disks.create("n1");
@@ -32,11 +34,41 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
       await writeFile(join(data, "kept"), " and more", { flag: "a" });
       await writeFile(join(data, "new"), "");
       await readFile(join(data, "kept"));
-    } while ((await disks.losePower("n1")).startsWith("0 "));
+    } while ((await disks.losePower("n1", random)).startsWith("0 "));
     expect(await readFile(join(data, "kept"), "utf8")).toMatch(/^synced( and more)*$/);
     await writeFile(join(data, "kept"), "!", { flag: "a" });
-    const hasLost = !(await disks.losePower("n1")).startsWith("0 ");
+    const hasLost = !(await disks.losePower("n1", random)).startsWith("0 ");
     expect((await readFile(join(data, "kept"), "utf8")).endsWith("!")).toBe(!hasLost);
+  });
+
+  test("loses the same bytes in each power loss with the same seed", async () => {
+    const sizesAfter = async (name: string): Promise<number[]> => {
+      const sizes: number[] = [];
+      for (let seed = 1; seed <= 10; seed++) {
+        const path = join(data, `${name}${seed}`);
+        await disks.access("n1", () => writeFile(path, ""));
+        await writeFile(path, "x".repeat(4_000), { flag: "a" });
+        await disks.losePower("n1", new SimRandom(seed));
+        sizes.push((await readFile(path)).length);
+        await rm(path);
+      }
+      return sizes;
+    };
+    const sizes = await sizesAfter("first");
+    expect(new Set(sizes).size).toBeGreaterThan(1);
+    expect(await sizesAfter("second")).toEqual(sizes);
+  });
+
+  test("loses the bytes of a failed sync in a power loss, although the next sync succeeds", async () => {
+    const path = join(data, "file");
+    await disks.access("n1", () => writeFile(path, "old"));
+    await writeFile(path, "new", { flag: "r+" });
+    await disks.failSyncs("n1", { persistent: false });
+    await expect(sync(path)).rejects.toThrow("EIO");
+    await sync(path);
+    expect(await readFile(path, "utf8")).toBe("new");
+    await disks.losePower("n1", random);
+    expect(await readFile(path, "utf8")).toBe("old");
   });
 
   test("fails one sync, and refuses to grow a file while it is full", async () => {

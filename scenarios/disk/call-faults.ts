@@ -1,0 +1,213 @@
+/*
+ * Decides what happens to each call that changes a member's disk: it passes, waits, fails, or is held at a trap until
+ * the world has made a fault. A member cannot end while one of its calls waits here, so a kill must `detach` it.
+ *
+ * A world whose calls can wait uses `pass`. Any other takes the three decisions itself: `springTrap`, `delayMsOf` and
+ * `takeError`.
+ */
+import type { Later } from "../later.ts";
+import type { FileKind } from "../plan/fault-fields.ts";
+import type { FaultOf } from "../plan/faults.ts";
+import type { TreeError } from "./file-tree.ts";
+
+export interface FileCall {
+  readonly member: string;
+  readonly call: "write" | "resize" | "sync" | "directorySync" | "create" | "rename" | "remove";
+  readonly file: FileKind | "other";
+}
+
+export interface CallPattern {
+  readonly calls: readonly FileCall["call"][];
+  readonly file: FileKind | "any";
+}
+
+export type DiskError = "EIO" | "ENOSPC";
+
+/** Lasts until the disk is repaired, also across restarts. A rule with `once` ends with its first call. */
+export type CallRule = CallPattern &
+  ({ readonly delayMs: number } | { readonly error: DiskError; readonly once: boolean });
+
+/** Waits at all members for a call. */
+export interface Trap extends CallPattern {
+  readonly id: number;
+  /** Whether the call is held before or after its change. */
+  readonly when: "before" | "after";
+  /** 1: the next such call. */
+  readonly count: number;
+}
+
+export const allSyncs: CallPattern = { calls: ["sync", "directorySync"], file: "any" };
+
+type Selection = Pick<FaultOf<"slowFile">, "call" | "file">;
+
+const callsOf: { readonly [Call in Selection["call"]]: CallPattern["calls"] } = {
+  write: ["write"],
+  sync: allSyncs.calls,
+  rename: ["rename"],
+  any: ["write", "resize", "sync", "directorySync", "create", "rename", "remove"],
+};
+
+/** The calls that a fault of a plan selects. */
+export const patternOf = ({ call, file }: Selection): CallPattern => ({ calls: callsOf[call], file });
+
+/** What `pass` does with a call. It calls `end` once, at once if the call does not wait. */
+export interface CallSteps {
+  /** Called unless the call fails. A refused change springs no trap after it. */
+  change(): TreeError | undefined;
+  /** Called if a rule makes the call fail, but not if its process is killed. */
+  fail?(): void;
+  end(error: DiskError | TreeError | undefined): void;
+}
+
+/** The kind of a file by its path below the data directory, for etcd, Faultline's member and SQLite. */
+export function fileKindOf(path: string): FileCall["file"] {
+  if (/\/wal(\.tmp)?(\/|$)|-wal$/.test(path)) return "log";
+  if (/\/snap\/(db|db-\d+\/data\.mdb)$/.test(path)) return "backend";
+  if (path.endsWith("/lock.mdb")) return "other";
+  if (/\/snap(\/|$)/.test(path)) return "snapshot";
+  return path.endsWith(".db") ? "backend" : "other";
+}
+
+/** Far longer than a world needs for the kill. */
+const heldMs = 60_000;
+
+const matches = ({ calls, file }: CallPattern, made: FileCall): boolean =>
+  calls.includes(made.call) && (file === "any" || file === made.file);
+
+/** The faults of one member's disk. */
+class MemberFaults {
+  rules: CallRule[] = [];
+  /** Syncs wait for the power loss that follows. */
+  holdsSyncs = false;
+  /** False while no process runs or the world changes the files: all calls pass then. */
+  isAttached = false;
+  /** Each function ends the wait of one call, with whether the call goes on. */
+  readonly delayed = new Set<(goesOn: boolean) => void>();
+}
+
+export class CallFaults {
+  readonly #members = new Map<string, MemberFaults>();
+  #traps: { readonly trap: Trap; callsLeft: number }[] = [];
+  /** The call that each sprung trap holds. */
+  readonly #held = new Map<number, { readonly member: string; readonly end: (goesOn: boolean) => void }>();
+  readonly #later: Later;
+  readonly #onTrap: (id: number, member: string) => void;
+
+  /** @param onTrap called when `pass` holds a call */
+  constructor(later: Later, onTrap: (id: number, member: string) => void) {
+    this.#later = later;
+    this.#onTrap = onTrap;
+  }
+
+  /** Takes a call through the traps and the rules. */
+  pass(call: FileCall, { change, fail, end }: CallSteps): void {
+    const unlessKilled = (next: () => void) => (goesOn: boolean) => (goesOn ? next() : end("EIO"));
+    const carryOut = (): void => {
+      const error = this.takeError(call);
+      if (error !== undefined) fail?.();
+      const refusal = error ?? change();
+      if (refusal !== undefined) end(refusal);
+      else this.#passTraps(call, "after", () => end(undefined));
+    };
+    const delay = (): void => this.#wait(call, unlessKilled(carryOut));
+    this.#passTraps(call, "before", unlessKilled(delay));
+  }
+
+  /** Counts the call. Returns the trap that it springs, and removes that trap. One call springs at most one. */
+  springTrap(call: FileCall, when: Trap["when"]): Trap | undefined {
+    if (!this.#of(call.member).isAttached) return undefined;
+    const sprung = this.#traps.find((set) => set.trap.when === when && matches(set.trap, call) && --set.callsLeft <= 0);
+    if (sprung !== undefined) this.removeTrap(sprung.trap.id);
+    return sprung?.trap;
+  }
+
+  /** How long the call waits before its change. */
+  delayMsOf(call: FileCall): number {
+    const isHeld = this.#of(call.member).holdsSyncs && matches(allSyncs, call);
+    return Math.max(isHeld ? heldMs : 0, ...this.#rulesFor(call).map((rule) => ("delayMs" in rule ? rule.delayMs : 0)));
+  }
+
+  /** Returns the error with which the call fails. This ends a rule with `once`. */
+  takeError(call: FileCall): DiskError | undefined {
+    const own = this.#of(call.member);
+    const failure = this.#rulesFor(call).find((rule) => "error" in rule);
+    if (failure?.once) own.rules = own.rules.filter((rule) => rule !== failure);
+    return failure?.error;
+  }
+
+  /** Replaces a rule of the same kind for the same calls. */
+  addRule(member: string, rule: CallRule): void {
+    const own = this.#of(member);
+    const keyOf = (each: CallRule): string => `${each.calls} ${each.file} ${"error" in each}`;
+    own.rules = [...own.rules.filter((each) => keyOf(each) !== keyOf(rule)), rule];
+  }
+
+  /** Removes the member's rules. Its delayed calls go on at once. */
+  repair(member: string): void {
+    const own = this.#of(member);
+    own.rules = [];
+    for (const end of own.delayed) end(true);
+  }
+
+  holdSyncs(member: string): void {
+    this.#of(member).holdsSyncs = true;
+  }
+
+  attach(member: string): void {
+    this.#of(member).isAttached = true;
+  }
+
+  /** @param goesOn false: the process was killed, and its waiting calls change nothing */
+  detach(member: string, goesOn: boolean): void {
+    const own = this.#of(member);
+    own.isAttached = false;
+    own.holdsSyncs = false;
+    for (const end of own.delayed) end(goesOn);
+    for (const [id, held] of this.#held) if (held.member === member) this.removeTrap(id, goesOn);
+  }
+
+  addTrap(trap: Trap): void {
+    this.#traps.push({ trap, callsLeft: trap.count });
+  }
+
+  /** Also ends the wait of the call that it holds. */
+  removeTrap(id: number, goesOn = true): void {
+    this.#traps = this.#traps.filter(({ trap }) => trap.id !== id);
+    const held = this.#held.get(id);
+    this.#held.delete(id);
+    held?.end(goesOn);
+  }
+
+  #passTraps(call: FileCall, when: Trap["when"], end: (goesOn: boolean) => void): void {
+    const trap = this.springTrap(call, when);
+    if (trap === undefined) end(true);
+    else {
+      this.#held.set(trap.id, { member: call.member, end });
+      this.#onTrap(trap.id, call.member);
+    }
+  }
+
+  #wait(call: FileCall, next: (goesOn: boolean) => void): void {
+    const { delayed } = this.#of(call.member);
+    const delayMs = this.delayMsOf(call);
+    const end = (goesOn: boolean): void => {
+      if (delayed.delete(end)) next(goesOn);
+    };
+    if (delayMs === 0) next(true);
+    else {
+      delayed.add(end);
+      this.#later(delayMs, () => end(true));
+    }
+  }
+
+  #rulesFor(call: FileCall): readonly CallRule[] {
+    const own = this.#of(call.member);
+    return own.isAttached ? own.rules.filter((rule) => matches(rule, call)) : [];
+  }
+
+  #of(member: string): MemberFaults {
+    const own = this.#members.get(member) ?? new MemberFaults();
+    this.#members.set(member, own);
+    return own;
+  }
+}

@@ -1,0 +1,260 @@
+/*
+ * The files and directories of one member's disk, in memory. The tree knows which data and which names a sync has made
+ * durable, so a power loss needs no help from the member.
+ *
+ * Unsynced changes of one file, and unsynced changes of names, reach the disk in the order in which they were made.
+ * Different files are independent. Reordered writes within a file are not simulated.
+ */
+import type { Random } from "../../core/index.ts";
+import { FileContent } from "./file-content.ts";
+
+/**
+ * Which sync makes a created, renamed or removed name durable. "posix": only a sync of its directory. "ext4": any
+ * sync, because it commits the journal that all names share. Under "ext4", a rename that replaces a file also takes the
+ * content with it (`auto_da_alloc` in ext4(5)).
+ */
+export const fileSystemKinds = ["posix", "ext4"] as const;
+export type FileSystemKind = (typeof fileSystemKinds)[number];
+
+interface Attributes {
+  readonly inode: number;
+  readonly bornMs: number;
+  modifiedMs: number;
+  /** As for chmod(2). */
+  permissions: number;
+  /** The name that it was given last. */
+  place?: Place;
+}
+export interface FileNode extends Attributes {
+  readonly type: "file";
+  readonly content: FileContent;
+}
+export interface DirectoryNode extends Attributes {
+  readonly type: "directory";
+  entries: Map<string, TreeNode>;
+  durableEntries: Map<string, TreeNode>;
+}
+export type TreeNode = FileNode | DirectoryNode;
+
+export interface Place {
+  readonly directory: DirectoryNode;
+  readonly name: string;
+}
+
+/** Names that change in one atomic step. */
+interface NameChange {
+  /** Without a node, the name is removed. */
+  readonly names: readonly (Place & { readonly node?: TreeNode })[];
+  /** Makes the content durable that must reach the disk before these names. */
+  readonly syncContent?: (() => void) | undefined;
+}
+
+/** The errno with which the tree refuses a change. */
+export type TreeError = "ENOENT" | "EEXIST" | "EISDIR" | "ENOTDIR" | "ENOTEMPTY" | "EINVAL" | "ENOSPC";
+
+export interface TreeOptions {
+  readonly kind: FileSystemKind;
+  /** The wall clock, for the times of files. */
+  readonly nowMs: () => number;
+  /** Returns numbers that are unique among all trees of a mount. */
+  readonly nextInode: () => number;
+}
+
+export interface PowerLoss {
+  readonly lostBytes: number;
+  /** Creations, renames and removals that were undone. */
+  readonly lostNames: number;
+}
+
+export class FileTree {
+  readonly root: DirectoryNode;
+  readonly #options: TreeOptions;
+  /** Oldest first. */
+  #unsyncedNames: NameChange[] = [];
+  /** Infinite unless the disk was filled. */
+  freeBytes = Number.POSITIVE_INFINITY;
+
+  constructor(options: TreeOptions) {
+    this.#options = options;
+    this.root = this.newDirectory(0o700);
+  }
+
+  /** The file has no name until it is added. */
+  newFile(permissions: number): FileNode {
+    return { type: "file", ...this.#attributes(permissions), content: new FileContent() };
+  }
+
+  newDirectory(permissions: number): DirectoryNode {
+    return { type: "directory", ...this.#attributes(permissions), entries: new Map(), durableEntries: new Map() };
+  }
+
+  #attributes(permissions: number): Attributes {
+    const nowMs = this.#options.nowMs();
+    return { inode: this.#options.nextInode(), bornMs: nowMs, modifiedMs: nowMs, permissions };
+  }
+
+  /** Returns a tree with the present files, all durable. The two share the bytes, so the cost is one entry for each page. */
+  clone(): FileTree {
+    const tree = new FileTree(this.#options);
+    const copies = new Map<TreeNode, TreeNode>();
+    const copyEntries = (from: DirectoryNode, directory: DirectoryNode): void => {
+      for (const [name, node] of from.entries) {
+        const copy: TreeNode =
+          copies.get(node) ??
+          (node.type === "file"
+            ? { ...tree.newFile(node.permissions), content: new FileContent(node.content) }
+            : tree.newDirectory(node.permissions));
+        copies.set(node, copy);
+        copy.place = { directory, name };
+        directory.entries.set(name, copy);
+        directory.durableEntries.set(name, copy);
+        if (node.type === "directory" && copy.type === "directory") copyEntries(node, copy);
+      }
+    };
+    copyEntries(this.root, tree.root);
+    return tree;
+  }
+
+  /** Gives a name to a new node, or a further name to a file. */
+  add(place: Place, node: TreeNode): TreeError | undefined {
+    if (nodeAt(place) !== undefined) return "EEXIST";
+    this.#changeNames({ names: [{ ...place, node }] });
+    return undefined;
+  }
+
+  /** Removes a file or an empty directory. */
+  remove(place: Place): TreeError | undefined {
+    const node = nodeAt(place);
+    if (node === undefined) return "ENOENT";
+    if (node.type === "directory" && node.entries.size > 0) return "ENOTEMPTY";
+    this.#changeNames({ names: [place] });
+    return undefined;
+  }
+
+  rename({ from, to }: { readonly from: Place; readonly to: Place }): TreeError | undefined {
+    const [node, replaced] = [nodeAt(from), nodeAt(to)];
+    if (node === undefined) return "ENOENT";
+    if (node === replaced) return undefined;
+    if (isWithin(to.directory, node)) return "EINVAL";
+    if (replaced !== undefined && replaced.type !== node.type) return node.type === "file" ? "EISDIR" : "ENOTDIR";
+    if (replaced?.type === "directory" && replaced.entries.size > 0) return "ENOTEMPTY";
+    const takesContent = this.#options.kind === "ext4" && node.type === "file" && replaced !== undefined;
+    const syncContent = takesContent ? node.content.beginSync() : undefined;
+    this.#changeNames({ names: [from, { ...to, node }], syncContent });
+    return undefined;
+  }
+
+  /** A file that loses its name frees its space. */
+  #changeNames(change: NameChange): void {
+    for (const { directory, name, node } of change.names) {
+      const old = directory.entries.get(name);
+      if (old?.type === "file" && !change.names.some((part) => part.node === old)) this.freeBytes += old.content.size;
+      if (node !== undefined) node.place = { directory, name };
+      directory.modifiedMs = this.#options.nowMs();
+    }
+    applyNames(change, "entries");
+    this.#unsyncedNames.push(change);
+  }
+
+  write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
+    if (!this.#allocate(file, Math.max(file.content.size, offset + bytes.length))) return "ENOSPC";
+    file.content.write(offset, bytes);
+    return undefined;
+  }
+
+  resize(file: FileNode, size: number): TreeError | undefined {
+    if (!this.#allocate(file, size)) return "ENOSPC";
+    file.content.resize(size);
+    return undefined;
+  }
+
+  /** Takes or frees the space for a new size of the file. Returns false if the disk is too full. */
+  #allocate(file: FileNode, size: number): boolean {
+    if (size - file.content.size > this.freeBytes) return false;
+    this.freeBytes -= size - file.content.size;
+    file.modifiedMs = this.#options.nowMs();
+    return true;
+  }
+
+  /**
+   * Returns the function that ends the sync. It covers only the changes before its beginning. A failed sync drops the
+   * file's unsynced writes, and leaves the names unsynced.
+   */
+  beginSync(node: TreeNode): (outcome?: "failed") => void {
+    const endData = node.type === "file" ? node.content.beginSync() : undefined;
+    const covered = new Set(this.#options.kind === "ext4" ? this.#unsyncedNames : this.#changesOf(node));
+    return (outcome) => {
+      endData?.(outcome);
+      if (outcome === "failed") return;
+      for (const change of this.#unsyncedNames) if (covered.has(change)) makeDurable(change);
+      this.#unsyncedNames = this.#unsyncedNames.filter((change) => !covered.has(change));
+    };
+  }
+
+  /** The unsynced changes of a directory. A rename between two directories brings the earlier changes of the other. */
+  #changesOf(node: TreeNode): readonly NameChange[] {
+    if (node.type === "file") return [];
+    const directories = new Set([node]);
+    return this.#unsyncedNames.toReversed().filter(({ names }) => {
+      if (!names.some(({ directory }) => directories.has(directory))) return false;
+      for (const { directory } of names) directories.add(directory);
+      return true;
+    });
+  }
+
+  /** Makes everything durable, as sync(2) does. */
+  syncAll(): void {
+    for (const change of this.#unsyncedNames.splice(0)) makeDurable(change);
+    for (const node of nodesBelow(this.root)) if (node.type === "file") node.content.beginSync()();
+  }
+
+  /** Half of all power losses undo everything that was not synced. The others keep a random part. */
+  losePower(random: Pick<Random, "below">): PowerLoss {
+    const losesAll = random.below(2) === 0;
+    const unsynced = this.#unsyncedNames.splice(0);
+    const kept = unsynced.slice(0, losesAll ? 0 : random.below(unsynced.length + 1));
+    for (const change of kept) makeDurable(change);
+    let lostBytes = 0;
+    for (const node of nodesBelow(this.root)) {
+      if (node.type === "file") lostBytes += node.content.losePower(random, { losesAll });
+      else restoreNames(node);
+    }
+    return { lostBytes, lostNames: unsynced.length - kept.length };
+  }
+}
+
+export const describeLoss = ({ lostBytes, lostNames }: PowerLoss): string =>
+  `${lostBytes} unsynced bytes and ${lostNames} unsynced changes of names are lost`;
+
+/** The path of a node below the root of its tree, for example /member/wal/0.tmp. */
+export function pathOf({ place }: { readonly place?: Place }): string {
+  return place === undefined ? "" : `${pathOf(place.directory)}/${place.name}`;
+}
+
+export const nodeAt = ({ directory, name }: Place): TreeNode | undefined => directory.entries.get(name);
+
+const isWithin = (directory: DirectoryNode, node: TreeNode): boolean =>
+  directory === node || (directory.place !== undefined && isWithin(directory.place.directory, node));
+
+function makeDurable(change: NameChange): void {
+  change.syncContent?.();
+  applyNames(change, "durableEntries");
+}
+
+function applyNames({ names }: NameChange, which: "entries" | "durableEntries"): void {
+  for (const { directory, name, node } of names) {
+    if (node === undefined) directory[which].delete(name);
+    else directory[which].set(name, node);
+  }
+}
+
+function restoreNames(directory: DirectoryNode): void {
+  directory.entries = new Map(directory.durableEntries);
+  for (const [name, node] of directory.entries) node.place = { directory, name };
+}
+
+/** Yields a directory before it reads its entries, so the caller may replace them. */
+function* nodesBelow(node: TreeNode): Generator<TreeNode> {
+  yield node;
+  if (node.type === "directory") for (const child of node.entries.values()) yield* nodesBelow(child);
+}

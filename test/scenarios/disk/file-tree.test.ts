@@ -1,0 +1,215 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { FileContent } from "../../../scenarios/disk/file-content.ts";
+import { type FileNode, type FileSystemKind, FileTree } from "../../../scenarios/disk/file-tree.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { logDiskSuite } from "../../contract/log-disk.suite.ts";
+
+/** The first random value of a power loss decides that it loses everything. */
+const worstCase = { below: () => 0 };
+const textOf = (content: FileContent): string => Buffer.from(content.read(0, content.size)).toString();
+const newTree = (kind: FileSystemKind): FileTree => new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
+
+function addFile(tree: FileTree, name: string, text: string): FileNode {
+  const file = tree.newFile(0o600);
+  expect(tree.add({ directory: tree.root, name }, file)).toBeUndefined();
+  tree.write(file, 0, Buffer.from(text));
+  return file;
+}
+
+function fileOf(tree: FileTree, name: string): FileNode {
+  const node = tree.root.entries.get(name);
+  if (node?.type !== "file") throw new Error(`no file ${name}`);
+  return node;
+}
+
+const rename = (tree: FileTree, from: string, to: string) =>
+  tree.rename({ from: { directory: tree.root, name: from }, to: { directory: tree.root, name: to } });
+
+const position = fc.nat(200_000);
+const change = fc.oneof(
+  fc.record({ offset: position, length: fc.integer({ min: 1, max: 80_000 }), byte: fc.nat(255) }),
+  fc.record({ size: position }),
+  fc.constant("sync" as const),
+);
+
+test("a file reads like a plain buffer, and a power loss returns it to its last sync", () => {
+  const resized = (bytes: Buffer, size: number): Buffer => Buffer.concat([bytes, Buffer.alloc(size)], size);
+  fc.assert(
+    fc.property(fc.array(change), (changes) => {
+      const content = new FileContent();
+      let [current, synced]: [Buffer, Buffer] = [Buffer.alloc(0), Buffer.alloc(0)];
+      for (const each of changes) {
+        if (each === "sync") {
+          content.beginSync()();
+          synced = current;
+        } else if ("size" in each) {
+          content.resize(each.size);
+          current = resized(current, each.size);
+        } else {
+          const end = each.offset + each.length;
+          content.write(each.offset, Buffer.alloc(each.length, each.byte));
+          current = resized(current, Math.max(current.length, end)).fill(each.byte, each.offset, end);
+        }
+      }
+      expect(current.equals(content.read(0, 1e6))).toBe(true);
+      content.losePower(worstCase, { losesAll: true });
+      expect(synced.equals(content.read(0, 1e6))).toBe(true);
+    }),
+  );
+});
+
+test("a sync does not cover a write that began after it", () => {
+  const content = new FileContent();
+  content.write(0, Buffer.from("early"));
+  const endSync = content.beginSync();
+  content.write(5, Buffer.from("late"));
+  endSync();
+  expect(content.losePower(worstCase, { losesAll: true })).toBe(4);
+  expect(textOf(content)).toBe("early");
+});
+
+test("a torn write keeps whole sectors", () => {
+  const content = new FileContent();
+  content.write(0, Buffer.alloc(2_000, 1));
+  const values = [0, 1_100];
+  content.losePower({ below: () => values.shift() ?? 0 }, { losesAll: false });
+  expect(content.read(0, 2_000)).toEqual(new Uint8Array(1_024).fill(1));
+});
+
+test.each<[FileSystemKind, "file" | "directory" | "nothing", string]>([
+  ["posix", "nothing", "old"],
+  ["posix", "file", "old"],
+  ["posix", "directory", "new"],
+  ["ext4", "nothing", "old"],
+  ["ext4", "file", "new"],
+])("on %s, a renamed file with a sync of %s has its %s name after a power loss", (kind, synced, name) => {
+  const tree = newTree(kind);
+  const [directory, node] = [tree.root, addFile(tree, "old", "")];
+  tree.beginSync(directory)();
+  rename(tree, "old", "new");
+  if (synced !== "nothing") tree.beginSync(synced === "file" ? node : directory)();
+  tree.losePower(worstCase);
+  expect([...directory.entries.keys()]).toEqual([name]);
+});
+
+test("the bytes of a failed sync stay readable, and a second sync does not save them", () => {
+  const content = new FileContent();
+  content.write(0, Buffer.from("old"));
+  content.beginSync()();
+  content.write(0, Buffer.from("newer"));
+  content.beginSync()("failed");
+  content.beginSync()();
+  expect(textOf(content)).toBe("newer");
+  expect(content.losePower({ below: (bound) => bound - 1 }, { losesAll: false })).toBe(5);
+  expect(textOf(content)).toBe("old\0\0");
+});
+
+test("after a failed sync, only the pages that are written again become durable", () => {
+  const content = new FileContent();
+  content.write(0, Buffer.alloc(8_192, "a"));
+  content.beginSync()("failed");
+  content.write(8_191, Buffer.from("b"));
+  content.beginSync()();
+  expect(content.losePower(worstCase, { losesAll: true })).toBe(4_096);
+  expect(textOf(content)).toBe(`${"\0".repeat(4_096)}${"a".repeat(4_095)}b`);
+});
+
+test("a file that is never synced writes its oldest changes back", () => {
+  const content = new FileContent();
+  for (let offset = 0; offset < 20_000; offset++) content.write(offset, Uint8Array.of(1));
+  content.losePower(worstCase, { losesAll: true });
+  expect(content.size).toBe(8_192);
+});
+
+test("a preallocated file takes no memory", () => {
+  const content = new FileContent();
+  content.resize(2 ** 50);
+  content.write(2 ** 49, Uint8Array.of(7));
+  expect(content.read(2 ** 49 - 1, 3)).toEqual(Uint8Array.of(0, 7, 0));
+});
+
+test.each<[FileSystemKind, string, string]>([
+  ["ext4", "present", "new"],
+  ["ext4", "absent", ""],
+  ["posix", "present", ""],
+])("on %s, an unsynced file that is renamed to the name %s holds '%s' after a power loss", (kind, name, text) => {
+  const tree = newTree(kind);
+  addFile(tree, "present", "old");
+  tree.syncAll();
+  addFile(tree, "temporary", "new");
+  rename(tree, "temporary", name);
+  tree.beginSync(tree.root)();
+  tree.losePower(worstCase);
+  expect(textOf(fileOf(tree, name).content)).toBe(text);
+});
+
+test("on ext4, a replaced file holds its old or its new content after any power loss", () => {
+  const texts = Array.from({ length: 100 }, (_, seed) => {
+    const tree = newTree("ext4");
+    addFile(tree, "file", "old");
+    tree.syncAll();
+    addFile(tree, "temporary", "new");
+    rename(tree, "temporary", "file");
+    tree.losePower(new SimRandom(seed));
+    return textOf(fileOf(tree, "file").content);
+  });
+  expect(new Set(texts)).toEqual(new Set(["old", "new"]));
+});
+
+test("a clone is durable, and does not change with its original", () => {
+  const tree = newTree("posix");
+  const file = addFile(tree, "file", "first");
+  const clone = tree.clone();
+  tree.write(file, 0, Buffer.from("other"));
+  clone.losePower(worstCase);
+  expect([textOf(file.content), textOf(fileOf(clone, "file").content)]).toEqual(["other", "first"]);
+});
+
+test("a change of names is refused with the errno of Linux", () => {
+  const tree = newTree("posix");
+  const [directory, inner] = [tree.root, tree.newDirectory(0o700)];
+  tree.add({ directory, name: "full" }, inner);
+  tree.add({ directory, name: "empty" }, tree.newDirectory(0o700));
+  tree.add({ directory: inner, name: "link" }, addFile(tree, "file", ""));
+  expect([
+    tree.add({ directory, name: "file" }, tree.newFile(0o600)),
+    tree.remove({ directory, name: "full" }),
+    rename(tree, "absent", "file"),
+    rename(tree, "file", "empty"),
+    rename(tree, "empty", "file"),
+    rename(tree, "empty", "full"),
+    tree.rename({ from: { directory, name: "full" }, to: { directory: inner, name: "self" } }),
+  ]).toEqual(["EEXIST", "ENOTEMPTY", "ENOENT", "EISDIR", "ENOTDIR", "ENOTEMPTY", "EINVAL"]);
+});
+
+logDiskSuite({
+  name: "file tree",
+  canLosePower: true,
+  open: async (seed) => {
+    const tree = newTree("posix");
+    const random = new SimRandom(seed);
+    const names = (): string[] => [...tree.root.entries.keys()].sort();
+    const sync = async (): Promise<void> => {
+      for (const node of [...tree.root.entries.values(), tree.root]) tree.beginSync(node)();
+    };
+    return {
+      carryOut: async (operations) => {
+        for (const each of operations) {
+          if (each.type === "create") tree.resize(addFile(tree, each.segment, ""), each.expectedBytes);
+          else if (each.type === "append") tree.write(fileOf(tree, each.segment), each.offset, each.bytes);
+          else if (each.type === "truncate") tree.resize(fileOf(tree, each.segment), each.sizeBytes);
+          else if (each.type === "remove") tree.remove({ directory: tree.root, name: each.segment });
+        }
+      },
+      sync,
+      // A member syncs the segments that it finds at its start.
+      crash: ({ powerLoss }) => {
+        if (powerLoss) tree.losePower(random);
+        return sync();
+      },
+      read: async () => names().map((name) => ({ name, bytes: fileOf(tree, name).content.read(0, 1e6) })),
+      close: async () => undefined,
+    };
+  },
+});
