@@ -7,8 +7,8 @@ export class ClusterError extends Error {
   override readonly name: string = "ClusterError";
 }
 
-/** A member ended while its cluster started. A busy machine does not explain that. */
-export class EndedError extends ClusterError {}
+/** The members of a new cluster run, but do not serve in time. A busy machine can explain that. */
+export class LateStartError extends ClusterError {}
 
 /** An option is wrong. Nothing was started or changed. */
 export class OptionError extends ClusterError {

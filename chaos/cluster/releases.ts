@@ -9,7 +9,7 @@ import { json } from "node:stream/consumers";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { Certificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
-import { memberEnvironment, type StockEtcd } from "./programs.ts";
+import { type MemberProgram, memberEnvironment, type StockEtcd } from "./programs.ts";
 
 export interface Release {
   readonly program: StockEtcd;
@@ -31,6 +31,15 @@ function releaseOf(program: StockEtcd): Promise<Release> {
     });
   });
 }
+
+/** The program's name in messages: "etcd 3.7.5", or the path of a binary that prints no version. */
+export const titleOf = async (program: MemberProgram): Promise<string> =>
+  program.kind === "faultline"
+    ? "Faultline's member"
+    : releaseOf(program).then(
+        ({ version }) => `etcd ${version}`,
+        () => program.binary,
+      );
 
 /** The variable that makes a binary with failpoints serve them at an address. */
 export const failpointVariable = "GOFAIL_HTTP";

@@ -2,8 +2,10 @@
  * Turns the settings of a planned member into the flags that its program accepts. Releases of etcd spell the same
  * setting in different ways, and their help texts omit some flags, so this file asks the binary for each spelling.
  */
+
 import { execFile } from "node:child_process";
 import type { MemberConfig } from "../../core/index.ts";
+import type { FlagEvent } from "../../scenarios/history/history.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment } from "./programs.ts";
 
@@ -11,7 +13,10 @@ export interface MemberSettings {
   readonly flags: readonly string[];
   /** One phrase for each setting that the program does not have. */
   readonly lacking: readonly string[];
+  /** The further flags that the program gets in another spelling, or not at all. */
+  readonly changed: readonly ChangedFlag[];
 }
+export type ChangedFlag = Pick<FlagEvent, "given" | "passed">;
 
 /** The ways to write one setting, the newest first. Each is a list of flags. */
 type Spellings = readonly (readonly string[])[];
@@ -68,17 +73,20 @@ export async function settingsOf(
   const { tickMs = 100, electionTicks = 10, requestTimeoutMs: _, ...config } = member.config;
   const flags = [`--heartbeat-interval=${tickMs}`, `--election-timeout=${Number(tickMs) * Number(electionTicks)}`];
   const lacking: string[] = [];
-  const add = (title: string, spelling: readonly string[] | undefined): void => {
-    if (spelling === undefined) lacking.push(`the target has no flag for ${title}`);
-    else flags.push(...spelling);
-  };
   // Pre-vote is off by default in etcd 3.4.
   for (const [field, value] of Object.entries({ preVote: true, ...config })) {
     const known = spellings[field]?.(String(value)) ?? [];
-    add(`${field}=${value}`, program.kind === "faultline" ? known[0] : await firstAccepted(program, known));
+    const spelling = program.kind === "faultline" ? known[0] : await firstAccepted(program, known);
+    if (spelling === undefined) lacking.push(`the target has no flag for ${field}=${value}`);
+    else flags.push(...spelling);
   }
-  for (const given of member.flags ?? []) add(given, await firstAccepted(program, spellingsOfFlag(given)));
-  return { flags, lacking };
+  const changed: ChangedFlag[] = [];
+  for (const given of member.flags ?? []) {
+    const [passed] = (await firstAccepted(program, spellingsOfFlag(given))) ?? [];
+    if (passed !== undefined) flags.push(passed);
+    if (passed !== given) changed.push(passed === undefined ? { given } : { given, passed });
+  }
+  return { flags, lacking, changed };
 }
 
 /** A flag as it was given, and then with or without "experimental-". */

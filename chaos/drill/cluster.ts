@@ -3,13 +3,13 @@
  * clients only. `open` returns when all members serve; `close` leaves no process and no file behind.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { compareIds, type MemberId } from "../../core/index.ts";
+import { compareIds, type MemberId, type Random } from "../../core/index.ts";
 import { withProbability } from "../../scenarios/random-values.ts";
 import { AlarmDisarmer } from "../../scenarios/session/alarm-disarmer.ts";
 import { EtcdClient } from "../client/client.ts";
 import { plainRange } from "../client/plain-range.ts";
 import { needsToken } from "../cluster/admin-client.ts";
-import { ClusterError, EndedError } from "../cluster/cluster-error.ts";
+import { ClusterError, LateStartError } from "../cluster/cluster-error.ts";
 import { crashReason, lastLogLines } from "../cluster/crash-reason.ts";
 import { retryTakenPorts } from "../cluster/link/free-ports.ts";
 import type { ProcessState } from "../cluster/supervisor.ts";
@@ -42,12 +42,16 @@ export class Cluster {
   /** undefined unless an operator described the nodes of that cluster. */
   readonly nodes: Nodes | undefined;
 
+  readonly #random: Random;
+
   private constructor(
+    { random }: ClusterOptions,
     names: readonly string[],
     clients: readonly EtcdClient[],
     processes: MemberProcesses | undefined,
     nodes?: Nodes,
   ) {
+    this.#random = random.fork("followers");
     this.nodes = nodes;
     this.names = names;
     this.clients = clients;
@@ -61,14 +65,18 @@ export class Cluster {
   /** @throws ClusterError when a member does not serve in time; no process is left then */
   static async open(options: ClusterOptions): Promise<Cluster> {
     const { target } = options;
+    if (target.kind === "endpoints" || target.kind === "server") {
+      const program = target.kind === "server" ? "the server of the command" : "the running cluster";
+      for (const given of options.planned.flatMap(({ flags = [] }) => flags)) options.onSetting?.({ given, program });
+    }
     if (target.kind === "endpoints" && target.nodes !== undefined) {
       const nodes = await Nodes.open(target.nodes, options);
       const names = target.nodes.nodes.map(({ name }) => name);
-      return new Cluster(names, nodes.clients, undefined, nodes);
+      return new Cluster(options, names, nodes.clients, undefined, nodes);
     }
     if (target.kind === "endpoints") {
       const clients = target.endpoints.map((endpoint) => new EtcdClient({ endpoint }));
-      const cluster = new Cluster(target.endpoints, clients, undefined);
+      const cluster = new Cluster(options, target.endpoints, clients, undefined);
       try {
         await Promise.all(clients.map(checkNeedsNoUser));
         await cluster.#ready(options);
@@ -85,7 +93,7 @@ export class Cluster {
     const processes = await MemberProcesses.open(options);
     const hasSmallWindows = withProbability(options.random.fork("windows"), 50);
     const clients = loadClientsOf(processes, "root", hasSmallWindows ? smallWindowBytes : undefined);
-    const cluster = new Cluster(processes.names, clients, processes);
+    const cluster = new Cluster(options, processes.names, clients, processes);
     try {
       await Promise.all(cluster.initialMembers.map((name) => processes.start(name)));
       await cluster.#ready(options);
@@ -93,7 +101,7 @@ export class Cluster {
         options.target.kind === "server" ? await serverClientsOf(options.target, processes.addresses) : undefined;
       if (own === undefined) return cluster;
       for (const client of clients) client.close();
-      return new Cluster(processes.names, own, processes);
+      return new Cluster(options, processes.names, own, processes);
     } catch (error) {
       await cluster.close();
       throw error;
@@ -144,6 +152,15 @@ export class Cluster {
       .sort((a, b) => (b?.term ?? 0) - (a?.term ?? 0))[0];
     const position = all.findIndex((status) => status !== undefined && status.memberId === best?.leaderId);
     return this.names[position];
+  }
+
+  /** A running member other than the leader, chosen at random for each call. */
+  follower(leader: string | undefined): string | undefined {
+    const isMember = (name: string) => (this.processes?.membershipOf(name) ?? "now") === "now";
+    const followers = this.names.filter(
+      (name) => name !== leader && this.stateOf(name) === "running" && isMember(name),
+    );
+    return followers.length === 0 ? undefined : followers[this.#random.below(followers.length)];
   }
 
   /** Whether every running member answers a linearizable read soon. */
@@ -197,13 +214,13 @@ export class Cluster {
         return;
       const dead = this.initialMembers.find((name) => this.processes?.stateOf(name) === "down");
       if (dead !== undefined)
-        throw new EndedError(
+        throw new ClusterError(
           `member ${dead} ended while the cluster started (${this.processes?.lastEnd(dead)}): ${crashReason(logFileOf(dead)) ?? "its log is empty"}; see ${logFileOf(dead)}${logOf(dead)}`,
         );
       const waitedMs = Math.round(performance.now() - beganMs);
       if (waitedMs > startLimitMs(planned)) {
         const silent = this.initialMembers.filter((_, member) => all[member]?.leaderId === undefined);
-        throw new ClusterError(
+        throw new (this.processes === undefined ? ClusterError : LateStartError)(
           `${this.target === "server" ? "no answer to a read" : "no leader that all members know"} within ${waitedMs} ms; without one: ${silent.join(", ")}${logOf(silent[0] ?? this.names[0] ?? "")}`,
         );
       }

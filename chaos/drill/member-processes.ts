@@ -16,8 +16,8 @@ import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import type { MemberAddresses } from "../cluster/member-flags.ts";
 import { type MemberProgram, memberEnvironment } from "../cluster/programs.ts";
-import { failpointVariable, type Release, releasesOf } from "../cluster/releases.ts";
-import { type MemberSettings, settingsOf } from "../cluster/settings.ts";
+import { failpointVariable, type Release, releasesOf, titleOf } from "../cluster/releases.ts";
+import { settingsOf } from "../cluster/settings.ts";
 import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
 import { disguiseAsOriginal } from "../member/bootstrap/original-mark.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
@@ -194,15 +194,13 @@ export class MemberProcesses {
     return this.names.flatMap((name) => this.#supervisor.pidOf(name) ?? []);
   }
 
-  /** The planned settings that the members' program does not have, as phrases. */
-  async lackingSettings(): Promise<readonly string[]> {
-    const all = await Promise.all(this.#options.planned.map((member) => this.#settingsOf(member)));
-    return [...new Set(all.flatMap(({ lacking }) => lacking))];
-  }
-
-  /** Another server has only the flags of its template. */
-  async #settingsOf(member: PlannedMember, program: Program = this.#options.target): Promise<MemberSettings> {
-    return program.kind === "server" ? { flags: [], lacking: [] } : settingsOf(program, member);
+  /** Returns the member's flags, and reports those that its program does not get as planned. */
+  async #flagsOf(member: PlannedMember, program: Program): Promise<readonly string[]> {
+    if (program.kind === "server") return [];
+    const { flags, lacking, changed } = await settingsOf(program, member);
+    for (const detail of lacking) this.#options.onSetting?.({ detail });
+    for (const flag of changed) this.#options.onSetting?.({ ...flag, program: await titleOf(program) });
+    return flags;
   }
 
   /** How the member's last process ended, for example "exit code 1" or "SIGKILL". */
@@ -336,7 +334,7 @@ export class MemberProcesses {
       members: (among ?? this.initialMembers).map((other) => this.addressOf(other)),
       state: among === undefined ? "new" : "existing",
       token: `drill-${this.#root.split("-").at(-1) ?? ""}`,
-      settings: (await this.#settingsOf(planned, program)).flags,
+      settings: await this.#flagsOf(planned, program),
       certificates: this.certificates,
     });
     const logFile = this.logFileOf(name);

@@ -32,6 +32,8 @@ export interface PlanRunnerOptions {
   readonly nowMs: () => number;
   /** Resolves when the result of the fault is in the history. */
   readonly makeFault: (fault: Fault) => Promise<void>;
+  /** Records a fault that is not made. */
+  readonly skipFault?: (fault: Fault, reason: string) => void;
   /** Whether every running member serves. Absent: the plan does not wait for restarts. */
   readonly allServe?: () => Promise<boolean>;
   /** Aborted: the run ends immediately, and its sessions close in order. */
@@ -104,9 +106,9 @@ export class PlanRunner {
   }
 
   begin(): void {
-    const { plan, nowMs, makeFault, allServe } = this.#options;
+    const { plan, nowMs, makeFault, skipFault, allServe } = this.#options;
     if (plan.phases.awaitsRestarts === true) {
-      this.#faults = makePacedFaults(plan, { nowMs, makeFault, allServe, signal: this.#closing.signal });
+      this.#faults = makePacedFaults(plan, { nowMs, makeFault, skipFault, allServe, signal: this.#closing.signal });
       this.#faults.catch(this.#reject);
     }
     this.#carryOut(this.#schedule.wake(this.#options.nowMs()));

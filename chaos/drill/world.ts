@@ -2,6 +2,7 @@
  * Runs a plan on real processes in real time. It starts a cluster, drives the sessions and the phase schedule, makes
  * the faults, and returns the history with the verdicts of the checks. Each event goes to the sink as it happens.
  */
+
 import type { Random } from "../../core/index.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
@@ -11,10 +12,11 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import { ClusterError, EndedError } from "../cluster/cluster-error.ts";
+import { ClusterError, LateStartError } from "../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { checkUntilInterrupted } from "./check-history.ts";
 import { Cluster } from "./cluster.ts";
+import type { SettingNote } from "./cluster-options.ts";
 import { Faults } from "./faults/faults.ts";
 import { withoutUnpromised } from "./faults/unpromised.ts";
 import { Contenders } from "./load/contenders.ts";
@@ -29,7 +31,6 @@ import { MemberLogs } from "./observe/member-logs.ts";
 import { checkResponses, responseSilenceMs } from "./observe/responses.ts";
 import { RoleObserver } from "./observe/roles.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
-import { withoutMissedLimits } from "./observe/stall-meter.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
 import { type Target, targetName } from "./target.ts";
 
@@ -88,6 +89,8 @@ class DrillRun {
   #faults: Faults | undefined;
   /** Aborts when so many members have crashed after healing that waiting for progress is pointless. */
   readonly #quorumLost = new AbortController();
+  readonly #settings = new Map<string, SettingNote>();
+  #recordedSettings = 0;
   #closing = false;
   #cluster: Cluster | undefined;
 
@@ -103,9 +106,9 @@ class DrillRun {
       return await this.#run();
     } catch (error) {
       const { problem } = this.#busy;
-      if (error instanceof EndedError) throw error;
-      if (!(error instanceof ClusterError) || problem === undefined || this.#options.signal.aborted) throw error;
-      throw new ClusterError(`${problem}; ${error.message}`);
+      // A busy machine explains only a missed time limit.
+      if (!(error instanceof LateStartError) || problem === undefined) throw error;
+      throw new ClusterError(`${error.message}\n${problem}`);
     } finally {
       this.#busy.close();
     }
@@ -123,6 +126,7 @@ class DrillRun {
       signal,
       machine: { network, capabilities, needs: needsOf(this.#options) },
       onEnd: (end) => this.#handleEnd(end),
+      onSetting: (note) => this.#settings.set(JSON.stringify(note), note),
     });
     this.#cluster = cluster;
     let outcome: PlanOutcome;
@@ -136,10 +140,7 @@ class DrillRun {
         this.#logs = new MemberLogs(new Map(cluster.names.map((name) => [name, logFileOf(name)])));
       }
       this.#recordMeta(cluster, startRevision);
-      for (const detail of (await processes?.lackingSettings()) ?? []) {
-        const atMs = this.#nowMs();
-        this.#recorder.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", detail });
-      }
+      this.#recordSettings();
       outcome = await this.#drive(cluster);
     } catch (error) {
       // If the cluster cannot be closed either, the user needs both errors.
@@ -182,6 +183,16 @@ class DrillRun {
     for (const member of cluster.initialMembers) {
       this.#recorder.record({ type: "life", atMs: this.#nowMs(), member, event: "started", detail: "serves clients" });
     }
+  }
+
+  /** Records the notes that the starts since the last call have added. Another release may lack other flags. */
+  #recordSettings(): void {
+    const atMs = this.#nowMs();
+    for (const note of [...this.#settings.values()].slice(this.#recordedSettings)) {
+      if ("given" in note) this.#recorder.record({ type: "flag", atMs, ...note });
+      else this.#recorder.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", ...note });
+    }
+    this.#recordedSettings = this.#settings.size;
   }
 
   #handleEnd(end: ProcessEnd): void {
@@ -231,6 +242,7 @@ class DrillRun {
       withoutHashes: target.kind === "server" && target.api?.lacking.hashes !== undefined,
       nowMs: this.#nowMs,
       makeFault,
+      skipFault: (fault, reason) => this.#faults?.skip(fault, reason),
       signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
     }).finally(() => contending.abort());
     if (contended !== undefined) this.#liveChecks.push(await contended);
@@ -252,6 +264,7 @@ class DrillRun {
     if (fault.fault === "healAll" || fault.fault === "healCore") this.#busy.noteHealing();
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await this.#faults?.make(fault);
+    this.#recordSettings();
     for (const name of cluster.names) {
       const state = cluster.stateOf(name);
       if (before.get(name) === "down" && state === "running") {
@@ -284,13 +297,7 @@ class DrillRun {
       ...(logs === undefined ? [] : [logs.check]),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
-    let tooBusy: string | undefined;
-    const checks = withoutUnpromised(all, history, this.#options.target).map((check) => {
-      const busy = this.#busy.problemOf(check.name);
-      const [judged = check] = busy === undefined ? [] : withoutMissedLimits([check], busy);
-      if (judged.verdict === "unknown") tooBusy ??= busy;
-      return judged;
-    });
+    const { checks, tooBusy } = this.#busy.excuse(withoutUnpromised(all, history, this.#options.target));
     const verdict = worstVerdict(checks.map((check) => check.verdict));
     return {
       scenario: this.#plan.scenario,

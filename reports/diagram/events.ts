@@ -102,6 +102,7 @@ class HistoryDescriber {
       }
       case "program":
         return { kind: "note", lane: event.caller, text: programText(event), isOfProgram: true };
+      case "flag":
       case "otherWrites":
       case "meta":
         return undefined;

@@ -103,6 +103,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
       case "meta":
         meta ??= event;
         break;
+      case "flag":
       case "program":
         break;
       case "fault":

@@ -1,7 +1,7 @@
 /*
  * Describes a fault of a history in plain words.
  */
-import type { FaultEvent } from "./history.ts";
+import type { FaultEvent, FlagEvent } from "./history.ts";
 
 /** The fields of a planned fault that a history does not record. */
 export interface FaultValues {
@@ -68,3 +68,6 @@ export function faultText(
   const text = phrase?.(names, values) ?? `${fault} ${names}`.trim();
   return ["", "asked for", `started ${names}`].includes(detail) ? text : `${text}: ${detail}`;
 }
+
+export const flagText = ({ given, passed, program }: Omit<FlagEvent, "type" | "atMs">): string =>
+  passed === undefined ? `${program} runs without ${given}` : `${program} gets ${passed} instead of ${given}`;

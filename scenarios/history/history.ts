@@ -255,6 +255,16 @@ export interface FaultEvent {
   /** For a fault of a program's client or process: its name. */
   readonly detail: string;
 }
+/** A member was not started with a flag as the user wrote it. A drill records this once for each flag and release. */
+export interface FlagEvent {
+  readonly type: "flag";
+  readonly atMs: number;
+  readonly given: string;
+  /** The spelling that the program got instead. Absent: the flag was dropped. */
+  readonly passed?: string;
+  /** For example "etcd 3.7.5". */
+  readonly program: string;
+}
 /** An event in a process of a program under test. No check reads it. */
 export interface ProgramEvent {
   readonly type: "program";
@@ -338,6 +348,7 @@ export type HistoryEvent =
   | WatchAskEvent
   | WatchEndEvent
   | FaultEvent
+  | FlagEvent
   | ProgramEvent
   | RoleEvent
   | IncarnationEvent

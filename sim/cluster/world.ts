@@ -473,6 +473,7 @@ export class World implements HostWorld<MemberHost> {
         digest.addText(event.fault);
         digest.addText(event.result);
         return;
+      case "flag":
       case "otherWrites":
       case "program":
       case "role":

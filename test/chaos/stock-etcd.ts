@@ -3,13 +3,12 @@
  * always run, so that a missing etcd is an error there.
  */
 import { existsSync } from "node:fs";
-import { stockEtcdBinary } from "../../chaos/cluster/programs.ts";
-import type { Target } from "../../chaos/drill/target.ts";
+import { type StockEtcd, stockEtcdBinary } from "../../chaos/cluster/programs.ts";
 
-export const stockEtcd: Target = { kind: "etcd", binary: process.env["FAULTLINE_ETCD"] ?? stockEtcdBinary };
+export const stockEtcd: StockEtcd = { kind: "etcd", binary: process.env["FAULTLINE_ETCD"] ?? stockEtcdBinary };
 
 /** The reason to skip tests; undefined if etcd is installed. */
 export const whyNoStockEtcd: string | undefined =
-  process.env["CI"] === "true" || existsSync(stockEtcd.kind === "etcd" ? stockEtcd.binary : "")
+  process.env["CI"] === "true" || existsSync(stockEtcd.binary)
     ? undefined
     : `no etcd at ${stockEtcdBinary}; install etcd-server to run this`;

@@ -40,8 +40,7 @@ export const namesIn = (target: FaultTarget): string[] => (isRole(target) ? [] :
 export async function nameOf(target: FaultTarget, cluster: Cluster): Promise<string | undefined> {
   if (!isRole(target)) return cluster.names.includes(target) ? target : undefined;
   const leader = await cluster.leader();
-  if (target === "leader") return leader;
-  return cluster.names.find((name) => name !== leader && cluster.stateOf(name) === "running");
+  return target === "leader" ? leader : cluster.follower(leader);
 }
 
 /** Calls `make` with the member that has the role now, or with the named member. */

@@ -79,6 +79,11 @@ export class Faults {
     });
   }
 
+  /** Records a fault that the drill does not try. */
+  skip(fault: Fault, reason: string): void {
+    this.#record(fault, skipped(reason, "target" in fault ? namesIn(fault.target) : []));
+  }
+
   /**
    * A new member asks one other member for the member list, and ends if that list differs from its own. Either may be
    * outdated. An operator starts it again then. Returns false if the member ended for another reason, or did so too often.

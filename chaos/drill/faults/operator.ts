@@ -30,7 +30,7 @@ const majorityAnswersMs = 1_000;
 export async function makeMembershipFault(fault: MembershipFault, context: FaultContext): Promise<FaultResult> {
   const { cluster, processes } = context;
   const leader = await cluster.leader();
-  const follower = processes.names.find((name) => name !== leader && processes.stateOf(name) === "running");
+  const follower = cluster.follower(leader);
   const nameOf = (target: FaultTarget): string | undefined =>
     target === "leader" ? leader : target === "follower" ? follower : target;
   const change = memberChangeOf(fault, nameOf);

@@ -3,12 +3,13 @@
  * At fixed times, rapid crashes would either waste a fast machine, or never let the members of a slow one work.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { type Fault, isRepair } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 export interface Pacing {
   readonly nowMs: () => number;
   readonly makeFault: (fault: Fault) => Promise<void>;
+  readonly skipFault: ((fault: Fault, reason: string) => void) | undefined;
   readonly allServe: (() => Promise<boolean>) | undefined;
   readonly signal: AbortSignal;
 }
@@ -20,7 +21,8 @@ const servesWithinMs = 4_000;
 const stepMs = 20;
 
 /** Resolves when the fault phase is over or the signal aborts. */
-export async function makePacedFaults(plan: Plan, { nowMs, makeFault, allServe, signal }: Pacing): Promise<void> {
+export async function makePacedFaults(plan: Plan, pacing: Pacing): Promise<void> {
+  const { nowMs, makeFault, skipFault, allServe, signal } = pacing;
   const isBefore = (ms: number): boolean => !signal.aborted && nowMs() < Math.min(ms, plan.phases.safetyMs);
   let previous: Plan["faults"][number] | undefined;
   for (const planned of plan.faults.toSorted((a, b) => a.atMs - b.atMs)) {
@@ -31,8 +33,10 @@ export async function makePacedFaults(plan: Plan, { nowMs, makeFault, allServe, 
     }
     const dueMs = nowMs() + gapMs;
     while (isBefore(dueMs)) await delay(Math.min(stepMs, dueMs - nowMs()));
-    if (!isBefore(Number.POSITIVE_INFINITY)) return;
-    await makeFault(planned.fault);
+    if (signal.aborted) return;
+    if (isBefore(Number.POSITIVE_INFINITY)) await makeFault(planned.fault);
+    // The healing that follows replaces a late repair.
+    else if (!isRepair(planned.fault)) skipFault?.(planned.fault, "the fault phase ended before its turn");
     previous = planned;
   }
 }

@@ -3,12 +3,14 @@
  * a missed short limit. They excuse a limit of several seconds only if the run also lost half of that time (lost-time.ts).
  * Otherwise a few timers that were 20 ms late would excuse a member that hangs for ever.
  */
+
 import { defaultCheckOptions } from "../../../scenarios/check/context.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { stepBoundMs } from "../../../scenarios/session/final.ts";
 import { LostTime, mostLostMs } from "./lost-time.ts";
 import { responseSilenceMs } from "./responses.ts";
-import { StallMeter } from "./stall-meter.ts";
+import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
 
 export class BusyMachine {
   readonly #stalls = new StallMeter();
@@ -60,6 +62,25 @@ export class BusyMachine {
       return healing === undefined || this.#keptHalf(limitMs, healing.sinceMs) ? undefined : healing.stalls.problem;
     }
     return check === "shutdowns" && this.#keptHalf(this.#shutdownLimitMs ?? 0, 0) ? undefined : this.problem;
+  }
+
+  /**
+   * Turns missed time limits that the machine explains into undecided checks.
+   *
+   * @returns `tooBusy` if the machine explains every undecided check
+   */
+  excuse(all: readonly CheckResult[]): { readonly checks: readonly CheckResult[]; readonly tooBusy?: string } {
+    const reasons: (string | undefined)[] = [];
+    const checks = all.map((check) => {
+      const problem = this.problemOf(check.name);
+      const [judged = check] = problem === undefined ? [] : withoutMissedLimits([check], problem);
+      // A slow run can miss its situations. A fault that is skipped or a budget that ends has another cause.
+      const isExplained = judged !== check || check.name === "situations";
+      if (judged.verdict === "unknown") reasons.push(isExplained ? problem : undefined);
+      return judged;
+    });
+    const [tooBusy] = reasons;
+    return tooBusy === undefined || reasons.includes(undefined) ? { checks } : { checks, tooBusy };
   }
 
   /** Ends the measurement. Its results stay readable. */

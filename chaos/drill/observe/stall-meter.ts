@@ -75,6 +75,6 @@ export function withoutMissedLimits(checks: readonly CheckResult[], problem: str
     const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
     if (proven.length === check.violations.length) return check;
     if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
-    return { ...check, verdict: "unknown", detail: `${problem}; ${check.detail}` };
+    return { ...check, verdict: "unknown", detail: `${check.detail}; ${problem}` };
   });
 }

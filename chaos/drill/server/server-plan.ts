@@ -2,6 +2,7 @@
  * Fits a plan to a server: its calls, watches and checks to the features of the server, and its members and faults to a
  * single process if the server forms no cluster.
  */
+import { rareCommits } from "../../../scenarios/catalog/search/search-scenario.ts";
 import { abilitiesOf, type Fault, isRepair } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation, PlannedWatch } from "../../../scenarios/plan/plan.ts";
 import { guardedWrite, has, needsOf, needsOfCheck, type ServerApi } from "./features.ts";
@@ -34,7 +35,11 @@ export function planOnServer(plan: Plan, target: ServerTarget, api: ServerApi): 
   const { core, ...phases } = plan.phases;
   return {
     ...rest,
-    members: members.map(({ flags: _flags, ...member }) => ({ ...member, config })),
+    members: members.map(({ flags = [], ...member }) => {
+      // The user's flags stay in the plan, so that the run names them as dropped.
+      const usersFlags = flags.filter((flag) => !rareCommits.includes(flag));
+      return { ...member, config, ...(usersFlags.length === 0 ? {} : { flags: usersFlags }) };
+    }),
     faults,
     clients: plan.clients.map((client) => ({
       ...client,

@@ -24,6 +24,7 @@ const eventShapes: { readonly [Type in HistoryEvent["type"]]: Shape } = {
   watchAsk: { ...at, watch: "number" },
   watchEnd: { ...at, watch: "number" },
   fault: { ...at, fault: "string", result: "string", "members?": "array" },
+  flag: { ...at, given: "string", "passed?": "string", program: "string" },
   program: { ...at, caller: "string", kind: "string", text: "string" },
   role: { ...at, member: "string", role: "string" },
   life: { ...at, member: "string", event: "string" },

@@ -29,6 +29,7 @@ test("each release gets its own spelling, and a setting that it lacks is reporte
   expect(await settingsOf(old, { config })).toEqual({
     flags: [...always, "--experimental-corrupt-check-time=300ms", "--experimental-initial-corrupt-check=true"],
     lacking: ["the target has no flag for snapshotCatchUpEntries=10"],
+    changed: [],
   });
   expect(await settingsOf(recent, { config })).toEqual({
     flags: [
@@ -38,14 +39,16 @@ test("each release gets its own spelling, and a setting that it lacks is reporte
       "--snapshot-catchup-entries=10",
     ],
     lacking: [],
+    changed: [],
   });
 });
 
-test("a further flag gains or loses its prefix, and an unknown one is reported", async () => {
+test("a further flag gains or loses its prefix, an unknown one is dropped, and both are reported", async () => {
   const flags = ["--experimental-corrupt-check-time=1s", "--misspelled=1"];
   expect(await settingsOf(recent, { config: {}, flags })).toEqual({
     flags: [...always, "--corrupt-check-time=1s"],
-    lacking: ["the target has no flag for --misspelled=1"],
+    lacking: [],
+    changed: [{ given: flags[0], passed: "--corrupt-check-time=1s" }, { given: "--misspelled=1" }],
   });
 });
 

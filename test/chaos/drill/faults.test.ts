@@ -1,19 +1,22 @@
 /*
  * Faults on an unmodified program, and the rules for which faults count.
  */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { compiledFile } from "../../../chaos/cluster/programs.ts";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { checkEffect } from "../../../chaos/drill/faults/effect.ts";
 import { isPromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
 import type { Target } from "../../../chaos/drill/target.ts";
-import { runDrill } from "../../../chaos/drill/world.ts";
+import { type DrillOptions, type DrillStage, runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
 import { atMachineSpeed, type Drilled, drillPlanOf, failedChecks } from "./drill-plan.ts";
@@ -21,7 +24,7 @@ import { atMachineSpeed, type Drilled, drillPlanOf, failedChecks } from "./drill
 const files = new Supervisor();
 afterAll(() => files.close());
 
-async function drill(plan: Plan, target: Target) {
+async function drill(plan: Plan, target: Target, more: Partial<DrillOptions> = {}) {
   const logs = files.temporaryDirectory("faultline-faulttest-");
   return runDrill({
     plan,
@@ -31,6 +34,7 @@ async function drill(plan: Plan, target: Target) {
     sink: () => undefined,
     logFileOf: (member) => join(logs, `${member}.log`),
     signal: new AbortController().signal,
+    ...more,
   });
 }
 
@@ -67,19 +71,75 @@ test("only Faultline's member promises to survive an old disk", () => {
 });
 
 test("a new member starts again with today's members if one was removed before it could join", async () => {
-  const plan = drillPlanOf([at(200).addLearner("n4"), at(200).removeMember("n1")], 500);
+  const folder = files.temporaryDirectory("faultline-faulttest-");
+  // The process of n4 gets a list with n1, and begins only when all other members have removed n1.
+  const script = `import { readFileSync } from "node:fs";
+const hasRemoved = (name) => readFileSync(new URL(name, import.meta.url), "utf8").includes("removed member");
+while (process.argv.includes("--name=n4") && !["n2", "n3"].every(hasRemoved)) await new Promise((go) => setTimeout(go, 20));
+process.argv.splice(2, 0, "etcd");
+await import(${JSON.stringify(compiledFile("faultline.js"))});`;
+  writeFileSync(join(folder, "member.mjs"), script);
+  vi.stubEnv("FAULTLINE_MEMBER", join(folder, "member.mjs"));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const livesOf = (history: Drilled["history"]): string[] =>
+    history.flatMap((event) => (event.type === "life" && event.member === "n4" ? event.event : []));
+  const prologue = async ({ makeFault, recorder }: DrillStage): Promise<void> => {
+    for (const { fault } of [at(0).kill("n1"), at(0).addLearner("n4"), at(0).removeMember("n1")])
+      await makeFault(fault);
+    await waitUntil(() => livesOf(recorder.history).length >= 3, "the second start of n4");
+  };
+  const plan = drillPlanOf([], 300);
   const joiner = { name: "n4", config: {}, clockOffsetMs: 0, clockDriftPpm: 0, joins: true } as const;
-  const wasRefused = ({ history }: Drilled): boolean =>
-    history.some((event) => event.type === "life" && event.member === "n4" && event.event === "ended");
-  const run = await atMachineSpeed(
-    { ...plan, members: [...plan.members, joiner], phases: { ...plan.phases, settleMs: 3_000 } },
-    (timed) => drill(timed, { kind: "faultline" }),
-    wasRefused,
+  const run = await atMachineSpeed({ ...plan, members: [...plan.members, joiner] }, (timed) =>
+    drill(
+      timed,
+      { kind: "faultline" },
+      { logFileOf: (member) => join(folder, member), prologue: (stage) => prologue(stage).then(() => timed) },
+    ),
   );
-  expect(wasRefused(run)).toBe(true);
+  expect(livesOf(run.history).slice(0, 3)).toEqual(["started", "ended", "started"]);
   expect(run.checks).toContainEqual(expect.objectContaining({ name: "learners", verdict: "holds" }));
   expect(failedChecks(run)).toEqual([]);
 });
+
+test("the role follower names another member from fault to fault", async () => {
+  const faults = Array.from({ length: 12 }, () => [at(0).clogLinks("follower"), at(0).healNetwork()]).flat();
+  const plan = drillPlanOf(faults, 100);
+  // Without an election, the leader stays the same.
+  const members = plan.members.map((member) => ({ ...member, config: { tickMs: 200, electionTicks: 10 } }));
+  const { history } = await drill({ ...plan, members }, { kind: "faultline" });
+  const hit = history.flatMap((event) => (event.type === "fault" && event.fault === "clogLinks" ? event.members : []));
+  expect(new Set(hit).size).toBeGreaterThan(1);
+});
+
+test("a paced fault whose turn comes after the fault phase is recorded as skipped", async () => {
+  const plan = drillPlanOf([at(60_000).kill("n1"), at(61_000).restart("n1")], 100, 1);
+  const run = await drill({ ...plan, phases: { ...plan.phases, awaitsRestarts: true } }, { kind: "faultline" });
+  expect(run.history.filter((event) => event.type === "fault" && event.result === "skipped")).toMatchObject([
+    { fault: "kill", members: ["n1"], detail: "the fault phase ended before its turn" },
+  ]);
+  expect(run.verdict).toBe("unknown");
+  expect(run.tooBusy).toBeUndefined();
+});
+
+test.skipIf(whyNoStockEtcd !== undefined)(
+  `a flag that only the second release lacks is recorded when a member changes to it ${whyNoStockEtcd ?? ""}`,
+  async () => {
+    const binary = join(files.temporaryDirectory("faultline-faulttest-"), "etcd");
+    const script = `case $1 in
+  --version) echo "etcd Version: 3.4.99" ;;
+  *max-txn-ops*) echo "flag provided but not defined" >&2 ;;
+  *) exec ${stockEtcd.binary} "$@" ;;
+esac`;
+    writeFileSync(binary, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    const plan = drillPlanOf([at(0).changeRelease("n1", "3.4.99")], 100, 1);
+    const members = plan.members.map((member) => ({ ...member, flags: ["--max-txn-ops=200"] }));
+    const { history } = await drill({ ...plan, members }, { ...stockEtcd, releases: [{ kind: "etcd", binary }] });
+    expect(history.filter(({ type }) => type === "flag")).toEqual([
+      { type: "flag", atMs: expect.any(Number), given: "--max-txn-ops=200", program: "etcd 3.4.99" },
+    ]);
+  },
+);
 
 const whyNotHere = whyNoStockEtcd ?? whyNoFuse;
 

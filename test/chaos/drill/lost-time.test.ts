@@ -6,6 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { BusyMachine } from "../../../chaos/drill/observe/busy-machine.ts";
 import { type LostSample, LostTime, mostLostMs } from "../../../chaos/drill/observe/lost-time.ts";
 import { StallMeter } from "../../../chaos/drill/observe/stall-meter.ts";
+import { resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 
 const children: ChildProcess[] = [];
@@ -54,6 +55,18 @@ test("late timers excuse a limit of seconds only if more than half of it was los
 
 test("late timers excuse every limit if the system does not report waits", () => {
   expect(excused(undefined)).toEqual(["leases", "watch", "shutdowns", "progress"]);
+});
+
+test("a busy machine is blamed only if it explains every undecided check", () => {
+  vi.spyOn(StallMeter.prototype, "problem", "get").mockReturnValue("too busy");
+  const machine = new BusyMachine({ faults: [], phases: { progressBoundMs: 10_000 } });
+  machine.close();
+  const late = resultOf("leases", [{ rule: "lease-late", text: "late", calls: [], watches: [] }], 1, "");
+  const skipped = unknownResult("faults", 0, "all faults were skipped");
+  expect(machine.excuse([late])).toMatchObject({ checks: [{ verdict: "unknown" }], tooBusy: "too busy" });
+  expect(machine.excuse([late]).checks[0]?.detail).toMatch(/late.*; too busy$/);
+  expect(machine.excuse([skipped])).toEqual({ checks: [skipped] });
+  expect(machine.excuse([late, skipped]).tooBusy).toBeUndefined();
 });
 
 const probe = LostTime.open(() => []);

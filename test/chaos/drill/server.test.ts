@@ -1,6 +1,7 @@
 /*
  * Drills on a server that a command template starts.
  */
+
 import { expect, test } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
 import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
@@ -12,6 +13,8 @@ import { parseTarget } from "../../../chaos/drill/target.ts";
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { shellWord } from "../../../core/text.ts";
+import { rareCommits } from "../../../scenarios/catalog/search/search-scenario.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
@@ -22,6 +25,11 @@ const urls =
 const member = (more = ""): ServerTarget => ({
   kind: "server",
   template: `${[command, ...args].map(shellWord).join(" ")} --data-dir {data-dir} ${urls} ${more}`,
+});
+
+const addingFlag = (plan: Plan): Plan => ({
+  ...plan,
+  members: plan.members.map((it) => ({ ...it, flags: ["--max-txn-ops=9", ...rareCommits] })),
 });
 
 test.each([
@@ -63,15 +71,16 @@ test("a correct server holds with the few calls and fields of a server like kine
     { atMs: 900, fault: { fault: "kill", target: "n3", powerLoss: false } },
   ] as const;
   expect(planOnServer(drillPlanOf(faults.slice(0, 1), 1_000), target, api)).toHaveProperty("problem");
-  const plan = planOnServer(drillPlanOf(faults, 1_000), target, api);
+  const plan = planOnServer(addingFlag(drillPlanOf(faults, 1_000)), target, api);
   if ("problem" in plan) throw new Error(plan.problem);
   expect(plan.faults).toMatchObject([{ fault: { fault: "kill", target: "n1" } }]);
   const operations = plan.clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
   expect(operations.filter((operation) => !has(api, ...needsOf(operation)))).toEqual([]);
   const folder = temporaryFolder();
   const rest = { random: seededRandom("server"), sink() {}, logFileOf: () => `${folder}/log`, signal };
-  const { checks } = await runDrill({ plan, target, ...(await probeMachine(target, "proxy")), ...rest });
+  const { checks, history } = await runDrill({ plan, target, ...(await probeMachine(target, "proxy")), ...rest });
   expect(checks.filter(({ verdict }) => verdict === "violated")).toEqual([]);
   expect(checks).toContainEqual(expect.objectContaining({ name: "linearizable", verdict: "holds" }));
+  expect(history.filter(({ type }) => type === "flag")).toMatchObject([{ given: "--max-txn-ops=9" }]);
   expect(checks.map(({ name }) => name)).not.toContain("replicas");
 });
