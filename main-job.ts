@@ -10,19 +10,17 @@ import { probeMachine } from "./chaos/drill/probe-machine.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
 import { tableLines } from "./core/text.ts";
 import { Progress, runVerb, wholeNumber } from "./reports/cli/command.ts";
-import { exitCodes } from "./reports/exit-code.ts";
+import { type JudgedCampaign, judgeCampaign } from "./reports/explain/campaign.ts";
 import type { ListedRun } from "./reports/explain/causes.ts";
 import { ToldCauses } from "./reports/explain/causes.ts";
-import { exitCodeOfRuns } from "./reports/explain/verdict.ts";
+import { exitCodeOfJudgement, linesOfProblems } from "./reports/explain/verdict.ts";
 import { writeCampaign } from "./reports/files/campaign.ts";
-import { earlyEnd, tellCi } from "./reports/files/ci.ts";
+import { tellCi } from "./reports/files/ci.ts";
 import { explainedSummaryOf, summaryOf } from "./reports/files/run-directory.ts";
 import { requireWritableDirectory } from "./reports/files/text-file.ts";
 import { countText, durationText } from "./reports/html.ts";
 import { simulatedScenarios } from "./scenarios/catalog/index.ts";
 import { tourScenarios } from "./scenarios/catalog/search/tour.ts";
-import { missingViolations } from "./scenarios/check/expected-violation.ts";
-import { worstVerdict } from "./scenarios/check/verdict.ts";
 import { CoverageCounter } from "./sim/campaign/coverage-counter.ts";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { Pool } from "./sim/campaign/pool.ts";
@@ -82,6 +80,7 @@ async function mainJob(flags: Flags): Promise<number> {
   const planned = flags.seeds + tourScenarios.length;
   const counter = new CoverageCounter([]);
   let errorCode: number | undefined;
+  let campaign: JudgedCampaign;
   try {
     await simulate({ ...flags, limits, counter }, signal, rows);
     if (!signal.aborted) await drill(flags, signal, rows);
@@ -89,17 +88,14 @@ async function mainJob(flags: Flags): Promise<number> {
     errorCode = exitCodeOfDrillError(error, signal);
   } finally {
     interruption.close();
-    const page = writeCampaign(flags.out, rows, { planned, coverage: counter.coverage, page: "index.html" });
-    process.stdout.write(`${tableOf(rows)}\n\nreport   ${page}\n`);
-    if (rows.length < planned) process.stderr.write(`ended after ${rows.length} of ${planned} runs\n`);
+    campaign = judgeCampaign({ runs: rows, planned, coverage: counter.coverage });
+    process.stdout.write(`${tableOf(rows)}\n\nreport   ${writeCampaign(flags.out, campaign, "index.html")}\n`);
   }
-  const unseen = missingViolations(rows.map(({ summary }) => summary));
-  for (const text of unseen) process.stderr.write(`violated ${text}\n`);
-  tellCi(flags.out, { runs: rows, total: rows.length, problems: [...unseen, ...earlyEnd(rows.length, planned)] });
-  const verdict = worstVerdict(rows.map(({ summary }) => summary.verdict));
-  if (unseen.length > 0 || verdict === "violated") return exitCodes.failed;
-  if (signal.aborted) return exitCodes.interrupted;
-  return errorCode ?? exitCodeOfRuns(rows.map(({ summary }) => summary));
+  const { judgement } = campaign;
+  for (const line of linesOfProblems(judgement)) process.stderr.write(`${line}\n`);
+  tellCi(flags.out, campaign);
+  const code = exitCodeOfJudgement(judgement, signal.aborted);
+  return judgement.verdict === "violated" ? code : (errorCode ?? code);
 }
 
 async function simulate(

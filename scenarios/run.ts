@@ -3,7 +3,7 @@
  */
 
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
-import type { FaultCounts, Latency } from "./history/figures.ts";
+import type { FaultCounts, Latency, Skipped } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { TraceEvent } from "./history/trace.ts";
 import type { Plan } from "./plan/plan.ts";
@@ -43,6 +43,10 @@ export interface RunResult<Kind = Plan> {
   readonly lossUndone?: true;
   /** Why the machine was too busy to decide all checks of a drill. Absent: it was not, or all were decided. */
   readonly tooBusy?: string;
+  /** A search ran the plan again, because the machine was too busy for this run. */
+  readonly wasRepeated?: true;
+  /** Only in the summary of a search's run: the cause of each finding, and its directory if `--known` has it. */
+  readonly causes?: readonly { readonly cause: string; readonly known?: string }[];
   /** In the result of a shard: the directory of a drill, whose name its scenario and seed do not determine. */
   readonly directoryName?: string;
   /** The situations that a drill met. */
@@ -51,6 +55,8 @@ export interface RunResult<Kind = Plan> {
   readonly faultCounts?: FaultCounts;
   /** Only in the summary of a drill. */
   readonly latency?: Latency;
+  /** Only in the summary of a drill. */
+  readonly skipped?: readonly Skipped[];
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */

@@ -3,17 +3,19 @@
  * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
  */
 
+import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
+import { basename } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { ToldCauses } from "../../reports/explain/causes.ts";
-import { exitCodeOfRuns, jsonOfRun } from "../../reports/explain/verdict.ts";
+import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../reports/explain/verdict.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
-import { worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
@@ -167,11 +169,25 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
     work = (options) => reportDrills(plansOnServer(fitted, options.target, runsAll), options, json);
   } else {
     const planOf = (run: number) => withFlags(search.planOf(run));
-    work = (options) => runSearch({ ...search, planOf: searchOnServer(planOf, options.target) }, options, json);
+    const how = { json, flags: flagsOfShards(flags) };
+    work = (options) => runSearch({ ...search, planOf: searchOnServer(planOf, options.target) }, options, how);
   }
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(work, { target, network: chosen.network, flags });
+}
+
+/** The flags that must be equal in all shards of a search. Their first seeds may differ, as the default ones do. */
+function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network, from = [] }: DrillFlags): string[] {
+  const hashOf = (path: string): string => createHash("sha256").update(readTextFile(path)).digest("hex").slice(0, 16);
+  return [
+    ...from.map((path) => `--from ${hashOf(path)}`),
+    ...memberFlag.map((flag) => `--member-flag=${flag}`),
+    ...release.map((binary) => `--release ${basename(binary)}`),
+    ...(fileSystem === undefined ? [] : [`--file-system ${fileSystem}`]),
+    ...(tls ? ["--tls"] : []),
+    `--network ${network}`,
+  ];
 }
 
 async function plansOf(
@@ -290,6 +306,7 @@ async function reportDrills(
 ): Promise<number> {
   const results: DrilledRun[] = [];
   const told = new ToldCauses();
+  let judgement: Judgement;
   try {
     await drillPlans(plans, {
       ...options,
@@ -301,9 +318,8 @@ async function reportDrills(
       },
     });
   } finally {
-    writeOverview(options.out, results, plans.length);
+    judgement = writeOverview(options.out, results, plans.length);
   }
-  const verdict = worstVerdict(results.map(({ run }) => run.verdict));
-  if (options.signal.aborted && verdict !== "violated") return exitCodes.interrupted;
-  return exitCodeOfRuns(results.map(({ run }) => run));
+  for (const line of linesOfProblems(judgement)) process.stderr.write(`${line}\n`);
+  return exitCodeOfJudgement(judgement, options.signal.aborted);
 }

@@ -7,11 +7,13 @@ import { join } from "node:path";
 import { messageOf, shellWord } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
+import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
-import { earlyEnd, tellCi } from "../../reports/files/ci.ts";
+import { tellCi } from "../../reports/files/ci.ts";
 import { explainedSummaryOf, fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -247,9 +249,10 @@ const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network
  * @param planned number of runs that were requested
  * @throws OutputError
  */
-export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): void {
+export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): Judgement {
   const runs = results.map(({ run, directory }) => ({ summary: explainedSummaryOf(run), directory }));
-  tellCi(out, { runs, total: runs.length, problems: earlyEnd(runs.length, planned) });
-  if (planned < 2) return;
-  process.stderr.write(`report   ${writing(out, () => writeCampaign(out, runs, { planned }))}\n`);
+  const campaign = judgeCampaign({ runs, planned });
+  tellCi(out, campaign);
+  if (planned > 1) process.stderr.write(`report   ${writing(out, () => writeCampaign(out, campaign))}\n`);
+  return campaign.judgement;
 }

@@ -4,14 +4,12 @@
  */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { missingViolations } from "../../scenarios/check/expected-violation.ts";
-import { worstVerdict } from "../../scenarios/check/verdict.ts";
-import { exitCodes, UsageError } from "../exit-code.ts";
-import { causesOf, linesOfCause } from "../explain/causes.ts";
-import { linesOfCoverage, missedPoints } from "../explain/coverage.ts";
-import { runsIn, verdictsOf } from "../explain/totals.ts";
-import { exitCodeOfVerdict } from "../explain/verdict.ts";
+import { basename, join } from "node:path";
+import { UsageError } from "../exit-code.ts";
+import { failedRunsOf, judgeCampaign, linesOfExcuses } from "../explain/campaign.ts";
+import { causesOf, type ListedRun, linesOfCause } from "../explain/causes.ts";
+import { linesOfCoverage } from "../explain/coverage.ts";
+import { exitCodeOfJudgement, linesOfProblems } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
@@ -27,7 +25,8 @@ interface Flags {
 }
 
 const help = `
-Exit codes: 0 all runs hold, 1 a run failed, 2 wrong usage, or no run failed but shards are missing.
+Exit codes: 0 all runs hold, 1 a run failed, 2 wrong usage, or no run failed but shards are missing,
+3 the runs of a search on real processes are undecided.
 
 Example:
   faultline merge reports/out --known known-failures --out reports/out/nightly
@@ -38,7 +37,7 @@ export function runMerge(argv: readonly string[]): Promise<number> {
   return runVerb("faultline merge", argv, (program, setExit) => {
     program
       .description("Merges the results of all shards of a campaign into one report and one exit code.")
-      .argument("<PATH...>", "result files of faultline sim --shard, or directories that contain them")
+      .argument("<PATH...>", "result files of faultline sim or drill with --shard, or directories that contain them")
       .option("--out <DIR>", "directory for overview.html and junit.xml", "reports/out/merged")
       .option("--known <DIR>", "directory of known failures that the shards used; keeps the smallest plan of each")
       .option("--json", "print one JSON object")
@@ -48,49 +47,51 @@ export function runMerge(argv: readonly string[]): Promise<number> {
 }
 
 function merge(paths: readonly string[], flags: Flags): number {
+  requireWritableDirectory("--out", flags.out);
   // This comes first, so that failures are kept even if all shards were killed.
   const known = flags.known === undefined ? [] : new KnownFailures(flags.known).settle();
   const files = paths.flatMap(shardFilesOf);
   if (files.length === 0) {
     throw new UsageError(`no file shard-I-of-N.json is in ${paths.join(", ")}; no shard has finished there`);
   }
-  const { runs, unlisted, coverage, missing, count } = mergeBlobs(
-    files.map((path) => ({ path, blob: readBlob(path) })),
-  );
-  const summaries = runs.map(({ summary }) => summary);
-  const unseen = [...missingViolations(summaries), ...missedPoints(coverage)];
-  const failed = summaries.filter((run) => run.verdict !== "holds");
-  const gap = missingText(missing, count);
-  // Shards without any run have proved nothing: worstVerdict returns "unknown" for an empty list.
-  const ofRuns = unseen.length > 0 ? "violated" : worstVerdict(verdictsOf(summaries, unlisted));
-  const verdict = gap === undefined ? ofRuns : worstVerdict([ofRuns, "unknown"]);
-  requireWritableDirectory("--out", flags.out);
-  const page = writeCampaign(flags.out, runs, { unlisted, coverage, missingShards: gap });
-  const total = runs.length + runsIn(unlisted);
-  tellCi(flags.out, { runs, total, problems: gap === undefined ? unseen : [...unseen, gap] });
+  const merged = mergeBlobs(files.map((path) => ({ path, blob: readBlob(path) })));
+  const added = known.filter(({ isNew }) => isNew).map(({ directory }) => basename(directory));
+  const campaign = judgeCampaign({ ...merged, runs: merged.runs.map((run) => withoutExcuses(run, added)) });
+  const { judgement } = campaign;
+  const { verdict, total, failed, problems } = judgement;
+  const page = writeCampaign(flags.out, campaign);
+  tellCi(flags.out, campaign);
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
+  const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);
+  const { numbers: missing, count } = merged.missingShards;
+  const excused = judgement.excuses.size === 0 ? "" : `, ${judgement.excuses.size} excused`;
   const lines = flags.json
     ? [JSON.stringify({ verdict, runs: total, failures, unseen, page, missingShards: missing, known })]
     : [
-        `${verdict} ${countText(total)} runs of ${files.length} shards, ${failed.length} failed`,
-        ...causesOf(runs).flatMap(linesOfCause),
-        ...unseen.map((text) => `  violated ${text}`),
-        ...linesOfCoverage(coverage).map((line) => `  ${line}`),
+        `${verdict} ${countText(total)} runs of ${files.length} shards, ${failed.length} failed${excused}`,
+        ...causesOf(failedRunsOf(campaign)).flatMap(linesOfCause),
+        ...[...linesOfExcuses(campaign), ...linesOfProblems(judgement), ...linesOfCoverage(merged.coverage)].map(
+          (line) => `  ${line}`,
+        ),
         ...known.map((failure) => `  ${lineOfFailure(failure)}`),
         `  report ${page}`,
       ];
   process.stdout.write(`${lines.join("\n")}\n`);
-  if (gap === undefined) return exitCodeOfVerdict(verdict);
-  process.stderr.write(
-    `faultline: ${gap}, which is neither a pass nor a failure; run each missing shard again, as with --shard ${missing[0]}/${count}, then merge again\n`,
-  );
-  return failed.length + unseen.length > 0 ? exitCodes.failed : exitCodes.usage;
+  const gap = problems.find(({ name }) => name === "all shards");
+  if (gap !== undefined) {
+    process.stderr.write(
+      `faultline: ${gap.text}, which is neither a pass nor a failure; run each missing shard again, as with --shard ${missing[0]}/${count}, then merge again\n`,
+    );
+  }
+  return exitCodeOfJudgement(judgement);
 }
 
-function missingText(missing: readonly number[], count: number): string | undefined {
-  if (missing.length === 0) return undefined;
-  const numbers = `${missing.join(", ")} of ${count}`;
-  return missing.length === 1 ? `shard ${numbers} is missing` : `shards ${numbers} are missing`;
+/** A shard that starts late takes the causes that other shards of its campaign have added for known ones. */
+function withoutExcuses(run: ListedRun, added: readonly string[]): ListedRun {
+  const causes = run.summary.causes?.map(({ known = "", ...cause }) =>
+    known === "" || added.includes(known) ? cause : { ...cause, known },
+  );
+  return causes === undefined ? run : { ...run, summary: { ...run.summary, causes } };
 }
 
 function shardFilesOf(path: string): readonly string[] {

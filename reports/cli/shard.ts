@@ -9,12 +9,20 @@ export interface Shard {
   readonly count: number;
 }
 
+/** A merge lists the numbers of the missing shards. */
+export const shardsMax = 1_000_000;
+
+/** Whether the value is one of at most {@link shardsMax} shards. */
+export function isShard({ index, count }: Shard): boolean {
+  return Number.isInteger(index) && Number.isInteger(count) && index >= 1 && index <= count && count <= shardsMax;
+}
+
 /** Parses `2/8`, the second of eight shards; undefined for other texts. */
 export function parseShard(text: string): Shard | undefined {
   const found = /^(\d+)\/(\d+)$/.exec(text.trim());
   const index = Number(found?.[1]);
   const count = Number(found?.[2]);
-  return found !== null && index >= 1 && index <= count && count <= 1_000_000 ? { index, count } : undefined;
+  return isShard({ index, count }) ? { index, count } : undefined;
 }
 
 /**
@@ -40,6 +48,9 @@ export function shardOfRunner(
     const [indexText, countText] = [variables[index], variables[count]];
     if (indexText === undefined || countText === undefined) continue;
     const shard = parseShard(`${Number(indexText) - first + 1}/${countText}`);
+    if (Number(countText) > shardsMax) {
+      throw new UsageError(`${count} is ${countText}, but a campaign has at most ${shardsMax} shards; give --shard`);
+    }
     if (shard !== undefined && shard.count > 1) return { ...shard, runner };
   }
   return undefined;
@@ -58,6 +69,7 @@ export function shardOfFlag(flag: string | undefined): Shard | undefined {
     return shard;
   }
   const shard = parseShard(flag);
-  if (shard === undefined) throw new UsageError(`--shard ${flag}: give a shard like 2/8, counted from 1`);
+  if (shard === undefined)
+    throw new UsageError(`--shard ${flag}: give a shard like 2/8, counted from 1, of at most ${shardsMax} shards`);
   return shard;
 }

@@ -3,19 +3,11 @@
  * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
  */
 import { createHash } from "node:crypto";
-import { amountText, countText } from "../html.ts";
+import { amountText } from "../html.ts";
+import { excusedRunsOf, failedRunsOf, type JudgedCampaign, tallyText } from "./campaign.ts";
 import { type Cause, causesOf, groupOf, type ListedRun, linesOfCause } from "./causes.ts";
 import { explanationOf, shortened } from "./explanation.ts";
 import { repeatLine } from "./repeat-line.ts";
-
-/** The runs of one command. */
-export interface CampaignResult {
-  readonly runs: readonly ListedRun[];
-  /** The number of all runs, including those that are not listed. */
-  readonly total: number;
-  /** Reasons other than a failed run for which the campaign has not passed. */
-  readonly problems: readonly string[];
-}
 
 /** GitHub shows ten errors of a step, and a summary of at most 1 MiB. */
 const causesShownMax = 10;
@@ -33,17 +25,19 @@ function noticeOf({ example: { summary }, runs }: Cause): Notice {
 }
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
-export function markdownOf({ runs, total, problems }: CampaignResult): string {
-  const causes = causesOf(runs);
-  const failed = causes.reduce((sum, cause) => sum + cause.runs.length, 0);
+export function markdownOf(campaign: JudgedCampaign): string {
+  const { problems, excuses } = campaign.judgement;
+  const causes = [...causesOf(failedRunsOf(campaign)), ...causesOf(excusedRunsOf(campaign))];
   const sections = causes.slice(0, causesShownMax).map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
+    const excuse = excuses.get(cause.example.summary);
     const steps = `<details><summary>Steps and seeds</summary>\n\n${codeBlock(linesOfCause(cause).join("\n"))}\n\n</details>`;
-    return [`### ${markdownText(title)}`, markdownText(sentence), codeBlock(repeat), steps].join("\n\n");
+    const note = excuse === undefined ? [] : [`**Excused:** ${markdownText(excuse)}`];
+    return [`### ${markdownText(title)}`, ...note, markdownText(sentence), codeBlock(repeat), steps].join("\n\n");
   });
   return `${[
-    `## Faultline: ${countText(total - failed)} of ${countText(total)} runs hold`,
-    ...problems.map((text) => `**Not passed:** ${markdownText(text)}`),
+    `## Faultline: ${tallyText(campaign)}`,
+    ...problems.map(({ text }) => `**Not passed:** ${markdownText(text)}`),
     ...sections,
     ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more causes.`] : []),
   ].join("\n\n")}\n\n`;
@@ -58,14 +52,14 @@ function codeBlock(text: string): string {
 }
 
 /** One line for each cause and problem, which GitHub turns into an annotation. */
-export function githubAnnotationsOf({ runs, problems }: CampaignResult): string[] {
+export function githubAnnotationsOf(campaign: JudgedCampaign): string[] {
   const escaped = (text: string, special: RegExp): string => text.replace(special, encodeURIComponent);
   const line = (title: string, message: string): string =>
     `::error title=${escaped(title, /[%\r\n:,]/g)}::${escaped(message, /[%\r\n]/g)}`;
-  const notices = causesOf(runs).slice(0, causesShownMax).map(noticeOf);
+  const notices = causesOf(failedRunsOf(campaign)).slice(0, causesShownMax).map(noticeOf);
   return [
     ...notices.map(({ title, sentence, repeat }) => line(title, `${sentence}\nrepeat: ${repeat}`)),
-    ...problems.map((text) => line("campaign not passed", text)),
+    ...campaign.judgement.problems.map(({ text }) => line("campaign not passed", text)),
   ];
 }
 

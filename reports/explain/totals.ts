@@ -3,7 +3,6 @@
  * more than a gigabyte, in memory and in each result file.
  */
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { Coverage } from "./coverage.ts";
 
 /** Passed runs that all shards of a campaign list together. Failed runs are always listed. */
 export const listedRunsMax = 10_000;
@@ -16,21 +15,7 @@ export interface RunTotals {
   readonly wallMs: number;
 }
 
-/** The runs of a campaign that a report cannot list. */
-export interface OtherRuns {
-  readonly unlisted?: readonly RunTotals[];
-  /** A clause that names the shards without a result. */
-  readonly missingShards?: string | undefined;
-  readonly coverage?: Coverage;
-}
-
 export const runsIn = (totals: readonly RunTotals[]): number => totals.reduce((sum, { runs }) => sum + runs, 0);
-
-/** One verdict for each listed run, and one `holds` for each scenario with unlisted runs. */
-export const verdictsOf = (listed: readonly RunSummary[], unlisted: readonly RunTotals[]): RunSummary["verdict"][] => [
-  ...listed.map(({ verdict }) => verdict),
-  ...unlisted.map(() => "holds" as const),
-];
 
 /** Decides for each run of a campaign whether it is listed or only counted. */
 export class RunCounter {

@@ -2,7 +2,9 @@
  * The result of a run as lines for a terminal, as a JSON object and as an exit code.
  */
 
-import { type CheckResult, type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
+import type { Judgement } from "../../scenarios/findings/judgement.ts";
+import { skippedOf, skippedText } from "../../scenarios/history/figures.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
@@ -16,12 +18,17 @@ import { repeatLine } from "./repeat-line.ts";
 export const exitCodeOfVerdict = (verdict: VerdictWord): number =>
   verdict === "holds" ? exitCodes.passed : exitCodes.failed;
 
-/** The exit code for several runs. A drill that the machine was too slow for is no result about the members. */
-export function exitCodeOfRuns(runs: readonly Pick<RunResult, "verdict" | "tooBusy">[]): number {
-  const verdict = worstVerdict(runs.map((run) => run.verdict));
-  const isDecided = runs.every((run) => run.verdict !== "unknown" || run.tooBusy === undefined);
-  return verdict === "unknown" && !isDecided ? exitCodes.broken : exitCodeOfVerdict(verdict);
+const exitCodeOfUnknown = { runs: exitCodes.failed, shards: exitCodes.usage, machine: exitCodes.broken } as const;
+
+/** The exit code of a command. A violation outranks an interruption. */
+export function exitCodeOfJudgement({ verdict, unknownBy }: Judgement, wasInterrupted = false): number {
+  if (verdict !== "violated" && wasInterrupted) return exitCodes.interrupted;
+  return unknownBy === undefined ? exitCodeOfVerdict(verdict) : exitCodeOfUnknown[unknownBy];
 }
+
+/** One line for each reason other than a failed run for which a command has not passed. */
+export const linesOfProblems = ({ problems }: Judgement): string[] =>
+  problems.map(({ verdict, text }) => `${verdict.padEnd(8)} ${text}`);
 
 /** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
 export function findingOf({
@@ -116,7 +123,6 @@ function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation 
 
 /** A run in a few lines: its verdict, the explanation of a failure, and the command that repeats it. */
 export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined): string[] {
-  const skipped = faultRows(run.history ?? []).filter(({ result }) => result === "skipped");
   const explanation = explanationOf(run);
   const lines = [headlineOf(run), ...linesOfChecks(run.checks, explanation)];
   for (const { name, meant, detail } of run.checks)
@@ -124,11 +130,11 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
   if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);
   if (run.lossUndone) lines.push("  undone   a member got its lost state back, because no answer revealed the loss");
   if (run.known !== undefined) lines.push(`  known    ${run.known}`);
+  for (const { cause, known } of run.causes ?? [])
+    lines.push(`  ${known === undefined ? "new     " : "known   "} ${cause}`);
   const finding = findingOf(run);
   if (finding !== undefined) lines.push(`  finding  ${finding}`);
-  for (const [reason, rows] of groupBy(skipped, ({ fault, detail }) => `${fault}: ${detail}`)) {
-    lines.push(`  skipped ${reason}${rows.length > 1 ? ` (${rows.length} times)` : ""}`);
-  }
+  for (const skipped of run.skipped ?? skippedOf(run.history ?? [])) lines.push(`  skipped ${skippedText(skipped)}`);
   if (run.shrinking !== undefined && explanation !== undefined) {
     const { parts, partsBefore } = run.shrinking;
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);

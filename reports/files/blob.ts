@@ -5,6 +5,9 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { Work } from "../../scenarios/findings/judgement.ts";
+import { isRecord } from "../../scenarios/shape.ts";
+import { isShard, shardsMax } from "../cli/shard.ts";
 import { UsageError } from "../exit-code.ts";
 import type { ListedRun } from "../explain/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
@@ -16,13 +19,13 @@ import { readJsonFile, replaceTextFile } from "./text-file.ts";
 /** The content of shard-I-of-N.json. */
 export interface ShardBlob {
   readonly format: "faultline-shard";
-  /** 2 if the file has `unlisted`. */
-  readonly version: 1 | 2;
+  /** 2 if the file has `unlisted`, 3 if it has `isSearch`. */
+  readonly version: 1 | 2 | 3;
   /** Name and version of the program. */
   readonly tool: string;
   /** Commit of the program; "unknown" outside a git checkout. */
   readonly commit: string;
-  /** Scenarios, seeds and flags of the campaign as one text. It is only compared, never parsed. */
+  /** Scenarios, seeds and flags of the campaign as one text. A merge only compares it. */
   readonly config: string;
   /** `index` is in 1..`count`, as in `--shard index/count`. */
   readonly shard: { readonly index: number; readonly count: number };
@@ -30,6 +33,8 @@ export interface ShardBlob {
   /** Passed runs that are not in `runs`. */
   readonly unlisted?: readonly RunTotals[];
   readonly coverage?: Coverage;
+  /** The runs are those of a search on real processes. Version 1 left out its unknown runs and its known causes. */
+  readonly isSearch?: true;
 }
 
 export interface MergedShards {
@@ -37,9 +42,8 @@ export interface MergedShards {
   readonly runs: readonly ListedRun[];
   readonly unlisted: readonly RunTotals[];
   readonly coverage: Coverage;
-  /** Numbers of the shards without a result, out of `count`. */
-  readonly missing: readonly number[];
-  readonly count: number;
+  readonly missingShards: NonNullable<Work["missingShards"]>;
+  readonly isSearch: boolean;
 }
 
 /** Replaces the file atomically, so that a merge never reads half of it. */
@@ -56,12 +60,18 @@ export function readBlob(path: string): ShardBlob {
     if (error instanceof UsageError) throw error;
     throw new UsageError(`${path}: ${(error as Error).message}; give files that faultline sim --shard wrote`);
   }
-  if (blob?.format !== "faultline-shard" || !Array.isArray(blob.runs) || blob.shard === undefined) {
+  if (blob?.format !== "faultline-shard" || !Array.isArray(blob.runs) || !isRecord(blob.shard)) {
     throw new UsageError(`${path} is not the result of a shard; give files that faultline sim --shard wrote`);
   }
-  if (blob.version !== 1 && blob.version !== 2)
-    throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 and 2`);
-  return blob as ShardBlob;
+  if (blob.version !== 1 && blob.version !== 2 && blob.version !== 3)
+    throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 to 3`);
+  if (!isShard(blob.shard)) {
+    throw new UsageError(
+      `${path} is shard ${blob.shard.index} of ${blob.shard.count}, but shards are counted from 1 to at most ${shardsMax}; run that shard again`,
+    );
+  }
+  const isOldSearch = blob.version === 1 && /^drill .* for \d+ ms$/s.test(blob.config ?? "");
+  return (isOldSearch ? { ...blob, isSearch: true } : blob) as ShardBlob;
 }
 
 /** @throws UsageError when shards occur twice or belong to different campaigns */
@@ -103,11 +113,20 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
     a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed,
   );
   const coverage = mergeCoverage(blobs.flatMap(({ blob }) => blob.coverage ?? []));
-  return { runs, coverage, unlisted: blobs.flatMap(({ blob }) => blob.unlisted ?? []), missing, count };
+  const unlisted = blobs.flatMap(({ blob }) => blob.unlisted ?? []);
+  return {
+    runs,
+    coverage,
+    unlisted,
+    missingShards: { numbers: missing, count },
+    isSearch: first.blob.isSearch === true,
+  };
 }
 
 /** Finds the directory of a failed run beside the result file of its shard. */
 function runBeside(path: string, summary: ExplainedSummary): ListedRun {
+  // A drill without `directoryName` was not kept.
+  if (summary.world === "real" && summary.directoryName === undefined) return { summary, directory: undefined };
   const directory = join(dirname(path), summary.directoryName ?? runNameOf(summary));
   return { summary, directory: summary.verdict !== "holds" && existsSync(directory) ? directory : undefined };
 }

@@ -4,10 +4,11 @@
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
-import { type CampaignResult, codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/ci-texts.ts";
+import { failedRunsOf, type JudgedCampaign } from "../explain/campaign.ts";
+import { codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/ci-texts.ts";
 
 /** A file that cannot be written gives a warning, so that the exit code still tells the verdict. */
-export function tellCi(out: string, result: CampaignResult, variables = process.env): void {
+export function tellCi(out: string, result: JudgedCampaign, variables = process.env): void {
   const { GITHUB_ACTIONS, GITHUB_STEP_SUMMARY, GITLAB_CI, CI_CONFIG_PATH = ".gitlab-ci.yml" } = variables;
   // The runner reads commands from both streams, and standard output may be JSON.
   if (GITHUB_ACTIONS === "true") for (const line of githubAnnotationsOf(result)) process.stderr.write(`${line}\n`);
@@ -16,12 +17,8 @@ export function tellCi(out: string, result: CampaignResult, variables = process.
     if (GITLAB_CI !== "true") return;
     mkdirSync(out, { recursive: true });
     writeFileSync(join(out, "summary.md"), markdownOf(result));
-    writeFileSync(join(out, "code-quality.json"), codeQualityOf(result.runs, CI_CONFIG_PATH));
+    writeFileSync(join(out, "code-quality.json"), codeQualityOf(failedRunsOf(result), CI_CONFIG_PATH));
   } catch (error) {
     process.stderr.write(`faultline: the summary for CI was not written: ${messageOf(error)}\n`);
   }
 }
-
-/** The problem of a command that made fewer runs than it had planned. */
-export const earlyEnd = (done: number, planned: number): readonly string[] =>
-  done < planned ? [`the command ended after ${done} of ${planned} runs`] : [];

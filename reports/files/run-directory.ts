@@ -6,7 +6,7 @@
 
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
+import { faultCountsOf, latencyOf, skippedOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -133,7 +133,8 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   const { plan: _plan, history, trace: _trace, ...rest } = run;
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
-  return { ...rest, ...figures, tool: toolVersion };
+  const skipped = run.world === "real" ? skippedOf(history) : [];
+  return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tool: toolVersion };
 }
 
 /** @param shrunk the run of the shrunk plan, which is then the one explained */

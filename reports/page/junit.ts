@@ -1,108 +1,117 @@
 /*
  * Runs as JUnit XML, which CI systems display: one test suite for each run, one test case for each check. A violated
- * check is a failure, an unknown one an error.
+ * check is a failure, an unknown one an error. The checks of an excused run are skipped, so that the file fails a job
+ * only if the exit code does.
  *
  * The name of a test case contains the seed and the target: GitLab shows only the first of several test cases with the
  * same class name and name, whatever their suites are.
  */
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import type { Problem } from "../../scenarios/findings/judgement.ts";
+import { skippedText } from "../../scenarios/history/figures.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import { missedPoints } from "../explain/coverage.ts";
+import type { JudgedCampaign } from "../explain/campaign.ts";
+import { groupBy } from "../explain/groups.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { type OtherRuns, runsIn } from "../explain/totals.ts";
+import { runsIn } from "../explain/totals.ts";
 import { escapeXml } from "../html.ts";
 
-export type JunitRun = Pick<
-  RunSummary,
-  "scenario" | "seed" | "world" | "target" | "checks" | "wallMs" | "repeat" | "known"
->;
+interface Suite {
+  readonly name: string;
+  readonly className: string;
+  readonly wallMs: number;
+  readonly properties: { readonly [name: string]: string };
+  readonly cases: readonly Case[];
+}
 
-/**
- * @param planned number of runs that were requested; if some are missing, one more test case is an error
- * @returns a complete XML document
- */
-export function junitOf(runs: readonly JunitRun[], planned?: number, others: OtherRuns = {}): string {
-  const cases = casesOfCampaign(runs.length, planned, others);
-  const sum = (verdict: CheckResult["verdict"] | undefined) =>
-    runs.reduce((total, run) => total + countOf(run.checks, verdict), 0);
-  const errors = sum("unknown") + cases.filter(({ result }) => result?.element === "error").length;
+/** Without a result, it has passed. */
+interface Case {
+  readonly name: string;
+  readonly result?: { readonly element: Element; readonly message: string; readonly body?: string };
+}
+
+type Element = "failure" | "error" | "skipped";
+const elementOf = { violated: "failure", unknown: "error" } as const;
+const typeOf = { failure: ' type="violated"', error: ' type="unknown"', skipped: "" } as const;
+
+/** @returns a complete XML document */
+export const junitOf = (runs: readonly RunSummary[]): string => documentOf(runs.map((run) => suiteOf(run, undefined)));
+
+/** As {@link junitOf}, with one more test case for each kind of problem of the campaign. */
+export function junitOfCampaign({ runs, unlisted = [], judgement }: JudgedCampaign): string {
+  const cases = [
+    ...(unlisted.length === 0 ? [] : [{ name: `${runsIn(unlisted)} more runs hold` }]),
+    ...groupBy(judgement.problems, ({ name }) => name).map(([, problems]) => caseOfProblems(problems)),
+  ];
+  return documentOf([
+    ...runs.map(({ summary }) => suiteOf(summary, judgement.excuses.get(summary))),
+    ...(cases.length === 0 ? [] : [{ name: "all runs", className: "all runs", wallMs: 0, properties: {}, cases }]),
+  ]);
+}
+
+/** A missing shard has neither passed nor failed. */
+function caseOfProblems(problems: readonly [Problem, ...Problem[]]): Case {
+  const [{ name, verdict }] = problems;
+  const message = problems.map(({ text }) => text).join("; ");
+  return { name, result: { element: name === "all shards" ? "skipped" : elementOf[verdict], message } };
+}
+
+function suiteOf(run: RunSummary, excuse: string | undefined): Suite {
+  const origin = `${run.known === undefined ? `seed ${run.seed}` : `known ${run.known}`}${run.wasRepeated ? ", first attempt" : ""}`;
+  const repeat = repeatLine(run);
+  const nameOf = (title: string): string => `${title} (${origin}, ${run.target})`;
+  const cases = run.checks.map((check): Case => {
+    if (check.verdict === "holds") return { name: nameOf(check.name) };
+    const body = [check.detail, ...evidenceOf(check), `repeat: ${repeat}`].join("\n");
+    const message = excuse === undefined ? check.detail : `${excuse}: ${check.detail}`;
+    const element = excuse === undefined ? elementOf[check.verdict] : "skipped";
+    return { name: nameOf(check.name), result: { element, message, body } };
+  });
+  if (run.skipped !== undefined) {
+    const message = run.skipped.map(skippedText).join("; ");
+    cases.push({ name: nameOf("skipped faults and settings"), result: { element: "skipped", message } });
+  }
+  const name = `${run.scenario} ${origin} (${run.target})`;
+  return { name, className: run.scenario, wallMs: run.wallMs, properties: { seed: `${run.seed}`, repeat }, cases };
+}
+
+const evidenceOf = ({ violations }: CheckResult): string[] =>
+  violations.map(
+    ({ rule, text, calls, watches }) =>
+      `${rule}: ${text}${calls.length > 0 ? ` [calls ${calls.join(", ")}]` : ""}${watches.length > 0 ? ` [watches ${watches.join(", ")}]` : ""}`,
+  );
+
+function documentOf(suites: readonly Suite[]): string {
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
-    `<testsuites name="faultline" tests="${sum(undefined) + cases.length}" failures="${sum("violated")}" errors="${errors}">`,
-    ...runs.map(suiteOf),
-    ...cases.map(campaignSuiteOf),
+    `<testsuites name="faultline" ${countsOf(suites.flatMap(({ cases }) => cases))}>`,
+    ...suites.flatMap(linesOfSuite),
     "</testsuites>",
     "",
   ].join("\n");
 }
 
-/** A test case about the campaign as a whole. Without a result, it has passed. */
-interface CampaignCase {
-  readonly name: string;
-  readonly result?: { readonly element: "error" | "skipped"; readonly message: string };
-}
+const countOf = (cases: readonly Case[], element: Element): number =>
+  cases.filter(({ result }) => result?.element === element).length;
+const countsOf = (cases: readonly Case[]): string =>
+  `tests="${cases.length}" failures="${countOf(cases, "failure")}" errors="${countOf(cases, "error")}"`;
 
-function casesOfCampaign(listed: number, planned: number | undefined, others: OtherRuns): CampaignCase[] {
-  const unlisted = runsIn(others.unlisted ?? []);
-  const missing = planned === undefined ? 0 : planned - listed - unlisted;
-  const cases: CampaignCase[] = unlisted === 0 ? [] : [{ name: `${unlisted} more runs hold` }];
-  if (missing > 0) {
-    const message = `${missing} of ${planned} runs did not take place, because the command ended early`;
-    cases.push({ name: "complete", result: { element: "error", message } });
-  }
-  if (others.missingShards !== undefined) {
-    cases.push({ name: "all shards", result: { element: "skipped", message: others.missingShards } });
-  }
-  const missed = others.coverage === undefined ? [] : missedPoints(others.coverage);
-  if (missed.length > 0) {
-    cases.push({ name: "coverage", result: { element: "error", message: escapeXml(missed.join("; ")) } });
-  }
-  return cases;
-}
-
-function campaignSuiteOf({ name, result }: CampaignCase): string {
-  const count = (element: string): number => (result?.element === element ? 1 : 0);
-  const type = result?.element === "error" ? ' type="unknown"' : "";
-  return [
-    `  <testsuite name="all runs" tests="1" failures="0" errors="${count("error")}" skipped="${count("skipped")}" time="0">`,
-    `    <testcase classname="all runs" name="${name}" time="0">`,
-    ...(result === undefined ? [] : [`      <${result.element} message="${result.message}"${type}/>`]),
-    "    </testcase>",
-    "  </testsuite>",
-  ].join("\n");
-}
-
-const originOf = ({ seed, known }: JunitRun): string => (known === undefined ? `seed ${seed}` : `known ${known}`);
-
-function suiteOf(run: JunitRun): string {
-  const name = escapeXml(`${run.scenario} ${originOf(run)} (${run.target})`);
-  const seconds = (run.wallMs / 1_000).toFixed(3);
-  return [
-    `  <testsuite name="${name}" tests="${run.checks.length}" failures="${countOf(run.checks, "violated")}" errors="${countOf(run.checks, "unknown")}" skipped="0" time="${seconds}">`,
-    "    <properties>",
-    `      <property name="seed" value="${run.seed}"/>`,
-    `      <property name="repeat" value="${escapeXml(repeatLine(run))}"/>`,
-    "    </properties>",
-    ...run.checks.map((check) => caseOf(run, check)),
-    "  </testsuite>",
-  ].join("\n");
-}
-
-function caseOf(run: JunitRun, check: CheckResult): string {
-  const opening = `    <testcase classname="${escapeXml(run.scenario)}" name="${escapeXml(`${check.name} (${originOf(run)}, ${run.target})`)}" time="0"`;
-  if (check.verdict === "holds") return `${opening}/>`;
-  const element = check.verdict === "violated" ? "failure" : "error";
-  const evidence = check.violations.map(
-    ({ rule, text, calls, watches }) =>
-      `${rule}: ${text}${calls.length > 0 ? ` [calls ${calls.join(", ")}]` : ""}${watches.length > 0 ? ` [watches ${watches.join(", ")}]` : ""}`,
+function linesOfSuite({ name, className, wallMs, properties, cases }: Suite): string[] {
+  const rows = Object.entries(properties).map(
+    ([key, value]) => `      <property name="${key}" value="${escapeXml(value)}"/>`,
   );
-  const body = escapeXml([check.detail, ...evidence, `repeat: ${repeatLine(run)}`].join("\n")).replaceAll(
-    "&#10;",
-    "\n",
-  );
-  return `${opening}>\n      <${element} message="${escapeXml(check.detail)}" type="${check.verdict}">${body}</${element}>\n    </testcase>`;
+  return [
+    `  <testsuite name="${escapeXml(name)}" ${countsOf(cases)} skipped="${countOf(cases, "skipped")}" time="${(wallMs / 1_000).toFixed(3)}">`,
+    ...(rows.length === 0 ? [] : ["    <properties>", ...rows, "    </properties>"]),
+    ...cases.map((it) => textOfCase(className, it)),
+    "  </testsuite>",
+  ];
 }
 
-function countOf(checks: readonly CheckResult[], verdict: CheckResult["verdict"] | undefined): number {
-  return verdict === undefined ? checks.length : checks.filter((check) => check.verdict === verdict).length;
+function textOfCase(className: string, { name, result }: Case): string {
+  const opening = `    <testcase classname="${escapeXml(className)}" name="${escapeXml(name)}" time="0"`;
+  if (result === undefined) return `${opening}/>`;
+  const { element, message, body = "" } = result;
+  const text = escapeXml(body).replaceAll("&#10;", "\n");
+  return `${opening}>\n      <${element} message="${escapeXml(message)}"${typeOf[element]}>${text}</${element}>\n    </testcase>`;
 }

@@ -2,10 +2,13 @@
  * The part of an overview that shows what was tested: totals, the faults by kind, and the availability and latency of
  * drills.
  */
+
+import { skippedText, sumSkipped } from "../../scenarios/history/figures.ts";
 import { isRepairName } from "../../scenarios/plan/faults.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
+import type { CampaignRuns } from "../explain/campaign.ts";
 import { groupBy } from "../explain/groups.ts";
-import { type OtherRuns, runsIn } from "../explain/totals.ts";
+import { runsIn } from "../explain/totals.ts";
 import { countText, escapeHtml, htmlTable, latencyText } from "../html.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 
@@ -16,7 +19,7 @@ export const testedStyle = `
 .bars i { height: 9px; min-width: 2px; border-radius: 2px; background: var(--leader); } .bars span:last-child { text-align: right; font-variant-numeric: tabular-nums; }
 .cause { border-top: 1px solid var(--line); padding: 12px 0; } .cause h3 { font-size: 17px; }`;
 
-export function testedSection(rows: readonly OverviewRow[], { unlisted = [], coverage }: OtherRuns): string {
+export function testedSection(rows: readonly OverviewRow[], { unlisted = [], coverage }: CampaignRuns): string {
   const summaries = rows.map(({ summary }) => summary);
   const faults = faultTotals(summaries);
   const drills = rows.filter(({ summary }) => summary.world === "real");
@@ -37,8 +40,21 @@ export function testedSection(rows: readonly OverviewRow[], { unlisted = [], cov
     faults.length === 0
       ? ""
       : `<h3>Faults by kind${isPart ? ' <span class="quiet">in the listed runs of whole clusters</span>' : ""}</h3>${barsOf(faults)}`,
+    skippedList(summaries),
     drills.length === 0 ? "" : `<h3>Drills</h3>${drillTable(drills)}`,
   ].join("\n");
+}
+
+const skippedShownMax = 30;
+
+/** The most frequent first. */
+function skippedList(summaries: readonly RunSummary[]): string {
+  const all = sumSkipped(summaries.flatMap(({ skipped = [] }) => skipped)).sort((a, b) => b.count - a.count);
+  const more = all.length > skippedShownMax ? [`and ${all.length - skippedShownMax} more`] : [];
+  const items = [...all.slice(0, skippedShownMax).map(skippedText), ...more].map(
+    (text) => `<li>${escapeHtml(text)}</li>`,
+  );
+  return items.length === 0 ? "" : `<h3>Skipped</h3><ul>${items.join("")}</ul>`;
 }
 
 /** Without repairs, the most frequent first. */

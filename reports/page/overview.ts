@@ -2,20 +2,25 @@
  * Many runs as one HTML page: the causes of failure, what was tested, and all runs with the failed ones first.
  */
 
-import { type VerdictWord, worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
-import { type Coverage, limitsText, lossUndoneText, missedPoints, mixText, rarestFirst } from "../explain/coverage.ts";
+import { type JudgedCampaign, tallyText } from "../explain/campaign.ts";
+import type { ListedRun } from "../explain/causes.ts";
+import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/coverage.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { type OtherRuns, type RunTotals, runsIn, verdictsOf } from "../explain/totals.ts";
+import { type RunTotals, runsIn } from "../explain/totals.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";
+import { warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
 import { testedSection, testedStyle } from "./overview-tested.ts";
 import { replaySection } from "./replay-section.ts";
 
-export interface OverviewExtras extends OtherRuns {
+export interface OverviewExtras {
+  /** Returns the relative address of a run's page. */
+  readonly linkOf?: (run: ListedRun) => string | undefined;
   readonly causes?: readonly PicturedCause[];
   /** The result of `simulatorScript()`. Absent: the page replays no run. */
   readonly simulator?: string | undefined;
@@ -25,49 +30,29 @@ export interface OverviewExtras extends OtherRuns {
 const rowsShownMax = 2_000;
 const order = { violated: 0, unknown: 1, holds: 2 } as const;
 
-/**
- * @param requested number of runs that were requested; if some are missing, the page says so and its verdict is at best
- * "unknown"
- * @returns a complete HTML document
- */
-export function overviewOf(rows: readonly OverviewRow[], requested?: number, others: OverviewExtras = {}): string {
-  const { unlisted = [], missingShards, coverage, causes = [], simulator } = others;
-  const missed = coverage === undefined ? [] : missedPoints(coverage);
-  const done = rows.length + runsIn(unlisted);
-  const planned = requested ?? done;
-  const sorted = [...rows].sort(
+/** @returns a complete HTML document */
+export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simulator }: OverviewExtras = {}): string {
+  const { unlisted = [], coverage, judgement } = campaign;
+  const rows = campaign.runs.map((run): OverviewRow => ({ summary: run.summary, link: linkOf?.(run) }));
+  const sorted = rows.sort(
     (a, b) =>
       order[a.summary.verdict] - order[b.summary.verdict] ||
       (a.summary.scenario < b.summary.scenario ? -1 : a.summary.scenario > b.summary.scenario ? 1 : 0) ||
       a.summary.seed - b.summary.seed,
   );
-  const holding = rows.filter(({ summary }) => summary.verdict === "holds").length + runsIn(unlisted);
-  const missing = planned - done;
-  const worst = worstVerdict([
-    ...verdictsOf(
-      rows.map(({ summary }) => summary),
-      unlisted,
-    ),
-    ...missed.map(() => "violated" as const),
-    ...(missing > 0 || missingShards !== undefined ? ["unknown" as const] : []),
-  ]);
   const replays = simulator !== undefined;
   const body = [
-    `<div class="head"><h1>${countText(holding)} of ${countText(planned)} runs hold</h1>${markupText(verdictBadge(worst))}</div>`,
-    missing > 0 ? `<p>${countText(missing)} runs did not take place, because the command ended early.</p>` : "",
-    missingShards === undefined
-      ? ""
-      : `<p>Incomplete: ${missingShards}. A missing shard has neither passed nor failed.</p>`,
-    ...missed.map((text) => `<p class="finding">${escapeHtml(text)}</p>`),
-    causeSection(causes),
+    `<div class="head"><h1>${tallyText(campaign)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
+    ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
+    causeSection(causes, judgement.excuses),
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",
-    testedSection(sorted, others),
+    testedSection(sorted, campaign),
     coverage === undefined ? "" : coverageSection(coverage),
     scenarioTable(sorted, unlisted, replays),
-    runTable(sorted, done, replays),
+    runTable(sorted, judgement.total, replays),
   ].join("\n");
-  return documentOf({ title: `Faultline: ${holding} of ${planned} runs hold`, body, style: testedStyle, simulator });
+  return documentOf({ title: `Faultline: ${tallyText(campaign)}`, body, style: testedStyle, simulator });
 }
 
 /** Offers a first run to a reader who has no failure to look at. */

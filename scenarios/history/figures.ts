@@ -1,6 +1,7 @@
 /*
  * The figures of a history that an overview shows. They stay in the summary of a run whose history is not kept.
  */
+import { isRepairName } from "../plan/faults.ts";
 import type { HistoryEvent } from "./history.ts";
 
 /** How often each fault was made, by its name. Skipped faults do not count. */
@@ -10,6 +11,44 @@ export type FaultCounts = { readonly [fault: string]: number };
 export interface Latency {
   readonly medianMs: number;
   readonly p99Ms: number;
+}
+
+/** A fault or a setting that a run was to have and did not, with the reason. */
+export interface Skipped {
+  readonly text: string;
+  readonly count: number;
+}
+
+/** Adds the counts of equal texts. */
+export function sumSkipped(all: readonly Skipped[]): Skipped[] {
+  const counts = new Map<string, number>();
+  for (const { text, count } of all) counts.set(text, (counts.get(text) ?? 0) + count);
+  return [...counts].map(([text, count]) => ({ text, count }));
+}
+
+export const skippedOf = (history: readonly HistoryEvent[]): Skipped[] =>
+  sumSkipped(
+    history.flatMap((event) =>
+      event.type === "fault" && event.result === "skipped"
+        ? [{ text: `${event.fault}: ${event.detail}`, count: 1 }]
+        : [],
+    ),
+  );
+
+export const skippedText = ({ text, count }: Skipped): string => (count > 1 ? `${text} (${count} times)` : text);
+
+/** These events announce a fault that has an event of its own, or prepare one. */
+const notFaults = ["setting", "interrupt", "copyDisk"];
+
+/** Counts the faults of a history, without repairs. An interrupt whose moment never came is a skipped fault. */
+export function faultTallyOf(history: readonly HistoryEvent[]): { readonly made: number; readonly skipped: number } {
+  const tally = { made: 0, skipped: 0 };
+  for (const event of history) {
+    if (event.type !== "fault" || isRepairName(event.fault)) continue;
+    if (!notFaults.includes(event.fault)) tally[event.result === "done" ? "made" : "skipped"] += 1;
+    else if (event.fault === "interrupt" && event.result === "skipped") tally.skipped += 1;
+  }
+  return tally;
 }
 
 export function faultCountsOf(history: readonly HistoryEvent[]): FaultCounts {

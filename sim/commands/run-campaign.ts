@@ -7,15 +7,16 @@ import { mkdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
-import { type Coverage, linesOfCoverage, missedPoints, rarestFirst } from "../../reports/explain/coverage.ts";
-import { listedRunsMax, runsIn } from "../../reports/explain/totals.ts";
+import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign.ts";
+import { type Coverage, linesOfCoverage, rarestFirst } from "../../reports/explain/coverage.ts";
+import { listedRunsMax } from "../../reports/explain/totals.ts";
+import { exitCodeOfJudgement, linesOfProblems } from "../../reports/explain/verdict.ts";
 import { writeBlob } from "../../reports/files/blob.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
-import { earlyEnd, tellCi } from "../../reports/files/ci.ts";
+import { tellCi } from "../../reports/files/ci.ts";
 import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
 import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
-import { missingViolations } from "../../scenarios/check/expected-violation.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
@@ -83,16 +84,18 @@ class CampaignRunner {
     const shrinkEndMs = performance.now() + shrinking.totalMs;
     await this.#tally.finish(shrinking, signal);
     this.#printCoverage(coverage);
-    this.#writeResults(coverage, isComplete);
+    const { runs, unlisted, planned } = this.#tally;
+    const judged = judgeCampaign({ runs, unlisted, planned, coverage });
+    this.#writeResults(judged, coverage, isComplete);
     await this.#shrinkKnown(shrinkEndMs - performance.now());
     // Other shards may still be writing, so `faultline merge` settles their directory.
     if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
-    const unseen = [...missingViolations(this.#tally.runs.map(({ summary }) => summary)), ...missedPoints(coverage)];
-    print(unseen.map((text) => `violated ${text}`));
+    print(linesOfProblems(judged.judgement));
     // The merge tells each cause once for all shards.
-    if (shard === undefined) this.#tellCi(unseen);
-    if (this.#tally.failed.runs.length > 0 || unseen.length > 0) return exitCodes.failed;
-    return signal.aborted ? exitCodes.interrupted : exitCodes.passed;
+    if (shard === undefined) tellCi(this.#campaign.out ?? defaultOut, judged);
+    // A shard without any seed has done all that it was asked to do.
+    const isIdle = planned === 0 && isComplete;
+    return isIdle ? exitCodes.passed : exitCodeOfJudgement(judged.judgement, signal.aborted);
   }
 
   async #runKnown(): Promise<void> {
@@ -145,12 +148,6 @@ class CampaignRunner {
     await this.#exchange.shrink(budgetMs, this.#signal, (name) => print([`shrink   ${name}`]));
   }
 
-  #tellCi(unseen: readonly string[]): void {
-    const { runs, unlisted, planned } = this.#tally;
-    const total = runs.length + runsIn(unlisted);
-    tellCi(this.#campaign.out ?? defaultOut, { runs, total, problems: [...unseen, ...earlyEnd(total, planned)] });
-  }
-
   #count(finished: FinishedTask): void {
     this.#counter.add(finished);
     this.#exchange?.add(finished.result);
@@ -164,12 +161,12 @@ class CampaignRunner {
   }
 
   /** Writes an overview page and a JUnit file with --out or after a failure, and the file of a shard unless it was interrupted. */
-  #writeResults(coverage: Coverage, isComplete: boolean): void {
+  #writeResults(judged: JudgedCampaign, coverage: Coverage, isComplete: boolean): void {
     const { out, shard, search } = this.#campaign;
-    const { runs, unlisted, planned } = this.#tally;
+    const { planned } = this.#tally;
     const hasFailure = this.#tally.failed.runs.length > 0;
     if ((out !== undefined || hasFailure) && (planned > 1 || search !== undefined)) {
-      print([`report   ${writeCampaign(out ?? defaultOut, runs, { planned, unlisted, coverage })}`]);
+      print([`report   ${writeCampaign(out ?? defaultOut, judged)}`]);
     }
     if (shard === undefined || !isComplete) return;
     this.#writeShard(coverage);

@@ -33,7 +33,7 @@ test("a merge refuses shards of different commits, settings or counts, and names
 });
 
 test("a merge names missing shards, and refuses one that occurs twice", () => {
-  expect(mergeBlobs([blobOf(1, 3, [0]), blobOf(3, 3, [2])]).missing).toEqual([2]);
+  expect(mergeBlobs([blobOf(1, 3, [0]), blobOf(3, 3, [2])]).missingShards.numbers).toEqual([2]);
   expect(() => mergeBlobs([blobOf(1, 2, [0]), blobOf(1, 2, [0])])).toThrow(/both shard 1/);
   expect(() => mergeBlobs([])).toThrow(/nothing to merge/);
 });
@@ -45,6 +45,10 @@ test("the result of a shard is read as it was written, and other files are refus
     const { blob } = blobOf(1, 1, [5]);
     writeBlob(path, blob);
     expect(readBlob(path)).toEqual(blob);
+    writeBlob(path, { ...blob, shard: { index: 1, count: 2_000_000_000 } });
+    expect(() => readBlob(path)).toThrow(/shard 1 of 2000000000.*at most 1000000/);
+    writeBlob(path, { ...blob, config: "drill watch-edges on etcd for 10000 ms" });
+    expect(readBlob(path).isSearch, "version 1 has no field for a search").toBe(true);
     writeFileSync(path, "{}");
     expect(() => readBlob(path)).toThrow(/not the result of a shard/);
     expect(() => readBlob(join(directory, "absent.json"))).toThrow(/absent\.json/);

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";
@@ -15,7 +16,7 @@ test("the page of a campaign links to the runs that were kept, and the JUnit fil
       { summary, directory: join(out, "kept-42") },
       { summary: { ...summary, seed: 43 }, directory: undefined },
     ];
-    expect(writeCampaign(`${out}/`, runs)).toBe(join(out, "overview.html"));
+    expect(writeCampaign(`${out}/`, judgeCampaign({ runs }))).toBe(join(out, "overview.html"));
     const page = readFileSync(join(out, "overview.html"), "utf8");
     expect([...page.matchAll(/<a href="([^"]*)"/g)].map((link) => link[1])).toEqual([
       "kept-42/report.html",

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { tellCi } from "../../reports/files/ci.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";
@@ -12,11 +13,13 @@ const checks = [{ name: "durable", verdict: "violated", detail: text, judged: 1,
 const summary = { ...summaryOf(syntheticRun({ operations: 20 })), verdict: "violated", checks } as const;
 const runs = [1, 2].map((seed) => ({ summary: { ...summary, seed, repeat: `again ${seed}` }, directory: undefined }));
 
+const unlisted = [{ scenario: "steady", runs: 3, operations: 0, wallMs: 0 }];
+
 function tell(variables: (folder: string) => NodeJS.ProcessEnv) {
   const folder = mkdtempSync(join(tmpdir(), "faultline-ci-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  tellCi(folder, { runs, total: 5, problems: ["shard 2 of 2 is missing"] }, variables(folder));
+  tellCi(folder, judgeCampaign({ runs, unlisted, missingShards: { numbers: [2], count: 2 } }), variables(folder));
   const printed = write.mock.calls.map(([line]) => line);
   write.mockRestore();
   return { printed, files: readdirSync(folder), read: (name: string) => readFileSync(join(folder, name), "utf8") };

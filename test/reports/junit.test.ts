@@ -2,10 +2,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { escapeXml } from "../../reports/html.ts";
-import { junitOf } from "../../reports/page/junit.ts";
+import { junitOf, junitOfCampaign } from "../../reports/page/junit.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
 import { syntheticRun } from "./synthetic.ts";
 
@@ -50,7 +51,7 @@ describe("JUnit", () => {
 
   test("runs that did not take place are an error", () => {
     const run = { ...summaryOf(syntheticRun()), checks: [] };
-    const xml = junitOf([run], 3);
+    const xml = junitOfCampaign(judgeCampaign({ runs: [{ summary: run, directory: undefined }], planned: 3 }));
     assertWellFormed(xml);
     expect(xml).toContain('<testsuites name="faultline" tests="1" failures="0" errors="1">');
     expect(xml).toContain("2 of 3 runs did not take place");

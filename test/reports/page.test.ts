@@ -1,5 +1,6 @@
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
+import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { causesOf } from "../../reports/explain/causes.ts";
 import { memberLanes } from "../../reports/explain/members.ts";
 import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
@@ -53,13 +54,13 @@ describe("the page of a run", () => {
       const page = pageOf({ ...run, world, target });
       expect(page.includes(said), target).toBe(isFinding);
       if (isFinding) expect(page).toContain(`this is how ${target} itself behaves under these faults`);
-      const rows = [{ summary: { ...summary, world, target }, link: undefined }];
-      const causes = causesOf(rows.map(({ summary }) => ({ summary, directory: undefined }))).map((cause) => ({
+      const rows = [{ summary: { ...summary, world, target }, directory: undefined }];
+      const causes = causesOf(rows).map((cause) => ({
         ...cause,
         pictured: undefined,
         link: undefined,
       }));
-      expect(overviewOf(rows, 1, { causes }).includes(said), target).toBe(isFinding);
+      expect(overviewOf(judgeCampaign({ runs: rows }), { causes }).includes(said), target).toBe(isFinding);
     }
     expect(pageOf({ ...run, world: "real", target: "etcd", verdict: "holds" })).not.toContain(said);
   });
@@ -192,10 +193,8 @@ describe("the overview of many runs", () => {
   test("the page counts verdicts and lists failed runs first", () => {
     const bad = summaryOf(syntheticRun());
     const good = { ...bad, seed: 7, verdict: "holds" as const, checks: [] };
-    const page = overviewOf([
-      { summary: good, link: "runs/7/report.html" },
-      { summary: { ...bad, scenario: hostile }, link: undefined },
-    ]);
+    const runs = [good, { ...bad, scenario: hostile }].map((summary) => ({ summary, directory: undefined }));
+    const page = overviewOf(judgeCampaign({ runs }));
     expect(page).not.toContain("<img");
     expect(page.indexOf(">42<")).toBeLessThan(page.indexOf(">7<"));
     expect(page).toContain("1 of 2");
@@ -203,8 +202,8 @@ describe("the overview of many runs", () => {
 
   test("a campaign that ended early does not hold, even if all of its runs do", () => {
     const good = { ...summaryOf(syntheticRun()), verdict: "holds" as const, checks: [] };
-    const page = overviewOf([{ summary: good, link: undefined }], 154);
+    const page = overviewOf(judgeCampaign({ runs: [{ summary: good, directory: undefined }], planned: 154 }));
     expect(page).toContain('1 of 154 runs hold</h1><span class="badge unknown">');
-    expect(page).toContain("153 runs did not take place");
+    expect(page).toContain("153 of 154 runs did not take place");
   });
 });

@@ -2,9 +2,13 @@
  * `faultline drill --search-s`: runs the search, prints each cause when it is found, reduces the new ones, and writes
  * the summary. Ctrl-C ends the current run and still writes the summary.
  */
+import { rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { commitOf } from "../../../reports/cli/commit.ts";
-import { exitCodes } from "../../../reports/exit-code.ts";
+import type { Shard } from "../../../reports/cli/shard.ts";
+import { judgeCampaign } from "../../../reports/explain/campaign.ts";
+import type { ListedRun } from "../../../reports/explain/causes.ts";
+import { exitCodeOfJudgement, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { writeBlob } from "../../../reports/files/blob.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { tellCi } from "../../../reports/files/ci.ts";
@@ -22,11 +26,22 @@ import { type CauseReport, lineOfSearchedRun, linesOfSummary, summaryOfSearch } 
 
 type Options = Omit<DrillOptions, "onRun">;
 
-/** @returns the exit code: failed if a cause is new, broken if no run reached a verdict */
-export async function runSearch(chosen: Search, options: Options, json: boolean): Promise<number> {
-  requireWritableDirectory("--out", options.out);
-  const knownNames = new Set(chosen.known?.names());
+/**
+ * @param how.flags the flags that must be equal in all shards
+ * @returns the exit code
+ */
+export async function runSearch(
+  chosen: Search,
+  options: Options,
+  { json, flags }: { readonly json: boolean; readonly flags: readonly string[] },
+): Promise<number> {
+  const { shard, known } = chosen;
+  const { out, signal } = options;
+  requireWritableDirectory("--out", out);
+  const knownNames = new Set(known?.names());
   const isKnown = (cause: string): boolean => knownNames.has(fileNameOf(cause));
+  // An interrupted shard writes no new file. The file of an earlier search would then be merged as its result.
+  if (shard !== undefined) rmSync(shardFileOf(out, shard), { force: true });
   const runs: SearchedRun[] = [];
   const groups: CauseGroup[] = [];
   const beganMs = performance.now();
@@ -42,6 +57,10 @@ export async function runSearch(chosen: Search, options: Options, json: boolean)
     },
   });
   const searchedMs = performance.now() - beganMs;
+  const listed = runs.map((run) => listedRunOf(run, isKnown));
+  const campaign = judgeCampaign({ runs: listed, isSearch: true });
+  // A job that is killed while it reduces plans must not count as a missing shard.
+  if (shard !== undefined && !signal.aborted) writeShard(listed, { ...chosen, shard }, { options, flags });
   const untilMs = performance.now() + chosen.shrinkMs;
   let unreduced = groups.filter(({ first }) => !isKnown(first.cause)).length;
   const causes: CauseReport[] = [];
@@ -51,8 +70,13 @@ export async function runSearch(chosen: Search, options: Options, json: boolean)
     if (shareMs <= 0 || options.signal.aborted) causes.push(report);
     else causes.push({ ...report, ...(await reduceCause(group, { chosen, options, shareMs })) });
   }
-  const page = writeReports(runs, { chosen, options, isKnown });
+  // Other shards may still be writing, so the merge does both for them.
+  if (shard === undefined) known?.settle();
+  if (shard === undefined) tellCi(out, campaign);
+  const page = writeCampaign(out, campaign);
+  for (const line of linesOfProblems(campaign.judgement)) process.stderr.write(`${line}\n`);
   const summary = summaryOfSearch(runs, {
+    verdict: campaign.judgement.verdict,
     target: targetName(options.target),
     searchedMs,
     jobs: chosen.jobs,
@@ -61,9 +85,18 @@ export async function runSearch(chosen: Search, options: Options, json: boolean)
   });
   replaceTextFile(join(options.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
   process.stdout.write(`${json ? JSON.stringify(summary) : linesOfSummary(summary).join("\n")}\n`);
-  if (summary.verdict === "violated") return exitCodes.failed;
-  if (options.signal.aborted) return exitCodes.interrupted;
-  return summary.verdict === "holds" ? exitCodes.passed : exitCodes.broken;
+  return exitCodeOfJudgement(campaign.judgement, signal.aborted);
+}
+
+function listedRunOf(
+  { summary, directory, causes, wasRepeated }: SearchedRun,
+  isKnown: (cause: string) => boolean,
+): ListedRun {
+  const marked = causes.map((cause) => (isKnown(cause) ? { cause, known: fileNameOf(cause) } : { cause }));
+  return {
+    summary: { ...summary, ...(marked.length > 0 && { causes: marked }), ...(wasRepeated && { wasRepeated }) },
+    directory,
+  };
 }
 
 function causeReportOf({ first, foundAfterMs, runs }: CauseGroup, isKnown: boolean, options: Options): CauseReport {
@@ -102,28 +135,23 @@ async function reduceCause(
   return { reduced: { from: sizeText(found), to: sizeText(plan), ...repeats }, repeat: repeatCommandOf(file, options) };
 }
 
-/** Writes the overview, the JUnit file and the result of a shard. They list only the runs that decide the exit code. */
-function writeReports(
-  runs: readonly SearchedRun[],
-  how: { readonly chosen: Search; readonly options: Options; readonly isKnown: (cause: string) => boolean },
-): string {
-  const { chosen, options, isKnown } = how;
-  const listed = runs.filter(({ summary, causes }) => summary.verdict === "holds" || !causes.every(isKnown));
-  const { shard, known, scenarios, searchMs } = chosen;
-  if (shard === undefined) known?.settle();
-  else {
-    writeBlob(join(options.out, `shard-${shard.index}-of-${shard.count}.json`), {
-      format: "faultline-shard",
-      version: 1,
-      tool: toolVersion,
-      commit: commitOf(),
-      config: `drill ${scenarios.join(",")} on ${targetName(options.target)} for ${searchMs} ms`,
-      shard,
-      runs: listed.map(({ summary, directory }) =>
-        directory === undefined ? summary : { ...summary, directoryName: basename(directory) },
-      ),
-    });
-  }
-  if (shard === undefined) tellCi(options.out, { runs: listed, total: listed.length, problems: [] });
-  return writeCampaign(options.out, listed);
+const shardFileOf = (out: string, { index, count }: Shard): string => join(out, `shard-${index}-of-${count}.json`);
+
+function writeShard(
+  runs: readonly ListedRun[],
+  { shard, scenarios, searchMs }: Search & { readonly shard: Shard },
+  { options, flags }: { readonly options: Options; readonly flags: readonly string[] },
+): void {
+  writeBlob(shardFileOf(options.out, shard), {
+    format: "faultline-shard",
+    version: 3,
+    isSearch: true,
+    tool: toolVersion,
+    commit: commitOf(),
+    config: [`drill ${scenarios.join(",")} on ${targetName(options.target)} for ${searchMs} ms`, ...flags].join(" "),
+    shard: { index: shard.index, count: shard.count },
+    runs: runs.map(({ summary, directory }) =>
+      directory === undefined ? summary : { ...summary, directoryName: basename(directory) },
+    ),
+  });
 }

@@ -6,6 +6,7 @@
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
 import { explainedSummaryOf } from "../../../reports/files/run-directory.ts";
+import { faultTallyOf } from "../../../scenarios/history/figures.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../../scenarios/run.ts";
 import { type DrillOptions, drillOne } from "../drill-plan-command.ts";
@@ -19,6 +20,8 @@ export interface SearchedRun {
   readonly causes: readonly string[];
   /** Faults that were made, without repairs, and those that were skipped. */
   readonly faults: { readonly made: number; readonly skipped: number };
+  /** The search ran its plan again. */
+  wasRepeated?: true;
   /** Time under load and faults. The rest of the run is spent on starting, settling and checking. */
   readonly loadMs: number;
 }
@@ -60,11 +63,11 @@ export async function search(
   let undecided = 0;
   let failedStarts = failedStartsMax - 1;
 
-  const doubtful: Plan[] = [];
+  const doubtful: { readonly plan: Plan; readonly first: SearchedRun }[] = [];
   const hasTime = (): boolean => !signal.aborted && performance.now() - beganMs < searchMs;
 
-  /** @returns whether the machine was too busy for a verdict */
-  const runOne = async (plan: Plan, onFinalReads: () => void): Promise<boolean> => {
+  /** @returns undefined if the run was interrupted */
+  const runOne = async (plan: Plan, onFinalReads: () => void): Promise<SearchedRun | undefined> => {
     let findings: readonly Finding[] = [];
     let isKept = false;
     const keeps = (checked: RunResult): boolean => {
@@ -76,7 +79,7 @@ export async function search(
       return isKept;
     };
     const { run, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
-    if (signal.aborted && findings.length === 0) return false;
+    if (signal.aborted && findings.length === 0) return undefined;
     failedStarts = failure === undefined ? 0 : failedStarts + 1;
     if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
     const searched = searchedRunOf(run, { directory: isKept ? directory : undefined, findings });
@@ -90,12 +93,13 @@ export async function search(
         events.onCause(found);
       }
     }
-    return run.tooBusy !== undefined;
+    return searched;
   };
 
   const runNext = async (onFinalReads: () => void): Promise<void> => {
     const plan = planOf(next++);
-    if (await runOne(plan, onFinalReads)) doubtful.push(plan);
+    const first = await runOne(plan, onFinalReads);
+    if (first?.summary.tooBusy !== undefined) doubtful.push({ plan, first });
   };
 
   /** The next cluster starts while the previous run is read and checked. Network namespaces have room for only one. */
@@ -114,24 +118,20 @@ export async function search(
   };
   while (hasTime()) {
     await Promise.all(Array.from({ length: jobs }, work));
-    for (const plan of doubtful.splice(0)) if (hasTime()) await runOne(plan, () => undefined);
+    // These repeats also take place after the time is over, because the verdict of the search depends on them.
+    for (const { plan, first } of doubtful.splice(0)) {
+      if (!signal.aborted && (await runOne(plan, () => undefined)) !== undefined) first.wasRepeated = true;
+    }
   }
   failing.signal.throwIfAborted();
 }
-
-/** Repairs, the note that the target lacks a setting, and the event before the fault of an interrupt. */
-const notFaults = /^(?:restart|resume|heal\w+|mendDisk|disarmAlarms|setting|interrupt)$/;
 
 function searchedRunOf(
   run: RunResult,
   { directory, findings }: { readonly directory: string | undefined; readonly findings: readonly Finding[] },
 ): SearchedRun {
-  const faults = { made: 0, skipped: 0 };
-  let loadMs = 0;
-  for (const event of run.history) {
-    if (event.type === "phase" && event.phase === "liveness") loadMs = event.atMs;
-    if (event.type === "fault" && !notFaults.test(event.fault))
-      faults[event.result === "done" ? "made" : "skipped"] += 1;
-  }
+  const faults = faultTallyOf(run.history);
+  const healing = run.history.findLast((event) => event.type === "phase" && event.phase === "liveness");
+  const loadMs = healing?.type === "phase" ? healing.atMs : 0;
   return { summary: explainedSummaryOf(run), directory, causes: findings.map(({ cause }) => cause), faults, loadMs };
 }

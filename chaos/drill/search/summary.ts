@@ -3,6 +3,7 @@
  */
 import { countText } from "../../../reports/html.ts";
 import type { VerdictWord } from "../../../scenarios/check/verdict.ts";
+import { skippedText, sumSkipped } from "../../../scenarios/history/figures.ts";
 import { situations } from "../../../scenarios/plan/situations.ts";
 import type { SearchedRun } from "./search.ts";
 
@@ -28,6 +29,7 @@ export interface CauseReport {
 }
 
 interface SearchFacts {
+  readonly verdict: VerdictWord;
   readonly target: string;
   readonly searchedMs: number;
   readonly jobs: number;
@@ -38,16 +40,16 @@ interface SearchFacts {
 
 export type SearchSummary = ReturnType<typeof summaryOfSearch>;
 
-export function summaryOfSearch(runs: readonly SearchedRun[], { target, searchedMs, jobs, causes, page }: SearchFacts) {
+export function summaryOfSearch(runs: readonly SearchedRun[], facts: SearchFacts) {
+  const { verdict, target, searchedMs, jobs, causes, page } = facts;
   const sum = (value: (run: SearchedRun) => number): number => runs.reduce((total, run) => total + value(run), 0);
   const undecided = runs.filter(({ summary }) => summary.verdict === "unknown");
-  const withoutNews: VerdictWord = undecided.length * 2 >= runs.length ? "unknown" : "holds";
   const met: { [situation: string]: number } = {};
   for (const [name, count] of runs.flatMap(({ summary }) => Object.entries(summary.situations ?? {}))) {
     met[name] = (met[name] ?? 0) + count;
   }
   return {
-    verdict: causes.some(({ isKnown }) => !isKnown) ? "violated" : withoutNews,
+    verdict,
     target,
     seconds: Math.round(searchedMs / 1_000),
     runs: runs.length,
@@ -57,6 +59,7 @@ export function summaryOfSearch(runs: readonly SearchedRun[], { target, searched
     /** Share of the time that was spent on starting, settling and checking. */
     overheadPercent: Math.round(100 * (1 - sum(({ loadMs }) => loadMs) / (searchedMs * jobs))),
     situations: met,
+    skipped: sumSkipped(runs.flatMap(({ summary }) => summary.skipped ?? [])).sort((a, b) => b.count - a.count),
     undecided: undecided.map(({ summary: { scenario, seed, checks }, directory }) => {
       const check = checks.find(({ verdict }) => verdict === "unknown");
       return { scenario, seed, reason: `${check?.name}: ${check?.detail}`, run: directory ?? null };
@@ -93,6 +96,7 @@ function linesOfCause(report: CauseReport): string[] {
 }
 
 const undecidedShownMax = 3;
+const skippedShownMax = 10;
 
 export function linesOfSummary(summary: SearchSummary): string[] {
   const { verdict, target, seconds, runs, operations, faults, skippedFaults, causes, undecided } = summary;
@@ -103,6 +107,7 @@ export function linesOfSummary(summary: SearchSummary): string[] {
     `${verdict.padEnd(8)} search of ${seconds} s on ${target}: ${fresh} new and ${causes.length - fresh} known causes in ${runs} runs`,
     `  load     ${countText(operations)} calls, ${countText(faults)} faults${skippedFaults === 0 ? "" : `, ${skippedFaults} more skipped`}`,
     ...met.map((text, position) => `  ${position === 0 ? "met     " : "        "} ${text}`),
+    ...summary.skipped.slice(0, skippedShownMax).map((it) => `  skipped  ${skippedText(it)}`),
     ...undecided
       .slice(0, undecidedShownMax)
       .map(({ scenario, seed, reason }) => `  unknown  ${scenario} seed ${seed}: ${reason.slice(0, textMax)}`),

@@ -2,7 +2,7 @@
  * `faultline drill --search-s` as users run it, and drills of programs that are no working etcd.
  */
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -54,6 +54,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     const { causes }: SearchSummary = JSON.parse(second.stdout);
     expect(causes).toMatchObject([{ isKnown: true, rule: "watch-progress-early", run: "out/future-1-etcd-2" }]);
     expect(second.code).toBe(0);
+    expect(readFileSync(join(directory, "out", "junit.xml"), "utf8")).toContain('<skipped message="known cause: watch');
     expect(existsSync(join(directory, "out", "future-1-etcd", "report.html"))).toBe(true);
   },
 );
@@ -66,11 +67,29 @@ test("shards search different seeds, keep no run that holds, and can be merged",
   expect(await faultline("merge out --out merged")).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds/) });
 });
 
+test("a merge has the verdict of one search over all runs, and lists the unknown ones", async () => {
+  const scenario = `import { workload } from "faultline";
+    export default {
+      name: "calm", cluster: { voters: 1, swarm: false, config: { tickMs: 20 } }, durationMs: 500, settleMs: 500,
+      workload: workload({ operations: { put: 1 } }), meets: ["memberRestarted"],
+    };`;
+  writeFileSync(join(directory, "calm.ts"), scenario);
+  const calm = "drill --search-s 1 --jobs 1 --from calm.ts --out out";
+  expect((await faultline(`${calm} --shard 1/1`)).code).toBe(3);
+  const merged = await faultline("merge out --out merged");
+  expect(merged).toMatchObject({ code: 3, stdout: expect.stringMatching(/^unknown/) });
+  for (const out of ["out", "merged"]) {
+    expect(readFileSync(join(directory, out, "junit.xml"), "utf8")).toContain('<error message="the run did not meet');
+    expect(readFileSync(join(directory, out, "overview.html"), "utf8")).toMatch(/0 of (\d+) runs hold, \1 unknown/);
+  }
+});
+
 test.each([
   ["drill --known known", "--known needs --search-s"],
   ["drill --search-s 5 --plan plan.json", "leave --plan out"],
   ["drill --search-s 5 --target 127.0.0.1:1", "starts a new cluster for each run"],
   ["drill --search-s 5 --shard 3/2", "give a shard like 2/8"],
+  ["drill --search-s 5 --shard 1/2000000000", "at most 1000000 shards"],
 ])("%s is refused with the remedy", async (args, remedy) => {
   expect(await faultline(args)).toMatchObject({ code: 2, stderr: expect.stringContaining(remedy) });
 });

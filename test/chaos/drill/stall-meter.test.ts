@@ -1,7 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { StallMeter, withoutMissedLimits } from "../../../chaos/drill/observe/stall-meter.ts";
-import { exitCodeOfRuns } from "../../../reports/explain/verdict.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 
 const violated = (name: string, rule: string): CheckResult => {
@@ -32,12 +31,4 @@ test("on a busy machine a missed time limit is unknown, but a lost write stays a
   ];
   const verdicts = withoutMissedLimits(checks, "too busy").map(({ verdict }) => verdict);
   expect(verdicts).toEqual(["unknown", "unknown", "violated", "violated"]);
-});
-
-test("the exit code is 3 if only a busy machine leaves checks undecided", () => {
-  const busy = { verdict: "unknown", tooBusy: "this machine was too busy" } as const;
-  expect(exitCodeOfRuns([{ verdict: "holds" }, busy])).toBe(3);
-  expect(exitCodeOfRuns([busy, { verdict: "violated" }])).toBe(1);
-  expect(exitCodeOfRuns([{ verdict: "unknown" }])).toBe(1);
-  expect(exitCodeOfRuns([{ verdict: "holds" }])).toBe(0);
 });
