@@ -3,6 +3,9 @@
  * process without a message. This check walks the trees of the newest commit. Each page must exist, contain its own
  * number, belong to one tree only, and hold entries in order. Changes inside values are not detected, because LMDB
  * stores no checksums.
+ *
+ * An intact file may end before the last page that its meta page names: LMDB does not write pages that one transaction
+ * allocates and frees again, as in a large deletion.
  */
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -59,6 +62,7 @@ interface Tree {
 interface Meta {
   readonly offset: number;
   readonly pageBytes: number;
+  readonly mapBytes: number;
   readonly free: Tree;
   readonly main: Tree;
   readonly lastPage: number;
@@ -89,14 +93,13 @@ class Walk {
     const meta = second.transaction > first.transaction ? second : first;
     this.#pageBytes = meta.pageBytes;
     this.#lastPage = meta.lastPage;
-    const neededBytes = (meta.lastPage + 1) * meta.pageBytes;
-    if (this.#sizeBytes < neededBytes) {
-      throw new BackendDamage(
-        this.#sizeBytes,
-        `the file ends here, but its newest commit goes up to offset ${neededBytes}`,
-      );
+    const filePages = Math.floor(this.#sizeBytes / meta.pageBytes);
+    // LMDB enlarges its map before it allocates a page. It would trust a damaged number, and map or write that far.
+    if (meta.lastPage >= Math.max(filePages, meta.mapBytes / meta.pageBytes)) {
+      const end = (meta.lastPage + 1) * meta.pageBytes;
+      throw new BackendDamage(this.#sizeBytes, `the file ends here, but its newest commit goes up to offset ${end}`);
     }
-    this.#seen = new Uint8Array((meta.lastPage >> 3) + 1);
+    this.#seen = new Uint8Array((filePages >> 3) + 1);
     this.#tree(meta.free, { inMain: false, kind: numberKeys, offset: meta.offset + 48 });
     this.#tree(meta.main, { inMain: true, kind: 0, offset: meta.offset + 96 });
   }
@@ -120,6 +123,7 @@ class Walk {
     return {
       offset,
       pageBytes,
+      mapBytes: numberAt(bytes, 40),
       free: treeAt(bytes, 48),
       main: treeAt(bytes, 96),
       lastPage: Number(lastPage),
@@ -229,6 +233,9 @@ class Walk {
   #take(first: number, length: number): number {
     const fits = first >= 2 && length >= 1 && first + length - 1 <= this.#lastPage;
     if (!fits) throw new BackendDamage(first * this.#pageBytes, "a page beyond the end is needed");
+    const end = (first + length) * this.#pageBytes;
+    if (end > this.#sizeBytes)
+      throw new BackendDamage(this.#sizeBytes, `the file ends here, but a tree uses a page that ends at offset ${end}`);
     for (let page = first; page < first + length; page++) {
       const bit = 1 << (page & 7);
       if (((this.#seen[page >> 3] as number) & bit) !== 0) {

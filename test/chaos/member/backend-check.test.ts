@@ -3,14 +3,24 @@
  * test process crashes too.
  */
 
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { problemOfBackend } from "../../../chaos/member/backend/check.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
 import { BackendError } from "../../../chaos/member/start-error.ts";
-import { buckets, bytesOfText } from "../../../core/index.ts";
+import { buckets, bytesOfText, textOfBytes } from "../../../core/index.ts";
 
 const pageBytes = 4096;
 let home = "";
@@ -44,12 +54,16 @@ function directoryWith(bytes: Uint8Array): string {
   return directory;
 }
 
-function readAll(directory: string): void {
+/** Returns all keys and values, and then shows that the backend can be written. */
+function contentOf(directory: string): string[] {
   const { backend } = openBackend(directory);
   try {
-    for (const bucket of buckets) backend.scan(bucket, { from: new Uint8Array(0), to: undefined }, () => true);
+    const entries: string[] = [];
+    const add = (key: Uint8Array, value: Uint8Array) => entries.push(`${textOfBytes(key)}=${textOfBytes(value)}`) > 0;
+    for (const bucket of buckets) backend.scan(bucket, { from: new Uint8Array(0), to: undefined }, add);
     backend.put("meta", bytesOfText("after"), bytesOfText("all"));
     backend.commit();
+    return entries;
   } finally {
     backend.close();
   }
@@ -61,12 +75,47 @@ describe("a backend's file", () => {
     expect(problemOfBackend(join(directoryWith(new Uint8Array(0)), "db-1"))).toBeUndefined();
   });
 
-  test("that was truncated anywhere is refused by its length", () => {
+  test("that ends before its last page, as after a large deletion, is accepted and stays unchanged", () => {
+    const directory = join(home, "short");
+    const { backend } = openBackend(directory);
+    const keys = Array.from({ length: 600 }, (_, number) => bytesOfText(String(number).padStart(17, "0")));
+    backend.put("meta", bytesOfText("kept"), bytesOfText("value"));
+    backend.commit();
+    const path = join(directory, "db-1", "data.mdb");
+    const isShort = (): boolean => statSync(path).size < backend.size().allocatedBytes;
+    for (let count = 50; count <= keys.length && !isShort(); count += 50) {
+      for (const key of keys.slice(0, count)) backend.put("key", key, new Uint8Array(1_500));
+      backend.commit();
+      for (const key of keys.slice(0, count)) backend.delete("key", key);
+      backend.commit();
+    }
+    expect(isShort()).toBe(true);
+    backend.close();
+    const before = readFileSync(path);
+    const reopened = openBackend(directory).backend;
+    expect(reopened.get("meta", bytesOfText("kept"))).toEqual(bytesOfText("value"));
+    reopened.close();
+    expect(readFileSync(path).equals(before)).toBe(true);
+    contentOf(directory);
+  });
+
+  test("whose meta page names a last page far beyond its end is refused", () => {
+    const bytes = Buffer.from(original);
+    for (const meta of [0, pageBytes]) bytes.writeBigUInt64LE(2n ** 36n, meta + 144);
+    expect(problemOfBackend(join(directoryWith(bytes), "db-1"))).toContain("but its newest commit goes up to offset");
+  });
+
+  test("that was truncated is refused by its length, unless only free pages are missing", () => {
     const directory = directoryWith(original);
     const path = join(directory, "db-1", "data.mdb");
+    const whole = contentOf(directoryWith(original));
     for (let size = original.length - 1; size > 0; size -= 4_001) {
       truncateSync(path, size);
       const found = problemOfBackend(join(directory, "db-1"));
+      if (found === undefined) {
+        expect(contentOf(directoryWith(original.subarray(0, size)))).toEqual(whole);
+        continue;
+      }
       expect(found).toMatch(
         size < 2 * pageBytes ? /offset \d+: the file ends/ : `${path}, offset ${size}: the file ends here`,
       );
@@ -93,7 +142,7 @@ describe("a backend's file", () => {
       for (const bytes of [zeros, swapped]) {
         const directory = directoryWith(bytes);
         const found = problemOfBackend(join(directory, "db-1"));
-        if (found === undefined) readAll(directory);
+        if (found === undefined) contentOf(directory);
         else {
           expect(found).toMatch(/data\.mdb, offset \d+: /);
           refused += 1;
@@ -131,7 +180,7 @@ describe("a backend's file", () => {
       bytes[offset] = (bytes[offset] as number) ^ (1 << (turn % 8));
       const directory = directoryWith(bytes);
       const found = problemOfBackend(join(directory, "db-1"));
-      if (found === undefined) readAll(directory);
+      if (found === undefined) contentOf(directory);
       else refused += 1;
       rmSync(directory, { recursive: true });
     }
