@@ -18,7 +18,7 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof Error && "code" in error && String(error.code).startsWith("commander.") && "exitCode" in error) {
     return error.exitCode === 0 ? exitCodes.passed : exitCodes.usage;
   }
-  if (error instanceof Error && error.name === "UsageError") {
+  if (error instanceof Error && ["UsageError", "OptionError"].includes(error.name)) {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;
   }

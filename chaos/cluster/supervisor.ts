@@ -6,11 +6,10 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { resolve as absolute, join } from "node:path";
+import { closeSync, openSync, rmSync } from "node:fs";
 import { shellWord } from "../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
+import { createTemporaryDirectory } from "./temporary-directory.ts";
 
 export interface ProcessStart {
   readonly name: string;
@@ -61,7 +60,7 @@ export class Supervisor {
 
   /** Creates a directory that is deleted after the processes have ended. */
   temporaryDirectory(prefix: string): string {
-    const directory = absolute(mkdtempSync(join(tmpdir(), prefix)));
+    const directory = createTemporaryDirectory(prefix);
     this.#directories.push(directory);
     this.#updateGuard();
     return directory;

@@ -1,9 +1,9 @@
 /*
  * Tests which faults this machine supports, in a temporary directory.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+
+import { rmSync } from "node:fs";
+import { createTemporaryDirectory } from "../cluster/temporary-directory.ts";
 import type { Machine } from "./cluster-options.ts";
 import { probeServedDisks } from "./disk/served-disks.ts";
 import { capabilitiesFrom } from "./machine/abilities.ts";
@@ -27,7 +27,7 @@ export async function probeMachine(
       capabilities: nodes === undefined ? capabilitiesFrom(() => notControlled) : capabilitiesOnNodes(nodes),
     };
   }
-  const scratch = mkdtempSync(join(tmpdir(), "faultline-probe-"));
+  const scratch = createTemporaryDirectory("faultline-probe-");
   try {
     return {
       network,

@@ -3,14 +3,14 @@
  * fusermount3, which passes the connection back over a socket. The mount and its directory disappear with the drill,
  * even after SIGKILL.
  */
+
 import { spawn } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, rmdirSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { closeSync, openSync, rmdirSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { messageOf, shellWord } from "../../../../core/text.ts";
 import { ExitGuard } from "../../../cluster/exit-guard.ts";
 import { programNamed } from "../../../cluster/programs.ts";
+import { createTemporaryDirectory } from "../../../cluster/temporary-directory.ts";
 import { ToolError } from "../../machine/tools.ts";
 import { receiveDescriptor } from "./receive-descriptor.ts";
 
@@ -25,7 +25,7 @@ export interface Mount {
 export async function mountFuse(isRoot = process.getuid?.() === 0): Promise<Mount> {
   if (process.platform !== "linux") throw new ToolError(`FUSE needs Linux, and this is ${process.platform}`);
   const unmounting = isRoot ? [find("umount", "mount"), "-lc"] : [find("fusermount3", "fuse3"), "-uz"];
-  const directory = resolve(mkdtempSync(join(tmpdir(), "faultline-disks-")));
+  const directory = createTemporaryDirectory("faultline-disks-");
   const guard = new ExitGuard();
   // The first attempt fails if the drill is killed while the mount is in progress.
   const removal = `${[...unmounting, directory].map(shellWord).join(" ")}; rmdir ${shellWord(directory)}`;
