@@ -2,6 +2,7 @@
  * faultline run: runs any command against real members under faults (sim/program/commands.md). It is in the top folder
  * because it joins the faults of `simulate` with the processes of a drill.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -14,8 +15,8 @@ import { messageOf, shellWord } from "./core/text.ts";
 import { runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
 import { faultRows, headlineOf, jsonOfRun } from "./reports/explain/verdict.ts";
+import { requireWritableDirectory } from "./reports/files/output.ts";
 import { explain } from "./reports/files/program-failure.ts";
-import { requireWritableDirectory } from "./reports/files/text-file.ts";
 import { type ProgramFaultKind, programFaultKinds } from "./scenarios/generate/program-faults.ts";
 import type { RunResult } from "./scenarios/run.ts";
 import type { CommandTrial } from "./sim/program/command-run.ts";

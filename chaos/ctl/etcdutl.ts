@@ -10,6 +10,7 @@ import { type Command, Option } from "commander";
 import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { newCommand, wholeNumber } from "../../reports/cli/command.ts";
+import { UsageError } from "../../reports/exit-code.ts";
 import { sizeText } from "../client/size-text.ts";
 import { BboltError } from "../member/backend/bbolt/reader.ts";
 import { defragment } from "../member/backend/defragment.ts";
@@ -118,6 +119,7 @@ async function guarded(body: () => void | Promise<void>, setExit: (code: number)
       error instanceof BboltError ||
       error instanceof ProtoError ||
       error instanceof BackendError ||
+      error instanceof UsageError ||
       (error instanceof Error && "syscall" in error);
     if (!expected && !(error instanceof InvariantViolation)) throw error;
     const text = expected ? error.message : `the snapshot has invalid content: ${error.message}`;

@@ -110,7 +110,8 @@ export function writing<Result>(out: string, body: () => Result): Result {
   try {
     return body();
   } catch (error) {
-    throw error instanceof Error && "code" in error ? new OutputError(out, error) : error;
+    const cause = error instanceof Error ? (error.cause ?? error) : error;
+    throw cause instanceof Error && "code" in cause ? new OutputError(out, cause) : error;
   }
 }
 

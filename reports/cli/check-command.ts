@@ -1,8 +1,9 @@
 /*
  * faultline check: checks one history, and prints its format, the verdicts, and what the history lacks.
  */
-import { writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
@@ -11,7 +12,7 @@ import { linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
-import { requireWritableDirectory } from "../files/text-file.ts";
+import { replaceTextFile, requireOutputFile } from "../files/output.ts";
 import { runVerb, wholeNumber } from "./command.ts";
 
 /**
@@ -69,6 +70,7 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
       .action(async (path: string, options: Options) => {
         if (path === "-" && process.stdin.isTTY)
           throw new UsageError("give a history file, or pipe one into this command");
+        if (options.report !== undefined) requireOutputFile("--report", options.report, inputsOf(path));
         const history = await readHistory(path, {
           format: formatOf(options.format),
           workload: workloadOf(options.workload),
@@ -82,6 +84,14 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
   });
 }
 
+/** The files that a page must not replace: all data of a directory, or the history and the plan beside it. */
+function inputsOf(path: string): readonly string[] {
+  if (path === "-") return ["/dev/stdin"];
+  if (!existsSync(path) || !statSync(path).isDirectory()) return [path, join(dirname(path), "plan.json")];
+  const names = readdirSync(path, { recursive: true, encoding: "utf8" });
+  return names.filter((name) => !name.endsWith(".html")).map((name) => join(path, name));
+}
+
 async function writePage(
   path: string,
   history: History,
@@ -89,8 +99,7 @@ async function writePage(
   argv: readonly string[],
 ): Promise<void> {
   const { pageOfHistory } = await import("../files/history/history-page.ts");
-  requireWritableDirectory("--report", dirname(path));
-  writeFileSync(path, pageOfHistory(history, verdict, argv));
+  replaceTextFile(path, pageOfHistory(history, verdict, argv));
   process.stderr.write(`  report   ${path}\n`);
 }
 

@@ -14,7 +14,7 @@ import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownFailures, lineOfFailure } from "../files/known-failures.ts";
-import { requireWritableDirectory } from "../files/text-file.ts";
+import { requireWritableDirectory } from "../files/output.ts";
 import { countText } from "../html.ts";
 import { runVerb } from "./command.ts";
 

@@ -3,7 +3,7 @@
  * merge refuses shards of different code or settings: the total would describe a campaign that did not run.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Work } from "../../scenarios/findings/judgement.ts";
 import { isRecord } from "../../scenarios/shape.ts";
@@ -13,8 +13,9 @@ import type { ListedRun } from "../explain/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
 import type { ExplainedSummary } from "../explain/explanation.ts";
 import type { RunTotals } from "../explain/totals.ts";
+import { replaceTextFile, requireOutputFile, writingTo } from "./output.ts";
 import { runNameOf } from "./run-directory.ts";
-import { readJsonFile, replaceTextFile } from "./text-file.ts";
+import { readJsonFile } from "./text-file.ts";
 
 /** The content of shard-I-of-N.json. */
 export interface ShardBlob {
@@ -48,7 +49,21 @@ export interface MergedShards {
 
 /** Replaces the file atomically, so that a merge never reads half of it. */
 export function writeBlob(path: string, blob: ShardBlob): void {
-  replaceTextFile(path, `${JSON.stringify(blob)}\n`);
+  replaceTextFile(path, `${JSON.stringify(blob)}\n`, { sync: true });
+}
+
+/**
+ * Removes the result of an earlier campaign, and checks that a new one can be written there.
+ *
+ * @throws UsageError also when the file has other content
+ */
+export function removeBlob(path: string): void {
+  requireOutputFile("--blob", path);
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
+  const content = readFileSync(path);
+  if (content.length > 0 && !content.includes('"faultline-shard"'))
+    throw new UsageError(`--blob ${path} is not the result of a shard, and would be overwritten; give another file`);
+  writingTo(path, () => rmSync(path));
 }
 
 /** @throws UsageError when the file is missing or is not the result of a shard */

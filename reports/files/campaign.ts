@@ -3,7 +3,7 @@
  * use it.
  */
 
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { excusedRunsOf, failedRunsOf, type JudgedCampaign } from "../explain/campaign.ts";
@@ -13,8 +13,8 @@ import { overviewOf } from "../page/overview.ts";
 import { picturesMax } from "../page/overview-causes.ts";
 import { isReplayable } from "../page/overview-rows.ts";
 import { simulatorScript } from "../page/scripts.ts";
+import { replaceTextFile, requireWritableDirectory } from "./output.ts";
 import { readRun } from "./read-run.ts";
-import { replaceTextFile } from "./text-file.ts";
 
 /**
  * Writes the page and `junit.xml` into the directory `out`.
@@ -23,7 +23,7 @@ import { replaceTextFile } from "./text-file.ts";
  * @returns path of the page
  */
 export function writeCampaign(out: string, campaign: JudgedCampaign, page = "overview.html"): string {
-  mkdirSync(out, { recursive: true });
+  requireWritableDirectory("--out", out);
   const linkOf = ({ directory }: ListedRun): string | undefined =>
     directory === undefined ? undefined : `${relative(out, directory).split(sep).join("/")}/report.html`;
   const causes = [...causesOf(failedRunsOf(campaign)), ...causesOf(excusedRunsOf(campaign))].map((cause, position) => ({

@@ -1,11 +1,13 @@
 /*
  * Tells the result of a command to the CI system that runs it. Outside GitHub Actions and GitLab CI it does nothing.
  */
-import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+
+import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { failedRunsOf, type JudgedCampaign } from "../explain/campaign.ts";
 import { codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/ci-texts.ts";
+import { replaceTextFile, requireWritableDirectory } from "./output.ts";
 
 /** A file that cannot be written gives a warning, so that the exit code still tells the verdict. */
 export function tellCi(out: string, result: JudgedCampaign, variables = process.env): void {
@@ -15,9 +17,9 @@ export function tellCi(out: string, result: JudgedCampaign, variables = process.
   try {
     if (GITHUB_STEP_SUMMARY) appendFileSync(GITHUB_STEP_SUMMARY, markdownOf(result));
     if (GITLAB_CI !== "true") return;
-    mkdirSync(out, { recursive: true });
-    writeFileSync(join(out, "summary.md"), markdownOf(result));
-    writeFileSync(join(out, "code-quality.json"), codeQualityOf(failedRunsOf(result), CI_CONFIG_PATH));
+    requireWritableDirectory("--out", out);
+    replaceTextFile(join(out, "summary.md"), markdownOf(result));
+    replaceTextFile(join(out, "code-quality.json"), codeQualityOf(failedRunsOf(result), CI_CONFIG_PATH));
   } catch (error) {
     process.stderr.write(`faultline: the summary for CI was not written: ${messageOf(error)}\n`);
   }

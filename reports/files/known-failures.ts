@@ -4,13 +4,15 @@
  * Shards only add files, found-HASH.json, which are named after their contents. So they can share the directory without
  * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
  */
+
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
-import { readTextFile, replaceTextFile, requireWritableDirectory } from "./text-file.ts";
+import { replaceTextFile, requireWritableDirectory, writingTo } from "./output.ts";
+import { readTextFile } from "./text-file.ts";
 
 export interface SettledFailure {
   /** `faultline replay` accepts it. */
@@ -54,16 +56,16 @@ export class KnownFailures {
     const file = this.#filesOf(name)[0]?.file ?? join(this.directoryOf(name), "plan.json");
     const reading = parseAnyPlan(readTextFile(file));
     if (reading.ok) return file;
-    throw new UsageError(`${file}: ${reading.error}; or delete this file`);
+    throw new UsageError(`${file}: ${reading.error}; or move this file out of --known`);
   }
 
   /** Stores the plan, unless the failure already has one that is at least as small. */
   offer(name: string, plan: AnyPlan): void {
-    mkdirSync(this.directoryOf(name), { recursive: true });
+    requireWritableDirectory("--known", this.directoryOf(name));
     const text = serialisePlan(plan);
     if (this.#filesOf(name).some(({ bytes }) => bytes <= Buffer.byteLength(text))) return;
     const hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
-    replaceTextFile(join(this.directoryOf(name), `found-${hash}.json`), text);
+    replaceTextFile(join(this.directoryOf(name), `found-${hash}.json`), text, { sync: true });
   }
 
   /** Makes the smallest plan of each failure its plan.json, and deletes the others. */
@@ -73,7 +75,7 @@ export class KnownFailures {
       const kept = join(directory, "plan.json");
       const files = this.#filesOf(name).map(({ file }) => file);
       // `smallest` validates the plan, so a truncated file never replaces a complete one.
-      renameSync(this.smallest(name), kept);
+      writingTo(kept, () => renameSync(this.smallest(name), kept));
       for (const file of files) if (file !== kept) rmSync(file, { force: true });
       return { directory, isNew: !files.includes(kept) };
     });

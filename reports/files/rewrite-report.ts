@@ -1,13 +1,15 @@
 /*
  * Writes the page and the JUnit file of a run again, from the other files of its directory.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { unknownResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { ExplainableRun } from "../explain/explanation.ts";
 import { simulatorOfPage } from "../page/document.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
+import { replaceTextFile } from "./output.ts";
 import { readRun } from "./read-run.ts";
 import { explainedSummaryOf, RunDirectory } from "./run-directory.ts";
 
@@ -32,7 +34,7 @@ export function rewriteReport(path: string, simulator: string): RewrittenReport 
   const checks = [...run.checks, unknownResult("files", 0, "the directory of the run is incomplete")];
   const incomplete = { ...run, checks, verdict: worstVerdict([run.verdict, "unknown"]) };
   const summary = explainedSummaryOf(incomplete, shrunk);
-  writeFileSync(page, pageOf(incomplete, { ...extras, steps: steps?.trace, missing }));
-  writeFileSync(join(path, "junit.xml"), junitOf([summary]));
+  replaceTextFile(page, pageOf(incomplete, { ...extras, steps: steps?.trace, missing }));
+  replaceTextFile(join(path, "junit.xml"), junitOf([summary]));
   return { run: { ...incomplete, ...summary }, missing };
 }

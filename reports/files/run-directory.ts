@@ -4,7 +4,7 @@
  * not lose it. `faultline report` writes the page and the JUnit file again from the other files.
  */
 
-import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { faultCountsOf, latencyOf, skippedOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
@@ -17,15 +17,16 @@ import type { ClusterTrial } from "../explain/cluster-trial.ts";
 import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
+import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
 import { readJsonFile } from "./text-file.ts";
 
 /** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
 export const toolVersion = "faultline 0.1.0";
 
-/** What a directory can have besides its plan. */
+/** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */
 const resultFiles = [
+  ...["junit.xml", "report.html", "verdict.json", "shrunk.json", "shrunk-run.json"],
   ...["members", "history.jsonl", "explanation.json", "trace.json", "cluster"],
-  ...["verdict.json", "report.html", "junit.xml", "shrunk.json", "shrunk-run.json"],
 ];
 
 /** The content of explanation.json, which a small scope has in place of a history. */
@@ -58,17 +59,26 @@ export class RunDirectory {
   /**
    * Creates the directory and writes the plan. Deletes the results of an earlier run: if this one ends early, they would
    * be taken for its own.
+   *
+   * @throws UsageError if the directory cannot be written, or has files of these names that no run wrote
    */
   static create(path: string, plan: AnyPlan): RunDirectory {
-    for (const name of resultFiles) rmSync(join(path, name), { recursive: true, force: true });
-    mkdirSync(path, { recursive: true });
-    writeFileSync(join(path, "plan.json"), serialisePlan(plan));
+    const earlier = resultFiles.map((name) => join(path, name)).filter(existsSync);
+    if (earlier.length > 0 && !existsSync(join(path, "plan.json")))
+      throw new UsageError(
+        `${earlier[0]} would be replaced, but no run wrote it; move it aside, or give another --out`,
+      );
+    writingTo(path, () => {
+      for (const file of earlier) rmSync(file, { recursive: true, force: true });
+      createDirectory(path);
+    });
+    replaceTextFile(join(path, "plan.json"), serialisePlan(plan));
     return new RunDirectory(path);
   }
 
   /** Returns the path for the log of a member's process, and creates its folder. */
   memberLog(member: string): string {
-    mkdirSync(join(this.path, "members"), { recursive: true });
+    writingTo(this.path, () => createDirectory(join(this.path, "members")));
     return join(this.path, "members", `${fileNameOf(member)}.log`);
   }
 
@@ -78,19 +88,18 @@ export class RunDirectory {
 
   /** Writes a complete history. The simulator holds it in memory until the run ends. */
   writeHistory(history: readonly HistoryEvent[]): void {
-    const writer = this.openHistory();
-    for (const event of history) writer.append(event);
-    writer.close();
+    replaceTextFile(join(this.path, "history.jsonl"), piecesOf(history));
   }
 
   /** Writes verdict.json, report.html and junit.xml, and what `faultline report` needs to write them again. */
   writeVerdict(run: PicturedRun, { shrunk, steps, simulator }: SimulatedExtras = {}): ExplainedSummary {
     const summary = explainedSummaryOf(run, shrunk);
-    const write = (name: string, text: string): void => writeFileSync(join(this.path, name), text);
+    const write = (name: string, text: string): void => replaceTextFile(join(this.path, name), text);
     const stored: StoredVerdict = { ...summary, historyLines: run.history.length, hasTrace: run.trace !== undefined };
-    write("verdict.json", indented(stored));
     if (steps !== undefined) write("explanation.json", indented(steps));
     if (run.trace !== undefined) write("trace.json", `${JSON.stringify(run.trace)}\n`);
+    // The verdict follows its evidence, so a directory with a verdict is complete.
+    write("verdict.json", indented(stored));
     write("report.html", pageOf(run, { shrunk, steps: steps?.trace, simulator }));
     write("junit.xml", junitOf([summary]));
     return summary;
@@ -98,6 +107,20 @@ export class RunDirectory {
 }
 
 const indented = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;
+
+/** Characters in one write of a history. */
+const pieceLength = 65_536;
+
+function* piecesOf(history: readonly HistoryEvent[]): Iterable<string> {
+  let piece = "";
+  for (const event of history) {
+    piece += `${JSON.stringify(event)}\n`;
+    if (piece.length < pieceLength) continue;
+    yield piece;
+    piece = "";
+  }
+  yield piece;
+}
 
 /** Appends events as JSON lines. Writes to the file after each 64 KiB and at `flush`. */
 export class HistoryWriter {
@@ -111,12 +134,13 @@ export class HistoryWriter {
 
   append(event: HistoryEvent): void {
     this.#pending += `${JSON.stringify(event)}\n`;
-    if (this.#pending.length >= 65_536) this.flush();
+    if (this.#pending.length >= pieceLength) this.flush();
   }
 
   flush(): void {
     if (this.#pending === "" || !this.#open) return;
-    writeSync(this.#file, this.#pending);
+    // On a full disk, `writeSync` would write a part and report no error.
+    writeFileSync(this.#file, this.#pending);
     this.#pending = "";
   }
 
@@ -146,8 +170,8 @@ export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>
 
 /** Writes shrunk.json, which is only the plan, and shrunk-run.json, from which reports explain the failure. */
 export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
-  writeFileSync(join(path, "shrunk.json"), serialisePlan(shrunk.plan));
-  writeFileSync(join(path, "shrunk-run.json"), `${JSON.stringify(shrunk)}\n`);
+  replaceTextFile(join(path, "shrunk-run.json"), `${JSON.stringify(shrunk)}\n`);
+  replaceTextFile(join(path, "shrunk.json"), serialisePlan(shrunk.plan));
 }
 
 /** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */

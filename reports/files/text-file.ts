@@ -1,8 +1,7 @@
 /*
- * Reads and replaces the text files that users give to commands: plans, histories, verdicts and results of shards.
+ * Reads the text files that users give to commands: plans, histories, verdicts and results of shards.
  */
-import { randomUUID } from "node:crypto";
-import { accessSync, closeSync, constants, mkdirSync, openSync, readSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { readDecoded, textBytesMax } from "../../scenarios/check/formats/format.ts";
 import { parseJson } from "../../scenarios/plan/plan-format.ts";
@@ -31,21 +30,4 @@ export function readJsonFile(path: string): unknown {
   const parsed = parseJson(readTextFile(path));
   if (parsed.ok) return parsed.value;
   throw new UsageError(issueText({ ...parsed.issue, place: path }));
-}
-
-/** Writes the file in one step, so that a reader never sees a part of it, even if this process is killed. */
-export function replaceTextFile(path: string, text: string): void {
-  const temporary = `${path}.${randomUUID()}.tmp`;
-  writeFileSync(temporary, text, { flush: true });
-  renameSync(temporary, path);
-}
-
-/** Creates the directory that an option names. @throws UsageError when it cannot be written */
-export function requireWritableDirectory(option: `--${string}`, path: string): void {
-  try {
-    mkdirSync(path, { recursive: true });
-    accessSync(path, constants.W_OK);
-  } catch (cause) {
-    throw new UsageError(`${option} ${path}: ${String(cause)}; give a directory that can be written`, { cause });
-  }
 }

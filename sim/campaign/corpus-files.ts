@@ -8,7 +8,8 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
-import { readJsonFile, replaceTextFile } from "../../reports/files/text-file.ts";
+import { replaceTextFile } from "../../reports/files/output.ts";
+import { readJsonFile } from "../../reports/files/text-file.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../scenarios/shape.ts";
 import type { Recipe } from "./search/corpus.ts";
@@ -41,7 +42,7 @@ export function writeCorpus(directory: string, recipes: readonly Recipe[]): void
   const files = filesIn(directory);
   const text = `${JSON.stringify({ format, version: 1, recipes })}\n`;
   const hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
-  replaceTextFile(join(directory, `corpus-${(files[0]?.generation ?? 0) + 1}-${hash}.json`), text);
+  replaceTextFile(join(directory, `corpus-${(files[0]?.generation ?? 0) + 1}-${hash}.json`), text, { sync: true });
   for (const { path } of files.slice(filesMax - 1)) rmSync(path, { force: true });
 }
 
@@ -54,7 +55,7 @@ function readRecipes(path: string): readonly Recipe[] {
     // Another shard has just deleted this old file.
     if (!existsSync(path)) return [];
     throw new UsageError(
-      `${cause instanceof UsageError ? "" : `${path}: `}${messageOf(cause)}; you can delete this file`,
+      `${cause instanceof UsageError ? "" : `${path}: `}${messageOf(cause)}; move this file out of the corpus`,
       {
         cause,
       },

@@ -4,14 +4,13 @@
  * scenario exhaustively.
  */
 
-import { writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { requireWritableDirectory } from "../../reports/files/text-file.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
@@ -153,7 +152,7 @@ function writeResults(folder: string, reports: readonly BugReport[], argv: reado
     command: ["faultline bugs", ...argv].join(" "),
     hardware: `${model}, ${availableParallelism()} cores, Node ${process.version}`,
   };
-  writeFileSync(join(folder, "bugs.md"), markdownOf(reports, measurement));
+  replaceTextFile(join(folder, "bugs.md"), markdownOf(reports, measurement));
 }
 
 function textOf(report: BugReport, flags: Flags): string {

@@ -1,10 +1,10 @@
 /*
  * `faultline bugs --by drills`: searches the planted bugs of the real member, which no simulation runs.
  */
-import { writeFileSync } from "node:fs";
+
 import { join } from "node:path";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { requireWritableDirectory } from "../../reports/files/text-file.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { type DrilledBug, searchByDrills, tableOfDrilledBugs } from "../campaign/bugs/drill-search.ts";
 import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
@@ -34,7 +34,7 @@ export async function drillBugs(names: readonly string[], flags: DrillFlags): Pr
       `${found ? "found " : "missed"}   ${bug}: ${runs} drills, ${seconds} s, ${cause ?? "no violation"}\n`,
     );
     // Written after each bug, so that an interrupted search leaves its results.
-    if (out !== undefined) writeFileSync(join(out, "member-bugs.md"), tableOfDrilledBugs(results));
+    if (out !== undefined) replaceTextFile(join(out, "member-bugs.md"), tableOfDrilledBugs(results));
   };
   const work = async (): Promise<void> => {
     for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {

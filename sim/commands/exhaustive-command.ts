@@ -3,13 +3,14 @@
  * passes only when it has exhausted a scenario or reached a limit from the command line.
  */
 
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { unreachable } from "../../core/index.ts";
 import { tableLines } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import { fileNameOf, toolVersion } from "../../reports/files/run-directory.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
@@ -158,11 +159,12 @@ async function explore(
 
 /** Writes the path, the verdict and the scenario to a directory. */
 function keep(report: ExhaustiveReport, path: string, scenario: SmallScenario): void {
-  rmSync(path, { recursive: true, force: true });
-  mkdirSync(path, { recursive: true });
-  writeFileSync(join(path, "path.txt"), `${report.steps.join("\n")}\n`);
-  writeFileSync(join(path, "verdict.json"), `${JSON.stringify({ tool: toolVersion, ...report }, undefined, 2)}\n`);
-  writeFileSync(join(path, "scenario.json"), `${JSON.stringify(scenario, undefined, 2)}\n`);
+  requireWritableDirectory("--out", path);
+  // The verdict is written last, so that it never stands beside the files of another search.
+  rmSync(join(path, "verdict.json"), { force: true });
+  replaceTextFile(join(path, "path.txt"), `${report.steps.join("\n")}\n`);
+  replaceTextFile(join(path, "scenario.json"), `${JSON.stringify(scenario, undefined, 2)}\n`);
+  replaceTextFile(join(path, "verdict.json"), `${JSON.stringify({ tool: toolVersion, ...report }, undefined, 2)}\n`);
 }
 
 function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly string[] {

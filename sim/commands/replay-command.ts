@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
+import { isWithin } from "../../reports/files/output.ts";
 import { runNameOf } from "../../reports/files/run-directory.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
@@ -72,7 +73,10 @@ async function replay(path: string, flags: Flags): Promise<number> {
   if (recorded !== undefined && recorded !== result.digest && !flags.verify) {
     notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);
   }
-  const kept = result.verdict === "holds" ? undefined : join(flags.out, `${runNameOf(result)}-replay`);
+  const usual = join(flags.out, `${runNameOf(result)}-replay`);
+  // The report of this replay must not replace the files that it has read.
+  const directory = isWithin(path, usual) ? `${usual}-2` : usual;
+  const kept = result.verdict === "holds" ? undefined : directory;
   const summary =
     kept === undefined ? {} : await explainRun(kept, result, { mode, shrinkMs, progress: new Progress() });
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);

@@ -3,15 +3,14 @@
  * its reports and the result file of a shard.
  */
 
-import { mkdirSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign.ts";
 import { type Coverage, linesOfCoverage, rarestFirst } from "../../reports/explain/coverage.ts";
 import { listedRunsMax } from "../../reports/explain/totals.ts";
 import { exitCodeOfJudgement, linesOfProblems } from "../../reports/explain/verdict.ts";
-import { writeBlob } from "../../reports/files/blob.ts";
+import { removeBlob, writeBlob } from "../../reports/files/blob.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { tellCi } from "../../reports/files/ci.ts";
 import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
@@ -68,7 +67,7 @@ class CampaignRunner {
     const { shard, shrinking, jobs, mode, seeds } = this.#campaign;
     const signal = this.#signal;
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
-    if (shard !== undefined) rmSync(shard.blob, { force: true });
+    if (shard !== undefined) removeBlob(shard.blob);
     const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count });
     try {
       await this.#runKnown();
@@ -178,7 +177,6 @@ class CampaignRunner {
     const { runs, unlisted } = this.#tally;
     if (shard === undefined) return;
     const { index, count, config, blob } = shard;
-    mkdirSync(dirname(blob), { recursive: true });
     writeBlob(blob, {
       format: "faultline-shard",
       ...(unlisted.length === 0 ? { version: 1 } : { version: 2, unlisted }),

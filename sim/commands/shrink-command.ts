@@ -3,11 +3,12 @@
  * same rule. It writes the plan next to the run.
  */
 
-import { statSync, writeFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
+import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
@@ -27,7 +28,7 @@ export function run(argv: readonly string[]): Promise<number> {
   return runVerb("faultline shrink", argv, (program, setExit) => {
     program
       .description(
-        "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan.",
+        "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json.",
       )
       .argument("<path>", "the directory of a failed run, or a plan file")
       .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
@@ -47,6 +48,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   }
   const isDirectory = statSync(path).isDirectory();
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
+  requireOutputFile("the result", file);
+  if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
   const { shrunk, tries } = await shrunkRunOf(failed, file, {
     mode,
     shrinkMs: flags.budgetS * 1_000,
@@ -57,7 +60,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   if (isRepeated) {
     writeShrunk(path, shrunk);
     rewriteReport(path, simulatorScript());
-  } else writeFileSync(file, serialisePlan(shrunk.plan));
+  } else replaceTextFile(file, serialisePlan(shrunk.plan));
   const { sizeOf } = scopeOf(plan);
   const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];
   const { scenario, seed } = failed;

@@ -5,7 +5,7 @@
 import { Option } from "commander";
 import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
-import { requireWritableDirectory } from "../../reports/files/text-file.ts";
+import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { type CampaignFlags, chooseCampaign, knownShrinkSDefault, smallSeedsDefault } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";

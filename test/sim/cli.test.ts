@@ -92,7 +92,7 @@ describe("faultline sim", () => {
 
   test("an interrupted shard leaves no results that could be merged", async () => {
     const blob = join(folder, "blob.json");
-    writeFileSync(blob, "results of an earlier campaign");
+    writeFileSync(blob, '{"format":"faultline-shard"}');
     const args = ["sim", "steady", "--seeds", "60", "--jobs", "1", "--shard", "1/1", "--blob", blob, "--out", folder];
     const running = run(args);
     setTimeout(() => process.emit("SIGINT"), 50);

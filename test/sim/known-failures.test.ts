@@ -70,7 +70,7 @@ test("a truncated plan is named and replaces nothing", async () => {
   const before = readFileSync(plan, "utf8");
   writeFileSync(join(known, failure, "found-00.json"), before.slice(0, 100));
   const { stderr } = await printedBy(() => run(["merge", out, "--known", known]));
-  expect(stderr).toMatch(/found-00\.json: .*ends too early.*delete this file/);
+  expect(stderr).toMatch(/found-00\.json: .*ends too early.*move this file out of --known/);
   expect(readFileSync(plan, "utf8")).toBe(before);
 });
 

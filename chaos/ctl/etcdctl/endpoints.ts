@@ -1,7 +1,6 @@
 /*
  * Commands for single endpoints: health, status, hash, defragmentation, alarms, downgrades and snapshots.
  */
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from "node:fs";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
 import {
@@ -355,7 +354,6 @@ export function addSnapshotVerb({ program, act }: CommandContext): void {
           throw new CtlError(text, ctlExit.interrupted);
         }
         const version = await save(session, path).catch((error: unknown) => {
-          rmSync(`${path}.part`, { force: true });
           if (error instanceof Error) throw new CtlError(error.message, ctlExit.interrupted);
           throw error;
         });
@@ -365,19 +363,21 @@ export function addSnapshotVerb({ program, act }: CommandContext): void {
     );
 }
 
-/** Writes to a temporary file and renames it after the complete snapshot was checked and synced. */
+/** The file appears after the complete snapshot was checked and synced. An earlier file of that name stays until then. */
 async function save(session: Session, path: string): Promise<string> {
-  const part = `${path}.part`;
-  const stream = await session.serverStream(Maintenance.method.snapshot, {});
-  const file = openSync(part, "w", 0o600);
-  let version = "";
+  const { OutputFile } = await import("../../../reports/files/output.ts");
+  const file = new OutputFile(path, { sync: true, mode: 0o600, temporarySuffix: ".part" });
   try {
+    const stream = await session.serverStream(Maintenance.method.snapshot, {});
+    let version = "";
+    let size = 0;
     await new Promise<void>((resolve, reject) => {
       stream.on("data", (bytes: Buffer) => {
         const piece = fromBinary(SnapshotResponseSchema, bytes);
         if (piece.version !== "") version = piece.version;
+        size += piece.blob.length;
         try {
-          writeSync(file, piece.blob);
+          file.write(piece.blob);
         } catch (error) {
           stream.cancel();
           reject(error);
@@ -386,13 +386,11 @@ async function save(session: Session, path: string): Promise<string> {
       stream.on("error", (error: ServiceError) => reject(new CtlError(streamErrorText(error))));
       stream.on("end", resolve);
     });
-    fsyncSync(file);
+    if (size % pageBytes !== digestBytes)
+      throw new CtlError(`sha256 checksum not found [bytes: ${size}]; the stream ended early, save again`);
+    file.complete();
+    return version;
   } finally {
-    closeSync(file);
+    file.discard();
   }
-  const { size } = statSync(part);
-  if (size % pageBytes !== digestBytes)
-    throw new CtlError(`sha256 checksum not found [bytes: ${size}]; the stream ended early, save again`);
-  renameSync(part, path);
-  return version;
 }

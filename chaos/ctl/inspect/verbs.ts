@@ -1,9 +1,11 @@
 /*
  * The commands below `etcdutl inspect`. They only read. Each loads its code when it runs.
  */
-import { existsSync, writeFileSync } from "node:fs";
+
+import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { wholeNumber } from "../../../reports/cli/command.ts";
+import { replaceTextFile, requireOutputFile } from "../../../reports/files/output.ts";
 import { type DecodeFlags, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { bytesOf } from "../raw-text.ts";
 import { SnapshotError } from "../snapshot-file.ts";
@@ -88,9 +90,10 @@ async function showSpace(
   if (html !== undefined && existsSync(html) && !/\.html?$/i.test(html)) {
     throw new SnapshotError(`--html would overwrite ${html}; give a name that ends in .html`);
   }
+  if (html !== undefined) requireOutputFile("--html", html, [path]);
   const { listSpace, measureSpace, spacePage, spaceText } = await import("./space.ts");
   const space = withSource(path, (source) => measureSpace(source, { prefix: bytesOf(prefix), depth }, limit));
-  if (html !== undefined) writeFileSync(html, spacePage(path, space));
+  if (html !== undefined) replaceTextFile(html, spacePage(path, space));
   if (format === "simple") process.stdout.write(spaceText(space));
   else printRows({ format, limit: 0 }, (emit) => listSpace(space, emit));
 }

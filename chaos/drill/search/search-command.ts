@@ -12,8 +12,8 @@ import { exitCodeOfJudgement, linesOfProblems } from "../../../reports/explain/v
 import { writeBlob } from "../../../reports/files/blob.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { tellCi } from "../../../reports/files/ci.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts";
-import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/text-file.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../drill-plan-command.ts";
@@ -130,7 +130,7 @@ async function reduceCause(
   const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());
   const { plan, repeats } = await reduce(found, { fails, leftMs });
   const file = join(runs[0].directory ?? options.out, `reduced-${fileNameOf(cause)}.json`);
-  replaceTextFile(file, serialisePlan(plan));
+  replaceTextFile(file, serialisePlan(plan), { sync: true });
   chosen.known?.offer(fileNameOf(cause), plan);
   return { reduced: { from: sizeText(found), to: sizeText(plan), ...repeats }, repeat: repeatCommandOf(file, options) };
 }
