@@ -13,11 +13,13 @@ import { realWorld } from "./chaos/drill/program/real-world.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
 import { messageOf, shellWord } from "./core/text.ts";
 import { runVerb, wholeNumber } from "./reports/cli/command.ts";
+import { faultlineLine } from "./reports/command-line.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
 import { faultRows, headlineOf, jsonOfRun } from "./reports/explain/verdict.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
 import { explain } from "./reports/files/program-failure.ts";
 import { type ProgramFaultKind, programFaultKinds } from "./scenarios/generate/program-faults.ts";
+import { testedOf, testedText } from "./scenarios/history/tested.ts";
 import type { RunResult } from "./scenarios/run.ts";
 import type { CommandTrial } from "./sim/program/command-run.ts";
 import { runCommandSeeds } from "./sim/program/command-seeds.ts";
@@ -142,7 +144,11 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
       world: await realWorld(settings),
       newTrial: () => trialOf(words, flags, { signal, directory: mkdtempSync(join(scratch, "seed-")) }),
       shrinkMs: flags.shrinkS * 1_000,
-      onPassed: print,
+      onPassed: (run) => {
+        // A failed seed names it in its own message.
+        if (run.seed === (flags.seed ?? 1)) process.stderr.write(`tested   ${testedText(testedOf(run))}\n`);
+        print(run);
+      },
       onShrinking: ({ run, text }) => {
         const [reason] = text.split("\n");
         process.stderr.write(`seed ${run.seed} fails: ${reason}\ntrying fewer faults for ${flags.shrinkS} s\n`);
@@ -152,7 +158,7 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
     if (failure === undefined) return exitCodes.passed;
     const { message, report } = explain(failure, out, {
       name,
-      command: ["faultline", "run", ...argv].map(shellWord).join(" "),
+      command: faultlineLine(["run", ...argv]),
     });
     print(failure.run, report && dirname(report));
     process.stderr.write(

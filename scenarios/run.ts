@@ -5,6 +5,7 @@
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
 import type { FaultCounts, Latency, Skipped } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
+import type { Tested } from "./history/tested.ts";
 import type { TraceEvent } from "./history/trace.ts";
 import type { Plan } from "./plan/plan.ts";
 import type { SituationCounts } from "./plan/situations.ts";
@@ -18,6 +19,8 @@ export interface RunResult<Kind = Plan> {
   readonly seed: number;
   readonly world: "sim" | "real";
   readonly target: string;
+  /** Absent in old files, and for Faultline's simulated member. Read it with `testedOf`. */
+  readonly tested?: Tested;
   /** Absent: a drill's links went through a proxy. */
   readonly network?: "netns";
   readonly plan: Kind;
@@ -33,6 +36,8 @@ export interface RunResult<Kind = Plan> {
   readonly operations: number;
   /** The command that repeats the run. Absent: its scenario and seed generate the same plan again. */
   readonly repeat?: string;
+  /** The command that runs the plan.json of a drill again. */
+  readonly repeatPlan?: string;
   /** The name of the known failure whose plan this run used. Absent: the plan was not taken from `--known`. */
   readonly known?: string;
   /** A guided search has changed the plan of the seed. */

@@ -4,8 +4,9 @@
 
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf, shellWord } from "../../core/text.ts";
+import { messageOf } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { longestWriteGap } from "../../reports/explain/summary.ts";
@@ -20,10 +21,12 @@ import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
+import { environmentOfProgram } from "../cluster/tested.ts";
 import { seededRandom } from "../member/random.ts";
 import type { Machine } from "./cluster-options.ts";
 import { ToolError } from "./machine/tools.ts";
 import { memberOptionsOf } from "./member-options-command.ts";
+import { testedTarget } from "./observe/tested.ts";
 import { type Target, targetName } from "./target.ts";
 import { runDrill } from "./world.ts";
 
@@ -168,10 +171,11 @@ export async function drillOne(
       return { run: checked, directory: directory.path, failure: clusterFailure };
     }
     const gap = longestWriteGap(checked.history);
-    const repeat = repeatOf(plan, options, directory.path);
+    const repeatPlan = repeatCommandOf(join(directory.path, "plan.json"), options);
     const run: RunResult = {
       ...checked,
-      ...(repeat === undefined ? {} : { repeat }),
+      repeat: repeatOf(plan, options) ?? repeatPlan,
+      repeatPlan,
       ...(gap === undefined ? {} : { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
     };
     writing(out, () => {
@@ -213,6 +217,7 @@ async function runOrFail(
       seed: plan.seed,
       world: "real",
       target: targetName(options.target),
+      tested: await testedTarget(options.target, plan.members),
       ...(options.network === "netns" ? { network: options.network } : {}),
       plan,
       history: [],
@@ -225,21 +230,28 @@ async function runOrFail(
   }
 }
 
-/**
- * The command that repeats the run. Undefined if the scenario and the seed generate the same plan; a plan from a file
- * and the shorter drills of `faultline all` differ.
- */
-function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">, directory: string): string | undefined {
+/** The command that repeats the run by its seed. Undefined for a plan from a file, and for the shorter ones of `all`. */
+function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">): string | undefined {
   const scenario = scenarioNamed(plan.scenario);
   const generated = scenario?.worlds.includes("real") ? serialisePlan(generateDrill(scenario, plan.seed)) : undefined;
-  const isSame = generated === serialisePlan(plan) && memberOptionsOf(options.target) === "";
-  return isSame ? undefined : repeatCommandOf(join(directory, "plan.json"), options);
+  if (generated !== serialisePlan(plan)) return undefined;
+  return drillLine([plan.scenario], options, ["--seed", String(plan.seed)]);
 }
 
 /** The command that runs this plan file on the same target and network. */
-export function repeatCommandOf(file: string, { target, machine }: Omit<DrillOptions, "onRun">): string {
-  const network = machine.network === "netns" ? " --network netns" : "";
-  return `faultline drill --plan ${shellWord(file)} --target ${shellWord(targetName(target))}${network}${memberOptionsOf(target)}`;
+export const repeatCommandOf = (file: string, options: Omit<DrillOptions, "onRun">): string =>
+  drillLine(["--plan", file], options);
+
+function drillLine(
+  source: readonly string[],
+  { target, machine }: Omit<DrillOptions, "onRun">,
+  seed: readonly string[] = [],
+): string {
+  const network = machine.network === "netns" ? ["--network", "netns"] : [];
+  return faultlineLine(
+    ["drill", ...source, "--target", targetName(target), ...seed, ...network, ...memberOptionsOf(target)],
+    target.kind === "faultline" || target.kind === "etcd" ? environmentOfProgram(target) : {},
+  );
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");

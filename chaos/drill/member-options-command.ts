@@ -1,7 +1,6 @@
 /*
  * The options of `faultline drill` for the members that it starts: further flags, other releases, and their file system.
  */
-import { shellWord } from "../../core/text.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { fileSystemKinds } from "../../scenarios/disk/file-tree.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -58,10 +57,10 @@ function releaseAt(binary: string) {
   }
 }
 
-/** The options that give the target its releases and its file system again, each after a space. */
-export function memberOptionsOf(target: Target): string {
+/** The options that give the target its releases and its file system again. */
+export function memberOptionsOf(target: Target): string[] {
   const releases = target.kind === "etcd" ? (target.releases ?? []) : [];
   const fileSystem = target.kind === "endpoints" ? undefined : target.fileSystem;
-  const words = releases.map(({ binary }) => ` --release ${shellWord(binary)}`);
-  return [...words, fileSystem === undefined ? "" : ` --file-system ${fileSystem}`].join("");
+  const words = releases.flatMap(({ binary }) => ["--release", binary]);
+  return fileSystem === undefined ? words : [...words, "--file-system", fileSystem];
 }

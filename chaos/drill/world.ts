@@ -6,6 +6,7 @@
 import type { Random } from "../../core/index.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -31,6 +32,7 @@ import { MemberLogs } from "./observe/member-logs.ts";
 import { checkResponses, responseSilenceMs } from "./observe/responses.ts";
 import { RoleObserver } from "./observe/roles.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
+import { testedTarget } from "./observe/tested.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
 import { type Target, targetName } from "./target.ts";
 
@@ -130,8 +132,11 @@ class DrillRun {
     });
     this.#cluster = cluster;
     let outcome: PlanOutcome;
+    let tested: Tested;
     try {
       const startRevision = await emptyStoreRevision(cluster);
+      const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
+      tested = await testedTarget(target, this.#plan.members, running);
       this.#zeroMs = performance.now();
       const { processes } = cluster;
       if (processes !== undefined) {
@@ -139,7 +144,7 @@ class DrillRun {
         if (target.kind !== "server") this.#busy.observeMembers(() => processes.pids);
         this.#logs = new MemberLogs(new Map(cluster.names.map((name) => [name, logFileOf(name)])));
       }
-      this.#recordMeta(cluster, startRevision);
+      this.#recordMeta(cluster, startRevision, tested);
       this.#recordSettings();
       outcome = await this.#drive(cluster);
     } catch (error) {
@@ -150,7 +155,7 @@ class DrillRun {
       throw error;
     }
     await this.#close(cluster);
-    return this.#resultOf(outcome);
+    return { ...(await this.#resultOf(outcome)), tested };
   }
 
   async #close(cluster: Cluster): Promise<void> {
@@ -168,7 +173,7 @@ class DrillRun {
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
 
-  #recordMeta(cluster: Cluster, startRevision: number): void {
+  #recordMeta(cluster: Cluster, startRevision: number, tested: Tested): void {
     this.#recorder.record({
       type: "meta",
       format: 1,
@@ -177,6 +182,7 @@ class DrillRun {
       seed: this.#plan.seed,
       world: "real",
       target: targetName(this.#options.target),
+      tested,
       members: cluster.names,
       startRevision,
     });

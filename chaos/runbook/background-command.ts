@@ -5,15 +5,18 @@
 
 import { join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../reports/files/run-directory.ts";
 import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { loadPlan } from "../../scenarios/runbooks/load.ts";
-import { type Runbook, typedCommand } from "../../scenarios/runbooks/runbook.ts";
+import { type Runbook, stepSDefault, typedCommand } from "../../scenarios/runbooks/runbook.ts";
 import { Interruption } from "../cluster/interruption.ts";
+import { testedProgram } from "../cluster/tested.ts";
 import { seededRandom } from "../member/random.ts";
 import { type Mismatch, RunbookRun } from "./run.ts";
 import type { Programs } from "./shell.ts";
@@ -38,6 +41,7 @@ interface OpenRun {
   readonly run: RunbookRun;
   /** Without the calls, of which a run makes only the first few. */
   readonly plan: Plan;
+  readonly tested: Tested;
   readonly report: RunDirectory;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
@@ -77,13 +81,15 @@ async function openRun(job: Job, terminal: Terminal, signal: AbortSignal): Promi
   const complete = loadPlan(runbook, { seed, random });
   const plan = { ...complete, clients: complete.clients.map((client) => ({ ...client, calls: [] })) };
   const report = RunDirectory.create(join(job.out, fileNameOf(`${plan.scenario}-${seed}-${target.kind}`)), plan);
+  // The steps of the runbook give the flags.
+  const tested = await testedProgram(target);
   const run = await RunbookRun.open({
-    ...{ ...job, plan: complete, random, signal },
+    ...{ ...job, plan: complete, tested, random, signal },
     logFileOf: (member) => resolve(report.memberLog(member)),
     onStep: ({ title }, number) =>
       terminal.print("stderr", [number === undefined ? `     (${title})` : `${String(number).padStart(3)}. ${title}`]),
   });
-  return { job, run, plan, report, terminal, signal };
+  return { job, run, plan, tested, report, terminal, signal };
 }
 
 /** Serves commands until the run is over. @returns the exit code of the last one */
@@ -102,8 +108,8 @@ async function serve(open: OpenRun): Promise<number> {
       "",
       `The cluster stays as it is for ${job.keepMinutes} minutes, without load.`,
       `  inspect   source ${shellWord(run.writeProfile())}`,
-      `  continue  faultline runbook --continue ${shellWord(run.directory)}    # --skip passes over this step`,
-      `  clean up  faultline runbook --stop ${shellWord(run.directory)}`,
+      `  continue  ${faultlineLine(["runbook", "--continue", run.directory])}    # --skip passes over this step`,
+      `  clean up  ${faultlineLine(["runbook", "--stop", run.directory])}`,
     ]);
     terminal.exit(exitCodes.failed);
   }
@@ -122,19 +128,26 @@ function mismatchLines({ step, answer }: Mismatch): string[] {
   ];
 }
 
+/** The arguments that run the same steps under the same load. */
+const argumentsOf = ({ runbook, seed, target, tls, etcdctl, stepMs }: Job): string[] => [
+  ...["runbook", runbook.name, "--target", target.kind, "--seed", String(seed)],
+  ...(tls ? ["--tls"] : []),
+  ...(etcdctl === undefined ? [] : ["--etcdctl", etcdctl]),
+  ...(stepMs === stepSDefault * 1_000 ? [] : ["--step-timeout", String(stepMs / 1_000)]),
+];
+
 function writeReport(
-  { job, run: { history }, plan, report, terminal }: OpenRun,
+  { job, run: { history }, plan, tested, report, terminal }: OpenRun,
   checks: readonly CheckResult[],
 ): RunResult {
-  const { runbook, seed, target, tls, etcdctl } = job;
-  const more = `${tls ? " --tls" : ""}${etcdctl === undefined ? "" : ` --etcdctl ${shellWord(etcdctl)}`}`;
+  const { seed, target } = job;
   const result: RunResult = {
-    ...{ scenario: plan.scenario, seed, target: target.kind, plan, history, checks },
+    ...{ scenario: plan.scenario, seed, target: target.kind, tested, plan, history, checks },
     world: "real",
     verdict: worstVerdict(checks.map((check) => check.verdict)),
     wallMs: Math.round(performance.now()),
     operations: history.filter(({ type }) => type === "call").length,
-    repeat: `faultline runbook ${runbook.name} --target ${target.kind} --seed ${seed}${more}`,
+    repeat: faultlineLine(argumentsOf(job), tested.environment),
   };
   report.writeHistory(history);
   report.writeVerdict(result);

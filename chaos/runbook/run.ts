@@ -2,9 +2,11 @@
  * One run of a runbook on local members: executes the steps under load, records the history, and applies the checks.
  * After an unexpected answer the run waits with its members as they are, and can continue later.
  */
+
 import { setTimeout as delay } from "node:timers/promises";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
+import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkNoFailedRequest } from "../../scenarios/runbooks/load.ts";
 import {
@@ -27,6 +29,7 @@ import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
 export interface RunOptions extends Omit<LocalSiteOptions, "onEnd"> {
   readonly runbook: Runbook;
   readonly plan: Plan;
+  readonly tested: Tested;
   /** Time limit of one step, with all its repetitions. */
   readonly stepMs: number;
   /** Called before a step. `number` is that of the page; undefined for a step that the page leaves out. */
@@ -83,6 +86,7 @@ export class RunbookRun {
       seed,
       world: "real",
       target: target.kind,
+      tested: options.tested,
       members,
       startRevision: 1,
     });

@@ -11,7 +11,7 @@ import { tableLines } from "../../core/text.ts";
 import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { runbookNamed, runbooks } from "../../scenarios/runbooks/index.ts";
-import type { Runbook } from "../../scenarios/runbooks/runbook.ts";
+import { type Runbook, stepSDefault } from "../../scenarios/runbooks/runbook.ts";
 import type { Program } from "../../scenarios/runbooks/site.ts";
 import { standardSize } from "../../scenarios/runbooks/site.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
@@ -68,7 +68,7 @@ function addOptions(program: Command): void {
       "seed of the load (default: derived from the current time)",
       wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     )
-    .option("--step-timeout <seconds>", "time limit of one step", wholeNumber({ min: 1, max: 3_600 }), 60)
+    .option("--step-timeout <seconds>", "time limit of one step", wholeNumber({ min: 1, max: 3_600 }), stepSDefault)
     .option("--out <dir>", "parent directory of the report", "reports/out")
     .option("--json", "print the result, or the list, as JSON")
     .optionsGroup("After an unexpected answer:")

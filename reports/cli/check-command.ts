@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
+import { testedText } from "../../scenarios/history/tested.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
@@ -108,6 +109,7 @@ function textOf(verdict: HistoryVerdict, { contents }: History): string {
   const lines = [
     `${verdict.history}: ${verdict.verdict} (${verdict.operations} operations, ${verdict.wallMs} ms)`,
     `  format   ${verdict.format}${verdict.workload === undefined ? "" : `, workload ${verdict.workload}`}`,
+    ...(verdict.tested === undefined ? [] : [`  tested   ${testedText(verdict.tested)}`]),
     ...(verdict.otherLines ? [`  skipped  ${verdict.otherLines} lines that are not operations were passed over`] : []),
     ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
     ...(told === undefined ? [] : [`  cause    ${told.name}`, ...linesOfSteps(told.steps)]),

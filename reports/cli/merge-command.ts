@@ -5,11 +5,12 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
+import { testedByAll } from "../../scenarios/history/tested.ts";
 import { UsageError } from "../exit-code.ts";
 import { failedRunsOf, judgeCampaign, linesOfExcuses } from "../explain/campaign.ts";
 import { causesOf, type ListedRun, linesOfCause } from "../explain/causes.ts";
 import { linesOfCoverage } from "../explain/coverage.ts";
-import { exitCodeOfJudgement, linesOfProblems } from "../explain/verdict.ts";
+import { exitCodeOfJudgement, linesOfProblems, linesOfTested } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
@@ -65,10 +66,23 @@ function merge(paths: readonly string[], flags: Flags): number {
   const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);
   const { numbers: missing, count } = merged.missingShards;
   const excused = judgement.excuses.size === 0 ? "" : `, ${judgement.excuses.size} excused`;
+  const summaries = merged.runs.map(({ summary }) => summary);
   const lines = flags.json
-    ? [JSON.stringify({ verdict, runs: total, failures, unseen, page, missingShards: missing, known })]
+    ? [
+        JSON.stringify({
+          verdict,
+          tested: testedByAll(summaries),
+          runs: total,
+          failures,
+          unseen,
+          page,
+          missingShards: missing,
+          known,
+        }),
+      ]
     : [
         `${verdict} ${countText(total)} runs of ${files.length} shards, ${failed.length} failed${excused}`,
+        ...linesOfTested(summaries),
         ...causesOf(failedRunsOf(campaign)).flatMap(linesOfCause),
         ...[...linesOfExcuses(campaign), ...linesOfProblems(judgement), ...linesOfCoverage(merged.coverage)].map(
           (line) => `  ${line}`,

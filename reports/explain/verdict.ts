@@ -6,6 +6,7 @@ import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts"
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import { skippedOf, skippedText } from "../../scenarios/history/figures.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+import { testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
 import { countText, durationText } from "../html.ts";
@@ -83,6 +84,7 @@ export function jsonOfRun(
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
+    tested: testedOf(run),
     verdict: run.verdict,
     checks: run.checks.map(({ name, verdict, detail, meant }) => {
       return { name, verdict, detail, ...(meant === undefined ? {} : { meant }) };
@@ -121,6 +123,10 @@ function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation 
   ];
 }
 
+/** One line for each program that these runs tested. */
+export const linesOfTested = (runs: Parameters<typeof testedByAll>[0]): string[] =>
+  testedByAll(runs).map((tested) => `  tested   ${testedText(tested)}`);
+
 /** A run in a few lines: its verdict, the explanation of a failure, and the command that repeats it. */
 export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined): string[] {
   const explanation = explanationOf(run);
@@ -140,6 +146,7 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);
   }
   if (run.cluster !== undefined) lines.push(`  cluster  ${shortened(clusterTrialText(run.cluster))}`);
+  lines.push(...linesOfTested([run]));
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
   if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);
   return lines;

@@ -7,8 +7,10 @@ import { createHash } from "node:crypto";
 import { cpSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
+import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
+import { assignments } from "../command-line.ts";
 import { currentTest } from "../explain/current-test.ts";
 import { eventSteps } from "../explain/event-steps.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
@@ -28,9 +30,17 @@ export function explain(
   out: string,
   { name, command } = currentTest(),
 ): { readonly message: string; readonly report: string | undefined } {
-  const repeat = `${seedVariable}=${failure.selection} ${command}`;
+  const repeat = `${assignments({ [seedVariable]: failure.selection, ...failure.run.tested?.environment })}${command}`;
   const story = storyOf(failure);
-  const lines = [failure.text, "", headingOf(failure), ...linesOfSteps(story), "", `repeat  ${repeat}`].join("\n");
+  const lines = [
+    failure.text,
+    "",
+    headingOf(failure),
+    ...linesOfSteps(story),
+    "",
+    `tested  ${testedText(testedOf(failure.run))}`,
+    `repeat  ${repeat}`,
+  ].join("\n");
   // The hash separates tests of the same name in different files, and different plans of one seed.
   const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
   const first = resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${failure.run.seed}`));

@@ -8,6 +8,7 @@ import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { faultCountsOf, latencyOf, skippedOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { faultlineVersion, testedOf } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
@@ -21,7 +22,7 @@ import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
 import { readJsonFile } from "./text-file.ts";
 
 /** Written to verdict.json and to the results of shards. Shards of different versions cannot be merged. */
-export const toolVersion = "faultline 0.1.0";
+export const toolVersion = `faultline ${faultlineVersion}`;
 
 /** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */
 const resultFiles = [
@@ -158,7 +159,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
   const skipped = run.world === "real" ? skippedOf(history) : [];
-  return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tool: toolVersion };
+  return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tested: testedOf(run), tool: toolVersion };
 }
 
 /** @param shrunk the run of the shrunk plan, which is then the one explained */

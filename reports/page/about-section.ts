@@ -42,15 +42,11 @@ function factsOf(run: PicturedRun): readonly (readonly [name: string, value: str
   ];
 }
 
-/** What the reader can run next. `plan.json` is in the directory of the page. */
+/** What the reader can run next. Only the plan of a drill is complete: programs and runbooks make their own calls. */
 function commandsOf(run: PicturedRun): readonly (readonly [purpose: string, command: string])[] {
+  const { repeatPlan = repeatLine(run) } = run;
   const again = ["run it again", repeatLine(run)] as const;
-  // The plans of programs and runbooks do not contain their calls.
-  const lacksCalls = run.story !== undefined || run.repeat?.startsWith("faultline runbook ") === true;
-  if (run.world === "sim" || lacksCalls) return [again];
-  const network = run.network === undefined ? "" : ` --network ${run.network}`;
-  const command = `faultline drill --plan plan.json --target ${run.target}${network}`;
-  return [again, ["run the same plan, in the directory of this page", command]];
+  return repeatPlan === repeatLine(run) ? [again] : [again, ["run the same plan", repeatPlan]];
 }
 
 function planDetails({ plan }: PicturedRun): string {

@@ -6,9 +6,11 @@
  * The name of a test case contains the seed and the target: GitLab shows only the first of several test cases with the
  * same class name and name, whatever their suites are.
  */
+
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { Problem } from "../../scenarios/findings/judgement.ts";
 import { skippedText } from "../../scenarios/history/figures.ts";
+import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { JudgedCampaign } from "../explain/campaign.ts";
 import { groupBy } from "../explain/groups.ts";
@@ -59,10 +61,11 @@ function caseOfProblems(problems: readonly [Problem, ...Problem[]]): Case {
 function suiteOf(run: RunSummary, excuse: string | undefined): Suite {
   const origin = `${run.known === undefined ? `seed ${run.seed}` : `known ${run.known}`}${run.wasRepeated ? ", first attempt" : ""}`;
   const repeat = repeatLine(run);
+  const tested = testedText(testedOf(run));
   const nameOf = (title: string): string => `${title} (${origin}, ${run.target})`;
   const cases = run.checks.map((check): Case => {
     if (check.verdict === "holds") return { name: nameOf(check.name) };
-    const body = [check.detail, ...evidenceOf(check), `repeat: ${repeat}`].join("\n");
+    const body = [check.detail, ...evidenceOf(check), `tested: ${tested}`, `repeat: ${repeat}`].join("\n");
     const message = excuse === undefined ? check.detail : `${excuse}: ${check.detail}`;
     const element = excuse === undefined ? elementOf[check.verdict] : "skipped";
     return { name: nameOf(check.name), result: { element, message, body } };
@@ -72,7 +75,13 @@ function suiteOf(run: RunSummary, excuse: string | undefined): Suite {
     cases.push({ name: nameOf("skipped faults and settings"), result: { element: "skipped", message } });
   }
   const name = `${run.scenario} ${origin} (${run.target})`;
-  return { name, className: run.scenario, wallMs: run.wallMs, properties: { seed: `${run.seed}`, repeat }, cases };
+  return {
+    name,
+    className: run.scenario,
+    wallMs: run.wallMs,
+    properties: { seed: `${run.seed}`, tested, repeat },
+    cases,
+  };
 }
 
 const evidenceOf = ({ violations }: CheckResult): string[] =>

@@ -1,6 +1,7 @@
 /*
  * The lines between the verdict of a run and its picture. The page of a run and the overview share them.
  */
+import { testedByAll, testedText } from "../../scenarios/history/tested.ts";
 import { findingOf } from "../explain/verdict.ts";
 import { escapeHtml } from "../html.ts";
 
@@ -16,6 +17,12 @@ export function findingNote(run: Parameters<typeof findingOf>[0]): string {
   const finding = findingOf(run);
   return finding === undefined ? "" : warning("A finding about the target", `${finding}.`);
 }
+
+/** One line for each program that these runs tested. */
+export const testedNote = (runs: Parameters<typeof testedByAll>[0]): string =>
+  testedByAll(runs)
+    .map((tested) => quietNote(`Tested: ${testedText(tested)}`))
+    .join("");
 
 /** A box with commands, each after its purpose. */
 export function commandBox(...commands: readonly (readonly [purpose: string, command: string])[]): string {

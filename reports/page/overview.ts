@@ -12,7 +12,7 @@ import { type RunTotals, runsIn } from "../explain/totals.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";
-import { warning } from "./notes.ts";
+import { testedNote, warning } from "./notes.ts";
 import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
 import { testedSection, testedStyle } from "./overview-tested.ts";
@@ -44,6 +44,7 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
   const body = [
     `<div class="head"><h1>${tallyText(campaign)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
     ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
+    testedNote(rows.map(({ summary }) => summary)),
     causeSection(causes, judgement.excuses),
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",

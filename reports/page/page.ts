@@ -17,7 +17,7 @@ import { markupText } from "../markup.ts";
 import { aboutSection, eventSection } from "./about-section.ts";
 import { checkSection } from "./check-section.ts";
 import { documentOf } from "./document.ts";
-import { commandBox, findingNote, quietNote, warning } from "./notes.ts";
+import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
 import { faultSection, operationSection, timeSection } from "./run-sections.ts";
 
@@ -66,6 +66,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     `<div class="origin"><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
     markupText(verdictHeading(pictured, "h1")),
     ...notesOf(run, extras),
+    extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
     commandBox(["repeat", repeatLine(pictured)]),
     markupText(pictureOf(pictured)),
     clusterNote(run),

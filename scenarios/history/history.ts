@@ -5,7 +5,9 @@
  *
  * Keys and values are strings with one character for each byte. 64-bit ids are decimal strings.
  */
+
 import type { Retention } from "../../core/index.ts";
+import type { Tested } from "./tested.ts";
 
 /** The first event of a history: its format and the run that it comes from. */
 export interface HistoryMeta {
@@ -18,6 +20,8 @@ export interface HistoryMeta {
   readonly world: "sim" | "real";
   /** "faultline", "etcd" or a list of endpoints. */
   readonly target: string;
+  /** Absent in old histories, and for Faultline's simulated member. */
+  readonly tested?: Tested;
   readonly members: readonly string[];
   /** Revision of the store before the first operation; normally 1. */
   readonly startRevision: number;

@@ -90,3 +90,6 @@ export const typedCommand = ({ command, saves }: Step): string | undefined =>
 
 /** Marks steps that only a run makes. */
 export const rehearsal = (...steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, isRehearsal: true }));
+
+/** Default time limit of one step in a run. */
+export const stepSDefault = 60;

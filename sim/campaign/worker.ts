@@ -2,8 +2,9 @@
  * Executes a batch of runs, usually on a worker thread. A task names only the scenario and the seeds, and a run whose
  * checks hold returns without its plan and history, so that little data crosses between threads.
  */
-import { shellWord } from "../../core/text.ts";
+import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
@@ -89,11 +90,11 @@ function planOfTask(task: RunTask, { verify }: RunMode): object {
   return task.variations.reduce((draft, variation) => scope.vary(draft, variation), scope.generate(task));
 }
 
-function originOf(task: RunTask, { verify, invariants }: RunMode): Pick<RunResult, "repeat" | "varied"> {
+function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
   const { scope, scenario, file, seed, variations } = task;
   if (variations.length > 0) return { varied: true };
-  const flags = `${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
-  const builtIn = scopes[scope].isSmall ? `--scope ${scope}` : scenario;
-  const source = file === undefined ? builtIn : `--from ${shellWord(file.path)}`;
-  return source === scenario && flags === "" ? {} : { repeat: `faultline sim ${source} --seed ${seed}${flags}` };
+  const builtIn = scopes[scope].isSmall ? ["--scope", scope] : [scenario];
+  const source = file === undefined ? builtIn : ["--from", file.path];
+  const repeat = faultlineLine(["sim", ...source, "--seed", String(seed), ...flagsOfMode(mode)]);
+  return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

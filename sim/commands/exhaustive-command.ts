@@ -9,11 +9,13 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { unreachable } from "../../core/index.ts";
 import { tableLines } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import { fileNameOf, toolVersion } from "../../reports/files/run-directory.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
+import { ownMember, type Tested, testedText } from "../../scenarios/history/tested.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
 import { type Ending, Explorer } from "../raft/exhaustive/explorer.ts";
 import { describePath } from "../raft/exhaustive/path.ts";
@@ -36,6 +38,7 @@ type End = Ending | "time" | "interrupted";
 /** The JSON line of a scenario, and verdict.json of a kept run. */
 interface ExhaustiveReport {
   readonly scenario: string;
+  readonly tested: Tested;
   readonly verdict: "holds" | "violated" | "unknown";
   readonly end: End;
   readonly states: number;
@@ -148,6 +151,7 @@ async function explore(
     wallMs: Math.round(wallMs),
     statesPerSecond: Math.round((explorer.states / Math.max(wallMs, 1)) * 1_000),
     collisionChance: explorer.collisionProbability,
+    tested: ownMember,
     rule: violation?.rule ?? null,
     text: violation?.text ?? null,
     steps,
@@ -172,9 +176,12 @@ function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly str
   const lines = [
     `${verdict.padEnd(8)} ${scenario}: ${endText(report, flags)}; ${countOf(states)} states, ${countOf(transitions)} transitions, depth ${depth}, ${(wallMs / 1_000).toFixed(1)} s (${countOf(statesPerSecond)} states/s; probability that two states were confused: below ${collisionChance.toExponential(0)})`,
   ];
+  lines.push(`  tested   ${testedText(report.tested)}`);
   if (report.rule === null) return lines;
+  // The other limits only end a search earlier.
+  const limit = flags.statesMax === undefined ? [] : ["--states-max", String(flags.statesMax)];
   lines.push(`  ${report.rule}: ${report.text}`, ...report.steps.map((line) => `  ${line}`));
-  lines.push(`  repeat   faultline sim --exhaustive ${scenario}`, `  run      ${report.run}`);
+  lines.push(`  repeat   ${faultlineLine(["sim", "--exhaustive", scenario, ...limit])}`, `  run      ${report.run}`);
   return lines;
 }
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { Progress } from "../../reports/cli/command.ts";
 import type { ListedRun } from "../../reports/explain/causes.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/totals.ts";
-import { jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
+import { jsonOfRun, linesOfRun, linesOfTested } from "../../reports/explain/verdict.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -105,7 +105,9 @@ export class Tally {
     const count = this.#done < this.planned ? `${this.#done} of ${this.planned}` : this.#done;
     const done = signal.aborted ? `interrupted after ${count}` : count;
     await this.failed.explain(limits, signal);
+    const tested = this.planned === 1 ? [] : linesOfTested(this.runs.map(({ summary }) => summary));
     this.#progress.print([
+      ...tested.map((line) => line.trimStart()),
       `${done} runs, ${this.failed.runs.length} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
     ]);
   }

@@ -2,9 +2,10 @@
  * Writes the directory of a simulated run, and explains a failed one: it shrinks the plan, and tries the failure of a
  * small scope in whole clusters.
  */
+
 import { join } from "node:path";
-import { shellWord } from "../../core/text.ts";
 import type { Progress } from "../../reports/cli/command.ts";
+import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import type { ClusterTrial } from "../../reports/explain/cluster-trial.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
 import { worstFirst } from "../../reports/explain/verdict.ts";
@@ -22,8 +23,8 @@ export const defaultOut = join("reports", "out");
 export const shrinkSDefault = 15;
 
 /** The command that runs the plan at this path in the same mode. */
-export const replayLine = (path: string, { verify, invariants }: RunMode): string =>
-  `faultline replay ${shellWord(path)}${verify ? " --verify" : ""}${invariants ? "" : " --without-invariants"}`;
+export const replayLine = (path: string, mode: RunMode): string =>
+  faultlineLine(["replay", path, ...flagsOfMode(mode)]);
 
 /** How a failed run is shrunk before it is explained. */
 export interface Shrinking {

@@ -1,9 +1,11 @@
 /*
  * The result of a search, as the object of `--json` and `search.json`, and as lines for a terminal.
  */
+
 import { countText } from "../../../reports/html.ts";
 import type { VerdictWord } from "../../../scenarios/check/verdict.ts";
 import { skippedText, sumSkipped } from "../../../scenarios/history/figures.ts";
+import { testedByAll, testedText } from "../../../scenarios/history/tested.ts";
 import { situations } from "../../../scenarios/plan/situations.ts";
 import type { SearchedRun } from "./search.ts";
 
@@ -51,6 +53,7 @@ export function summaryOfSearch(runs: readonly SearchedRun[], facts: SearchFacts
   return {
     verdict,
     target,
+    tested: testedByAll(runs.map(({ summary }) => summary)),
     seconds: Math.round(searchedMs / 1_000),
     runs: runs.length,
     operations: sum(({ summary }) => summary.operations),
@@ -105,6 +108,7 @@ export function linesOfSummary(summary: SearchSummary): string[] {
   return [
     ...causes.flatMap(linesOfCause),
     `${verdict.padEnd(8)} search of ${seconds} s on ${target}: ${fresh} new and ${causes.length - fresh} known causes in ${runs} runs`,
+    ...summary.tested.map((tested) => `  tested   ${testedText(tested)}`),
     `  load     ${countText(operations)} calls, ${countText(faults)} faults${skippedFaults === 0 ? "" : `, ${skippedFaults} more skipped`}`,
     ...met.map((text, position) => `  ${position === 0 ? "met     " : "        "} ${text}`),
     ...summary.skipped.slice(0, skippedShownMax).map((it) => `  skipped  ${skippedText(it)}`),

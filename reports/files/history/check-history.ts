@@ -2,6 +2,7 @@
  * Checks one history. A history that Faultline wrote is checked as its run was; any other history is checked by those
  * checks that it has data for.
  */
+
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
@@ -10,6 +11,7 @@ import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenar
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import { type CheckResult, unknownResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { UsageError } from "../../exit-code.ts";
@@ -39,6 +41,8 @@ export interface HistoryVerdict {
   /** One sentence about the check that determined the verdict. */
   readonly detail: string;
   readonly format: FormatName;
+  /** Absent for the histories of other tools, which do not say what they tested. */
+  readonly tested?: Tested;
   /** What the history lacks, each with the consequence for the checks. */
   readonly missing: readonly string[];
   readonly checks: readonly CheckResult[];
@@ -73,10 +77,18 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
     wallMs: Math.round((performance.now() - startedMs) * 10) / 10,
     detail: `${name}${first?.detail ?? "the plan names no checks"}`,
     format: history.format,
+    ...testedIn(history),
     missing: history.missing,
     checks,
     ...(contents.type === "jepsen" ? { workload: contents.workload, otherLines: contents.otherLines } : {}),
   };
+}
+
+function testedIn({ format, contents }: History): Pick<HistoryVerdict, "tested"> {
+  const meta = contents.type === "events" ? contents.events.find((event) => event.type === "meta") : undefined;
+  // A history that a user wrote may have only the fields that the checks need.
+  const tested = format === "faultline" && meta !== undefined ? testedOf(meta) : undefined;
+  return isTested(tested) ? { tested } : {};
 }
 
 const withoutFinalReads = unknownResult(

@@ -1,10 +1,11 @@
 /*
  * The page of a checked history.
  */
-import { shellWord } from "../../../core/text.ts";
+
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
+import { faultlineLine } from "../../command-line.ts";
 import { firstViolationOf } from "../../explain/explanation.ts";
 import { shownEventsOfJepsen } from "../../explain/jepsen-events.ts";
 import { pairOperations } from "../../explain/pairs.ts";
@@ -15,14 +16,15 @@ import type { History } from "./read-history.ts";
 
 /** @param argv the arguments of `faultline check` that give this verdict again */
 export function pageOfHistory({ contents }: History, checked: HistoryVerdict, argv: readonly string[]): string {
-  const { verdict, operations, wallMs, history: name, format, missing } = checked;
+  const { verdict, operations, wallMs, history: name, format, missing, tested } = checked;
   const checks = checked.checks.filter((check) => check.judged > 0 || check.verdict !== "holds");
-  const repeat = ["faultline", "check", ...argv].map(shellWord).join(" ");
+  const repeat = faultlineLine(["check", ...argv]);
   const run = {
     scenario: name,
     seed: 0,
     world: "real",
     target: format,
+    ...(tested && { tested }),
     verdict,
     checks,
     operations,

@@ -1,12 +1,14 @@
 /*
  * Every runbook on Faultline and on a stock etcd, and the ways in which a run ends early.
  */
+
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { RunbookRun } from "../../../chaos/runbook/run.ts";
+import { ownMember } from "../../../scenarios/history/tested.ts";
 import { restoreSnapshot } from "../../../scenarios/runbooks/backup.ts";
 import { runbooks } from "../../../scenarios/runbooks/index.ts";
 import { loadPlan } from "../../../scenarios/runbooks/load.ts";
@@ -48,6 +50,7 @@ test("the checks detect a runbook that loses writes although all its answers are
   };
   const random = seededRandom("1");
   const run = await RunbookRun.open({
+    tested: ownMember,
     ...{ runbook, random, plan: loadPlan(runbook, { seed: 1, random }), tls: false, stepMs: 240_000 },
     target: { kind: "faultline" },
     logFileOf: (member) => join(directory, `${member}.log`),

@@ -1,0 +1,53 @@
+/*
+ * Writes commands that a user can paste into a new shell, in the same directory.
+ */
+import { sep } from "node:path";
+import { fileURLToPath } from "node:url";
+import { shellWord } from "../core/text.ts";
+import type { Variables } from "../scenarios/history/tested.ts";
+
+/** Every shell has these, with values that fit its own machine. */
+const ofEveryShell = ["PATH", "HOME", "PWD", "USER", "TMPDIR", "SHELL"];
+/** Reports are published, so they never hold the values of these. */
+const secretName = /PASS|SECRET|TOKEN|KEY|CREDENTIAL|AUTH/i;
+
+/**
+ * The command that runs Faultline with these arguments. It also sets the variables that an argument mentions, as in
+ * `command:$SERVER`, because a shell of Faultline expands them later.
+ */
+export function faultlineLine(args: readonly string[], environment: Variables = {}): string {
+  const words = [...(needsNpx() ? ["npx"] : []), "faultline", ...args];
+  return `${assignments({ ...mentionedVariables(args), ...environment })}${words.map(shellWord).join(" ")}`;
+}
+
+/** The flags that select how the simulator checks a run. */
+export const flagsOfMode = ({
+  verify,
+  invariants,
+}: {
+  readonly verify: boolean;
+  readonly invariants: boolean;
+}): string[] => [...(verify ? ["--verify"] : []), ...(invariants ? [] : ["--without-invariants"])];
+
+/** `NAME=value ` for each variable. The shell takes a secret from its own environment, or says that it is missing. */
+export const assignments = (variables: Variables = {}): string =>
+  Object.entries(variables)
+    .map(([name, value]) => `${name}=${secretName.test(name) ? `"\${${name}?}"` : shellWord(value)} `)
+    .join("");
+
+function mentionedVariables(args: readonly string[]): Variables {
+  const names = args.flatMap((word) => word.match(/(?<=\$\{?)[A-Za-z_]\w*/g) ?? []);
+  return Object.fromEntries(
+    names.flatMap((name) => {
+      const value = process.env[name];
+      return value === undefined || ofEveryShell.includes(name) ? [] : [[name, value]];
+    }),
+  );
+}
+
+/** A package that npx fetched, or that belongs to the current project, is not in the PATH of a new shell. */
+function needsNpx(): boolean {
+  if (/^["']?faultline["']?$/.test(process.env["npm_lifecycle_script"] ?? "")) return true;
+  const [project, inside] = fileURLToPath(import.meta.url).split(`${sep}node_modules${sep}`);
+  return inside !== undefined && `${process.cwd()}${sep}`.startsWith(`${project}${sep}`);
+}

@@ -1,0 +1,72 @@
+/*
+ * What a run tested: the program of the members, its version and its flags. Histories and results carry it, so that
+ * every report can name it.
+ */
+
+import { shellWord } from "../../core/text.ts";
+import { isRecord } from "../shape.ts";
+
+/** The version in package.json. */
+export const faultlineVersion = "0.1.0";
+
+export type Variables = { readonly [name: string]: string };
+
+/** The program of the members of a run. */
+export interface Tested {
+  /** "faultline", "etcd", or the target as the user gave it. */
+  readonly program: string;
+  /** Absent: the program does not tell it. If the members of a running cluster differ, all of theirs, with commas. */
+  readonly version?: string;
+  /** The file that the members ran. Absent: this package, or a server that its target describes. */
+  readonly binary?: string;
+  /** The flags with which the members began, without names, addresses and paths. A flag of one member counts too. */
+  readonly flags: readonly string[];
+  /** The versions to which the run could upgrade or downgrade members. */
+  readonly otherVersions?: readonly string[];
+  /** The environment variables that select the program. A repeat command sets them. */
+  readonly environment?: Variables;
+}
+
+/** Faultline's own member, without flags. */
+export const ownMember: Tested = { program: "faultline", version: faultlineVersion, flags: [] };
+
+interface TestingRun {
+  readonly world: "sim" | "real";
+  readonly target: string;
+  readonly tested?: Tested | undefined;
+}
+
+/** For a run or the first event of its history. Old files of a drill name only its target. */
+export const testedOf = ({ tested, world, target }: TestingRun): Tested =>
+  tested ?? (world === "sim" ? ownMember : { program: target, flags: [] });
+
+const isText = (value: unknown): boolean => typeof value === "string";
+const areTexts = (value: unknown): boolean => Array.isArray(value) && value.every(isText);
+
+/** For a value from a file. */
+export function isTested(value: unknown): value is Tested {
+  if (!isRecord(value)) return false;
+  const { program, version = "", binary = "", flags, otherVersions = [] } = value;
+  return [program, version, binary].every(isText) && [flags, otherVersions].every(areTexts);
+}
+
+/** `etcd 3.6.0 (/opt/etcd) with --pre-vote=true` */
+export function testedText({ program, version, binary, flags, otherVersions = [] }: Tested): string {
+  return [
+    version === undefined ? `${program}, version unknown` : `${program} ${version}`,
+    binary === undefined ? "" : ` (${binary})`,
+    flags.length === 0 ? "" : ` with ${flags.map(shellWord).join(" ")}`,
+    otherVersions.length === 0 ? "" : `; other releases: ${otherVersions.join(", ")}`,
+  ].join("");
+}
+
+/** Each program of these runs once, with the flags that all of its runs had. Generated plans vary the others. */
+export function testedByAll(runs: readonly TestingRun[]): Tested[] {
+  const programs = new Map<string, Tested>();
+  for (const tested of runs.map(testedOf)) {
+    const key = testedText({ ...tested, flags: [] });
+    const { flags } = programs.get(key) ?? tested;
+    programs.set(key, { ...tested, flags: flags.filter((flag) => tested.flags.includes(flag)) });
+  }
+  return [...programs.values()];
+}
