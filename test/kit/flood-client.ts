@@ -3,11 +3,10 @@
  * promise each, abandoned streams, answers that are never read, and invalid frames. Each client has one connection.
  */
 import { connect, type Socket } from "node:net";
-import { frameHeadBytes, frameOf, frameTypes, number32, settingIds } from "../../chaos/member/grpc/frames.ts";
-import { encodeHeaders, HpackDecoder } from "../../chaos/member/grpc/hpack.ts";
-import { framed } from "../../chaos/member/grpc/messages.ts";
+import { frameHeadBytes, frameOf, frameTypes, number32, preface, settingIds } from "../../core/wire/http2/frames.ts";
+import { encodeHeaders, HpackDecoder } from "../../core/wire/http2/hpack.ts";
+import { framed } from "../../core/wire/http2/messages.ts";
 
-const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const endHeaders = 4;
 const endStream = 1;
 const windowMax = 2 ** 31 - 1;
@@ -42,14 +41,14 @@ export class FloodClient {
   readonly #answers = new Map<number, FloodAnswer>();
   /** Pieces of incomplete messages by stream, and their total size. */
   readonly #partial = new Map<number, { pieces: Buffer[]; bytes: number }>();
-  readonly #heads = new Map<string, Buffer>();
+  readonly #heads = new Map<string, Uint8Array>();
   readonly #decoder = new HpackDecoder(64 * 1024);
   readonly #answersPings: boolean;
   #rest: Buffer = Buffer.alloc(0);
   #nextStreamId = 1;
   #unreturned = 0;
   #waiting: (() => void)[] = [];
-  #out: Buffer[] = [];
+  #out: Uint8Array[] = [];
 
   constructor(port: number, { streamWindowBytes = windowMax, isSilent = false }: FloodOptions = {}) {
     this.#answersPings = !isSilent;
@@ -169,7 +168,7 @@ export class FloodClient {
     this.socket.resetAndDestroy();
   }
 
-  #write(bytes: Buffer): void {
+  #write(bytes: Uint8Array): void {
     this.#out.push(bytes);
     if (this.#out.length > 1) return;
     process.nextTick(() => {

@@ -4,8 +4,8 @@
  */
 import type { Socket } from "node:net";
 import { rpcCodeNumbers } from "../../../core/index.ts";
-import type { CallFailure } from "../../client/client.ts";
-import { FrameReader, type FrameTarget, unpadded } from "../../member/grpc/frame-reader.ts";
+import { uint16At, uint32At } from "../../../core/wire/http2/buffers.ts";
+import { FrameReader, type FrameTarget, unpadded } from "../../../core/wire/http2/frame-reader.ts";
 import {
   errorCodes,
   flagBits,
@@ -17,9 +17,10 @@ import {
   settingIds,
   windowBytesLimit,
   windowBytesStandard,
-} from "../../member/grpc/frames.ts";
-import { HpackDecoder } from "../../member/grpc/hpack.ts";
-import { framed, MessageReader } from "../../member/grpc/messages.ts";
+} from "../../../core/wire/http2/frames.ts";
+import { HpackDecoder } from "../../../core/wire/http2/hpack.ts";
+import { framed, MessageReader } from "../../../core/wire/http2/messages.ts";
+import type { CallFailure } from "../../client/client.ts";
 
 export interface StreamHandlers {
   readonly message: (bytes: Uint8Array) => void;
@@ -33,11 +34,11 @@ export interface StreamHandlers {
 export class Stream {
   /** 0 until its headers are sent. */
   id = 0;
-  readonly head: Buffer;
+  readonly head: Uint8Array;
   readonly isUnary: boolean;
   readonly handlers: StreamHandlers;
   readonly reader: MessageReader;
-  readonly unsent: Buffer[] = [];
+  readonly unsent: Uint8Array[] = [];
   sendWindow = 0;
   /** Bytes that have arrived, and for which the server has no new credit yet. */
   owedBytes = 0;
@@ -47,11 +48,11 @@ export class Stream {
   receivedBytes: number | undefined;
 
   /** @param head the encoded header block */
-  constructor(head: Buffer, isUnary: boolean, handlers: StreamHandlers) {
+  constructor(head: Uint8Array, isUnary: boolean, handlers: StreamHandlers) {
     this.head = head;
     this.isUnary = isUnary;
     this.handlers = handlers;
-    this.reader = new MessageReader({ bytesMax: windowBytesLimit, encoding: "identity" }, handlers.message);
+    this.reader = new MessageReader({ bytesMax: windowBytesLimit, allocate: Buffer.allocUnsafe }, handlers.message);
   }
 }
 
@@ -75,7 +76,7 @@ export class Connection implements FrameTarget {
   #sendWindow = windowBytesStandard;
   #streamWindow = windowBytesStandard;
   #owedBytes = 0;
-  #out: Buffer[] = [];
+  #out: Uint8Array[] = [];
 
   /**
    * @param socket may still be connecting
@@ -92,7 +93,7 @@ export class Connection implements FrameTarget {
       failure = error;
     });
     socket.on("close", () => this.#handleClose(failure));
-    socket.on("data", (piece: Buffer) => {
+    socket.on("data", (piece: Uint8Array) => {
       try {
         reader.read(piece);
       } catch (error) {
@@ -138,25 +139,25 @@ export class Connection implements FrameTarget {
 
   // ---- receiving -----------------------------------------------------------------------------------------------
 
-  frame(type: number, flags: number, streamId: number, payload: Buffer): void {
+  frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     const stream = this.#streams.get(streamId);
     const isAck = (flags & flagBits.ack) !== 0;
     if (type === frameTypes.data) this.#handleData(stream, flags, payload);
     else if (type === frameTypes.windowUpdate) {
-      if (streamId === 0) this.#sendWindow += payload.readUInt32BE(0);
-      else if (stream !== undefined) stream.sendWindow += payload.readUInt32BE(0);
+      if (streamId === 0) this.#sendWindow += uint32At(payload, 0);
+      else if (stream !== undefined) stream.sendWindow += uint32At(payload, 0);
       for (const waiting of this.#waiting) this.#transmit(waiting);
     } else if (type === frameTypes.ping && !isAck) this.#writeFrame(type, flagBits.ack, 0, payload);
     else if (type === frameTypes.settings && !isAck) this.#handleSettings(payload);
     else if (type === frameTypes.goAway) this.#isDraining = true;
     else if (type === frameTypes.reset && stream !== undefined) {
       // A server refuses a stream only before it has processed any of it (RFC 9113 §8.7).
-      const isRefused = payload.readUInt32BE(0) === errorCodes.refusedStream;
+      const isRefused = uint32At(payload, 0) === errorCodes.refusedStream;
       this.#end(stream, { type: isRefused ? "connectionRefused" : "connectionLost" });
     }
   }
 
-  block(streamId: number, endsStream: boolean, block: Buffer): void {
+  block(streamId: number, endsStream: boolean, block: Uint8Array): void {
     const { headers } = this.#headers.decode(block);
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
@@ -170,7 +171,7 @@ export class Connection implements FrameTarget {
 
   incompleteBlock(): void {}
 
-  #handleData(stream: Stream | undefined, flags: number, payload: Buffer): void {
+  #handleData(stream: Stream | undefined, flags: number, payload: Uint8Array): void {
     this.#owedBytes += payload.length;
     if (this.#owedBytes > this.#windowBytes / 2) {
       this.#writeFrame(frameTypes.windowUpdate, 0, 0, number32(this.#owedBytes));
@@ -185,10 +186,10 @@ export class Connection implements FrameTarget {
     this.#grantCredit(stream);
   }
 
-  #handleSettings(payload: Buffer): void {
+  #handleSettings(payload: Uint8Array): void {
     for (let at = 0; at + 6 <= payload.length; at += 6) {
-      if (payload.readUInt16BE(at) !== settingIds.initialWindow) continue;
-      const window = payload.readUInt32BE(at + 2);
+      if (uint16At(payload, at) !== settingIds.initialWindow) continue;
+      const window = uint32At(payload, at + 2);
       for (const stream of this.#streams.values()) stream.sendWindow += window - this.#streamWindow;
       this.#streamWindow = window;
     }
@@ -250,12 +251,12 @@ export class Connection implements FrameTarget {
     stream.owedBytes -= credit;
   }
 
-  #writeFrame(type: number, flags: number, streamId: number, payload: Buffer): void {
+  #writeFrame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     this.#write(frameOf({ type, flags, streamId }, payload));
   }
 
   /** Collects the frames of one turn of the event loop into one write. */
-  #write(bytes: Buffer): void {
+  #write(bytes: Uint8Array): void {
     if (this.#out.push(bytes) > 1) return;
     setImmediate(() => {
       const out = Buffer.concat(this.#out);

@@ -6,6 +6,8 @@ import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import { streamCalls } from "../../../core/wire/calls.ts";
+import { windowBytesLimit } from "../../../core/wire/http2/frames.ts";
+import { encodeHeaders } from "../../../core/wire/http2/hpack.ts";
 import {
   type BytesResult,
   type CallFailure,
@@ -17,8 +19,6 @@ import {
 } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
-import { windowBytesLimit } from "../../member/grpc/frames.ts";
-import { encodeHeaders } from "../../member/grpc/hpack.ts";
 import { Connection, Stream } from "./connection.ts";
 
 export class LoadClient extends EtcdClient {
@@ -26,7 +26,7 @@ export class LoadClient extends EtcdClient {
   readonly #certificates: Certificates | undefined;
   readonly #windowBytes: number;
   /** Encoded header blocks of calls without metadata, by path. */
-  readonly #heads = new Map<string, Buffer>();
+  readonly #heads = new Map<string, Uint8Array>();
   /** Includes earlier shared ones, on which a member that shuts down still answers. */
   #connections: Connection[] = [];
   /** The connection of all calls, and of every other watch. */
@@ -167,7 +167,7 @@ export class LoadClient extends EtcdClient {
     return connectSecurely({ ...address, ...files, ALPNProtocols: ["h2"] }).setNoDelay(true);
   }
 
-  #headOf(path: string, { requireLeader, token }: CallSettings): Buffer {
+  #headOf(path: string, { requireLeader, token }: CallSettings): Uint8Array {
     const isPlain = requireLeader !== true && token === undefined;
     const known = isPlain ? this.#heads.get(path) : undefined;
     if (known !== undefined) return known;

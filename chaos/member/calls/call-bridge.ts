@@ -26,6 +26,7 @@ import {
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { callsByPath, type StreamCall, type UnaryCall } from "../../../core/wire/calls.ts";
+import type { CallStatus } from "../../../core/wire/http2/messages.ts";
 import { encodeWatchSliced } from "../../../core/wire/large-answers.ts";
 import type { ServerFacts } from "../../../core/wire/maintenance.ts";
 import { finishInSlices } from "../backend/turn-budget.ts";
@@ -33,11 +34,7 @@ import { Fragments } from "./fragments.ts";
 import { SendQueue } from "./send-queue.ts";
 import { SharedReplies } from "./shared-replies.ts";
 
-/** A gRPC status other than OK. */
-export interface CallStatus {
-  readonly code: number;
-  readonly text: string;
-}
+export type { CallStatus };
 
 /** Receives the result of a unary call. Exactly one method is called, unless the client is gone. */
 export interface UnaryAnswer {

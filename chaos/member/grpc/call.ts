@@ -3,10 +3,11 @@
  * before the first response is sent as trailers only. Data that arrives after the end of the call is discarded.
  */
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { framed, type MessageReader, prefixOf } from "../../../core/wire/http2/messages.ts";
 import { type CallStatus, type OpenStream, statusOf } from "../calls/call-bridge.ts";
 import type { CallTarget } from "../calls/call-router.ts";
-import { framed, MessageReader, prefixOf } from "./messages.ts";
 import { answerHead, type CallHead, refusalHead, trailersOf } from "./metadata.ts";
+import { messageReaderOf, pooled } from "./node-bytes.ts";
 import type { Stream } from "./stream.ts";
 
 export interface IncomingCall {
@@ -54,7 +55,7 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
     }
     ended = true;
     clearTimeout(timer);
-    if (bytes.length <= keptBytesMax) stream.answer(answerHead, framed(bytes), trailersOf(undefined));
+    if (bytes.length <= keptBytesMax) stream.answer(answerHead, framed(bytes, pooled), trailersOf(undefined));
     else {
       // Copying hundreds of megabytes behind their prefix would block the process.
       stream.respond(answerHead, false);
@@ -62,7 +63,7 @@ export function serveUnary({ target, path, head, stream, messageBytesMax }: Inco
       stream.end(trailersOf(undefined));
     }
   };
-  const reader = new MessageReader({ bytesMax: messageBytesMax, encoding: head.encoding }, (message) => {
+  const reader = messageReaderOf(messageBytesMax, head.encoding, (message) => {
     // Further messages of a unary call are ignored.
     if (ended || giveUp !== undefined) return;
     giveUp = noReply;
@@ -118,14 +119,14 @@ export function serveStream(
       if (ended || stream.isOver) return;
       if (!stream.headersSent) stream.respond(answerHead, false);
       const isTaken =
-        bytes.length > copiedBytesMax ? stream.write(prefixOf(bytes), bytes) : stream.write(framed(bytes));
+        bytes.length > copiedBytesMax ? stream.write(prefixOf(bytes), bytes) : stream.write(framed(bytes, pooled));
       if (isTaken) taken();
       else waiting.push(taken);
     },
     end,
   });
   const to = open;
-  const reader = new MessageReader({ bytesMax: messageBytesMax, encoding: head.encoding }, (message) => {
+  const reader = messageReaderOf(messageBytesMax, head.encoding, (message) => {
     to?.message(message);
     if (singleRequest) to?.halfClosed();
   });

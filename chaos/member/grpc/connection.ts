@@ -11,7 +11,8 @@
  */
 import type { Duplex } from "node:stream";
 import { InflightMap } from "../../../core/index.ts";
-import { ConnectionError, FrameReader, mustBe, mustHaveSize, unpadded } from "./frame-reader.ts";
+import { uint16At, uint32At } from "../../../core/wire/http2/buffers.ts";
+import { ConnectionError, FrameReader, mustBe, mustHaveSize, unpadded } from "../../../core/wire/http2/frame-reader.ts";
 import {
   errorCodes,
   flagBits,
@@ -22,8 +23,9 @@ import {
   settingIds,
   windowBytesLimit,
   windowBytesStandard,
-} from "./frames.ts";
-import { type HeaderBlock, type HeaderMap, HpackDecoder, HpackError } from "./hpack.ts";
+} from "../../../core/wire/http2/frames.ts";
+import { type HeaderBlock, type HeaderMap, HpackDecoder, HpackError } from "../../../core/wire/http2/hpack.ts";
+import { pooled } from "./node-bytes.ts";
 import { PingPolicy } from "./ping-policy.ts";
 import { type Rate, RateLimit } from "./rate-limit.ts";
 import { type ResourceQuota, ResourceUse } from "./resource-quota.ts";
@@ -106,17 +108,20 @@ export class Connection implements StreamConnection {
     this.#receiveWindow = options.windowBytes.connection;
     this.#decoder = new HpackDecoder(options.headerListBytesMax);
     const isOpen = (): boolean => !this.#isClosed;
-    this.#reader = new FrameReader({
-      frame: (type, flags, streamId, payload) => this.#frame(type, flags, streamId, payload),
-      block: (streamId, endsStream, block) => this.#block(streamId, endsStream, block),
-      incompleteBlock: (bytes) => this.#incompleteBlock(bytes),
-      get isOpen() {
-        return isOpen();
+    this.#reader = new FrameReader(
+      {
+        frame: (type, flags, streamId, payload) => this.#frame(type, flags, streamId, payload),
+        block: (streamId, endsStream, block) => this.#block(streamId, endsStream, block),
+        incompleteBlock: (bytes) => this.#incompleteBlock(bytes),
+        get isOpen() {
+          return isOpen();
+        },
+        // A list that is slightly too long ends only its request.
+        blockBytesMax: options.headerListBytesMax + 64 * 1024,
       },
-      // A list that is slightly too long ends only its request.
-      blockBytesMax: options.headerListBytesMax + 64 * 1024,
-    });
-    socket.on("data", (piece: Buffer) => this.#read(piece));
+      { allocate: pooled },
+    );
+    socket.on("data", (piece: Uint8Array) => this.#read(piece));
     socket.on("drain", () => this.#drained());
     socket.on("error", () => this.#close());
     socket.on("end", () => this.destroy());
@@ -314,7 +319,7 @@ export class Connection implements StreamConnection {
 
   // ---- receiving -------------------------------------------------------------------------------------------------
 
-  #read(piece: Buffer): void {
+  #read(piece: Uint8Array): void {
     if (this.#isClosed) return;
     this.#readMs = performance.now();
     try {
@@ -334,7 +339,7 @@ export class Connection implements StreamConnection {
     this.#close();
   }
 
-  #frame(type: number, flags: number, streamId: number, payload: Buffer): void {
+  #frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     switch (type) {
       case frameTypes.data:
         this.#data(flags, streamId, payload);
@@ -368,17 +373,17 @@ export class Connection implements StreamConnection {
     }
   }
 
-  #pinged(payload: Buffer): void {
+  #pinged(payload: Uint8Array): void {
     this.send(frameOf({ type: frameTypes.ping, flags: flagBits.ack, streamId: 0 }, payload));
     if (this.#pings.ping(performance.now(), this.#streams.size > 0)) return;
     throw new ConnectionError(errorCodes.enhanceYourCalm, "too_many_pings");
   }
 
-  #pong(payload: Buffer): void {
-    if (payload.compare(pingBytes) === 0) this.#pongs.shift()?.();
+  #pong(payload: Uint8Array): void {
+    if (pingBytes.equals(payload)) this.#pongs.shift()?.();
   }
 
-  #data(flags: number, streamId: number, payload: Buffer): void {
+  #data(flags: number, streamId: number, payload: Uint8Array): void {
     mustBe(streamId !== 0 && streamId <= this.#highestStreamId, "a DATA frame has no open stream");
     this.#receiveWindow -= payload.length;
     if (this.#receiveWindow < 0) throw new ConnectionError(errorCodes.flowControl, "more data than was allowed");
@@ -443,7 +448,7 @@ export class Connection implements StreamConnection {
   }
 
   /** Every header block must be decoded, even if it is not needed: both sides must keep the same dynamic table. */
-  #block(streamId: number, endsStream: boolean, bytes: Buffer): void {
+  #block(streamId: number, endsStream: boolean, bytes: Uint8Array): void {
     const block = this.#decoder.decode(bytes);
     if (streamId > this.#highestStreamId) this.#request(streamId, endsStream, block);
     else this.#trailers(streamId, endsStream);
@@ -482,7 +487,7 @@ export class Connection implements StreamConnection {
     if (endsStream) this.#readEnded(stream);
   }
 
-  #resetByClient(streamId: number, payload: Buffer): void {
+  #resetByClient(streamId: number, payload: Uint8Array): void {
     mustBe(streamId !== 0 && streamId <= this.#highestStreamId, "a RST_STREAM frame has no open stream");
     mustHaveSize(payload.length === 4, "a RST_STREAM frame does not have 4 bytes");
     const stream = this.#streams.get(streamId);
@@ -498,15 +503,14 @@ export class Connection implements StreamConnection {
     this.reset(stream.id, code);
   }
 
-  #settings(flags: number, streamId: number, payload: Buffer): void {
+  #settings(flags: number, streamId: number, payload: Uint8Array): void {
     mustBe(streamId === 0, "a SETTINGS frame has a stream");
     if ((flags & flagBits.ack) !== 0) {
       mustHaveSize(payload.length === 0, "a SETTINGS acknowledgement is not empty");
       return;
     }
     mustHaveSize(payload.length % 6 === 0, "the length of a SETTINGS frame is not a multiple of 6");
-    for (let at = 0; at < payload.length; at += 6)
-      this.#setting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
+    for (let at = 0; at < payload.length; at += 6) this.#setting(uint16At(payload, at), uint32At(payload, at + 2));
     this.send(frameOf({ type: frameTypes.settings, flags: flagBits.ack, streamId: 0 }, nothing));
     this.#pump();
   }
@@ -526,9 +530,9 @@ export class Connection implements StreamConnection {
     } else if (id === settingIds.push) mustBe(value <= 1, "push is 0 or 1");
   }
 
-  #windowUpdate(streamId: number, payload: Buffer): void {
+  #windowUpdate(streamId: number, payload: Uint8Array): void {
     mustHaveSize(payload.length === 4, "a WINDOW_UPDATE frame does not have 4 bytes");
-    const bytes = payload.readUInt32BE(0) & 0x7fff_ffff;
+    const bytes = uint32At(payload, 0) & 0x7fff_ffff;
     if (streamId === 0) {
       mustBe(bytes > 0, "a WINDOW_UPDATE increment is 0");
       this.#sendWindow += bytes;

@@ -3,9 +3,9 @@
  * responses, timeouts, percent-encoding of messages.
  */
 import { type Credential, rpcCodeNumbers } from "../../../core/index.ts";
+import { encodeHeaders, type HeaderMap } from "../../../core/wire/http2/hpack.ts";
+import { type Encoding, encodings } from "../../../core/wire/http2/messages.ts";
 import type { CallOptions, CallStatus } from "../calls/call-bridge.ts";
-import { encodeHeaders, type HeaderMap } from "./hpack.ts";
-import { type Encoding, encodings } from "./messages.ts";
 
 /** What the headers of a call contain. */
 export interface CallHead {
@@ -104,11 +104,11 @@ const okTrailers = encodeHeaders([
 ]);
 
 /** Trailers of a call with this status; undefined: OK. */
-export const trailersOf = (status: CallStatus | undefined): Buffer =>
+export const trailersOf = (status: CallStatus | undefined): Uint8Array =>
   status === undefined ? okTrailers : encodeHeaders(statusFields(status));
 
 /** Combined headers and trailers of a call that ends without a response message. */
-export const refusalHead = (status: CallStatus | undefined): Buffer =>
+export const refusalHead = (status: CallStatus | undefined): Uint8Array =>
   encodeHeaders([...answerFields, ...statusFields(status ?? { code: 0, text: "OK" })]);
 
 const printable = /^[ -$&-~]*$/;

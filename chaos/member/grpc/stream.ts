@@ -12,11 +12,12 @@ import {
   frameTypes,
   headerFrames,
   writeFrameHead,
-} from "./frames.ts";
+} from "../../../core/wire/http2/frames.ts";
+import { pooled } from "./node-bytes.ts";
 
 /** Handles what the client sends. */
 export interface StreamHandler {
-  data(piece: Buffer): void;
+  data(piece: Uint8Array): void;
   /** The client has closed its side. */
   end(): void;
   /** The client reset the stream, or the connection was lost. */
@@ -72,7 +73,7 @@ export class Stream {
   /** Size of large headers; 0: they are small. */
   #headerBytes = 0;
   /** The frames that end the stream after all data. */
-  #lastFrames: Buffer | undefined;
+  #lastFrames: Uint8Array | undefined;
   #isOver = false;
 
   constructor(
@@ -120,10 +121,10 @@ export class Stream {
   }
 
   /** Sends headers. With `isLast` they are the whole response. */
-  respond(block: Buffer, isLast: boolean): void {
+  respond(block: Uint8Array, isLast: boolean): void {
     if (this.#isOver || this.#headersSent) return;
     this.#headersSent = true;
-    this.#connection.send(headerFrames(this.id, block, isLast));
+    this.#connection.send(headerFrames(this.id, block, isLast, pooled));
     this.#connection.answers();
     if (isLast) this.#finish();
   }
@@ -152,10 +153,10 @@ export class Stream {
    *
    * @param trailers undefined: none
    */
-  end(trailers: Buffer | undefined): void {
+  end(trailers: Uint8Array | undefined): void {
     if (this.#isOver || this.#lastFrames !== undefined) return;
     const end = { type: frameTypes.data, flags: flagBits.endStream, streamId: this.id };
-    this.#lastFrames = trailers === undefined ? frameOf(end, nothing) : headerFrames(this.id, trailers, true);
+    this.#lastFrames = trailers === undefined ? frameOf(end, nothing) : headerFrames(this.id, trailers, true, pooled);
     this.pump();
     if (!this.#isOver) this.#connection.waits(this);
   }
@@ -164,7 +165,7 @@ export class Stream {
    * Sends a complete response: headers, one piece of data, trailers. It uses one buffer if the windows allow it, as
    * they nearly always do.
    */
-  answer(head: Buffer, bytes: Buffer, trailers: Buffer): void {
+  answer(head: Uint8Array, bytes: Uint8Array, trailers: Uint8Array): void {
     if (this.#isOver || this.#headersSent) return;
     if (bytes.length > this.#sendableBytes || head.length + trailers.length > frameBytesStandard) {
       this.respond(head, false);

@@ -5,6 +5,8 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { errorCodes } from "../../../core/wire/http2/frames.ts";
+import type { HeaderMap } from "../../../core/wire/http2/hpack.ts";
 import { type CallStatus, statusOf } from "../calls/call-bridge.ts";
 import { CallRouter, type CallTarget } from "../calls/call-router.ts";
 import { serviceDefinitions } from "../calls/service-definitions.ts";
@@ -12,9 +14,7 @@ import { commonNameOf } from "../ports/certificate-rules.ts";
 import { http2Preface, type Protocol } from "../ports/port.ts";
 import { refuse, serveStream, serveUnary } from "./call.ts";
 import { Connection } from "./connection.ts";
-import { errorCodes } from "./frames.ts";
 import { healthService } from "./health-service.ts";
-import type { HeaderMap } from "./hpack.ts";
 import { type CallHead, headOf, unsupportedHead } from "./metadata.ts";
 import { ResourceQuota } from "./resource-quota.ts";
 import { pingMs, pingSilent } from "./silent-connections.ts";

@@ -5,8 +5,8 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import { Readable, Writable } from "node:stream";
-import { errorCodes } from "../grpc/frames.ts";
-import { encodeHeaders, type HeaderMap } from "../grpc/hpack.ts";
+import { errorCodes } from "../../../core/wire/http2/frames.ts";
+import { encodeHeaders, type HeaderMap } from "../../../core/wire/http2/hpack.ts";
 import type { Stream } from "../grpc/stream.ts";
 import type { HttpRequest } from "../grpc/transport.ts";
 

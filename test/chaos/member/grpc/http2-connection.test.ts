@@ -7,10 +7,10 @@ import { Duplex } from "node:stream";
 import fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { Connection, type ConnectionOptions } from "../../../../chaos/member/grpc/connection.ts";
-import { encodeHeaders, type HeaderMap } from "../../../../chaos/member/grpc/hpack.ts";
 import { PingPolicy } from "../../../../chaos/member/grpc/ping-policy.ts";
 import { ResourceQuota, resourceLimits } from "../../../../chaos/member/grpc/resource-quota.ts";
 import type { Stream } from "../../../../chaos/member/grpc/stream.ts";
+import { encodeHeaders, type HeaderMap } from "../../../../core/wire/http2/hpack.ts";
 
 const head = encodeHeaders([[":status", "200"]]);
 const trailers = encodeHeaders([["grpc-status", "0"]]);

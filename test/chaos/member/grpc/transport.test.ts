@@ -5,8 +5,8 @@ import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import type { CallTarget } from "../../../../chaos/member/calls/call-router.ts";
-import { framed } from "../../../../chaos/member/grpc/messages.ts";
 import { GrpcTransport } from "../../../../chaos/member/grpc/transport.ts";
+import { framed } from "../../../../core/wire/http2/messages.ts";
 
 let server: Server | undefined;
 afterEach(() => server?.close());

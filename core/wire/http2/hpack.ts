@@ -2,6 +2,7 @@
  * Decodes and encodes header blocks. Decoding supports all of HPACK. Encoding uses only literals, so that a block can
  * be encoded once and sent on any connection. Source: RFC 7541.
  */
+import { bytesOfText, equalBytes, textOfBytes } from "../../bytes/bytes.ts";
 import { huffmanText } from "./huffman.ts";
 
 /** Header values by name, including pseudo-headers. Repeated headers are joined by ", ". */
@@ -86,7 +87,7 @@ export class HpackDecoder {
   /** @throws HpackError */
   decode(bytes: Uint8Array): HeaderBlock {
     const last = this.#last;
-    if (last !== undefined && areSame(last.bytes, bytes)) return last.block;
+    if (last !== undefined && equalBytes(last.bytes, bytes)) return last.block;
     this.#bytes = bytes;
     this.#at = 0;
     let changesTable = false;
@@ -107,7 +108,7 @@ export class HpackDecoder {
     }
     const block = builder.finish();
     const isKept = !changesTable && bytes.length <= keptBlockBytesMax;
-    this.#last = isKept ? { bytes: bytes.slice(), block } : undefined;
+    this.#last = isKept ? { bytes, block } : undefined;
     return block;
   }
 
@@ -164,19 +165,10 @@ export class HpackDecoder {
     if (end > this.#bytes.length) throw new HpackError("a string exceeds its header block");
     const bytes = this.#bytes.subarray(this.#at, end);
     this.#at = end;
-    const text = first >= 0x80 ? huffmanText(bytes) : latin1Of(bytes);
+    const text = first >= 0x80 ? huffmanText(bytes) : textOfBytes(bytes);
     if (text === undefined) throw new HpackError("a string in a header block has an invalid Huffman code");
     return text;
   }
-}
-
-const latin1Of = (bytes: Uint8Array): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
-
-function areSame(one: Uint8Array, other: Uint8Array): boolean {
-  if (one.length !== other.length) return false;
-  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
-  return true;
 }
 
 /** Headers that belong to a connection, not to a request: RFC 9113 §8.2.2. */
@@ -225,7 +217,7 @@ class BlockBuilder {
  *
  * @param headers with names in lower case
  */
-export function encodeHeaders(headers: readonly (readonly [name: string, value: string])[]): Buffer {
+export function encodeHeaders(headers: readonly (readonly [name: string, value: string])[]): Uint8Array {
   const bytes: number[] = [];
   for (const [name, value] of headers) {
     const index = staticTable.findIndex((field) => field.name === name && field.value === value) + 1;
@@ -237,11 +229,11 @@ export function encodeHeaders(headers: readonly (readonly [name: string, value: 
     pushText(bytes, name);
     pushText(bytes, value);
   }
-  return Buffer.from(bytes);
+  return new Uint8Array(bytes);
 }
 
 function pushText(bytes: number[], text: string): void {
-  const coded = Buffer.from(text, "latin1");
+  const coded = bytesOfText(text);
   let rest = coded.length - 127;
   if (rest < 0) bytes.push(coded.length);
   else {

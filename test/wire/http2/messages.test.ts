@@ -4,11 +4,12 @@
 import { deflateSync, gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Encoding, framed, MessageReader } from "../../../../chaos/member/grpc/messages.ts";
+import { messageReaderOf } from "../../../chaos/member/grpc/node-bytes.ts";
+import { type Encoding, framed } from "../../../core/wire/http2/messages.ts";
 
 function reading(bytesMax: number, encoding: Encoding = "identity") {
   const taken: Uint8Array[] = [];
-  return { taken, reader: new MessageReader({ bytesMax, encoding }, (message) => taken.push(message)) };
+  return { taken, reader: messageReaderOf(bytesMax, encoding, (message) => taken.push(message)) };
 }
 
 test("messages arrive whole and in order, however their bytes were cut", () => {
@@ -17,7 +18,7 @@ test("messages arrive whole and in order, however their bytes were cut", () => {
   fc.assert(
     fc.property(fc.array(message, { maxLength: 6 }), cuts, (messages, places) => {
       const { taken, reader } = reading(40);
-      const bytes = Buffer.concat(messages.map(framed));
+      const bytes = Buffer.concat(messages.map((each) => framed(each)));
       const at = [0, ...places.map((place) => place % (bytes.length + 1)), bytes.length].sort((a, b) => a - b);
       for (let number = 1; number < at.length; number++) {
         expect(reader.add(bytes.subarray(at[number - 1], at[number]))).toBeUndefined();
@@ -53,7 +54,7 @@ test("a stream that ends inside a message is detected", () => {
   expect(reader.isBetweenMessages).toBe(false);
 });
 
-const compressed = (bytes: Buffer): Buffer => {
+const compressed = (bytes: Buffer): Uint8Array => {
   const message = framed(bytes);
   message[0] = 1;
   return message;

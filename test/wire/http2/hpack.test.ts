@@ -3,8 +3,8 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { encodeHeaders, HpackDecoder, HpackError } from "../../../../chaos/member/grpc/hpack.ts";
-import { huffmanText } from "../../../../chaos/member/grpc/huffman.ts";
+import { encodeHeaders, HpackDecoder, HpackError } from "../../../core/wire/http2/hpack.ts";
+import { huffmanText } from "../../../core/wire/http2/huffman.ts";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
 

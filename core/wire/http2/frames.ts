@@ -1,6 +1,11 @@
 /*
  * Encodes HTTP/2 frames. Source: RFC 9113 §4.1, §6, §7.
  */
+import { bytesOfText } from "../../bytes/bytes.ts";
+import { joined, newBytes, writeUint32 } from "./buffers.ts";
+
+/** The first bytes of a client. */
+export const preface = bytesOfText("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
 export const frameTypes = {
   data: 0,
@@ -51,28 +56,25 @@ export interface FrameHead {
   readonly streamId: number;
 }
 
-export function writeFrameHead(bytes: Buffer, at: number, { length, type, flags, streamId }: FrameHead): void {
+export function writeFrameHead(bytes: Uint8Array, at: number, { length, type, flags, streamId }: FrameHead): void {
   bytes[at] = length >>> 16;
   bytes[at + 1] = length >>> 8;
   bytes[at + 2] = length;
   bytes[at + 3] = type;
   bytes[at + 4] = flags;
-  bytes[at + 5] = streamId >>> 24;
-  bytes[at + 6] = streamId >>> 16;
-  bytes[at + 7] = streamId >>> 8;
-  bytes[at + 8] = streamId;
+  writeUint32(bytes, at + 5, streamId);
 }
 
-export function frameOf(head: Omit<FrameHead, "length">, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(frameHeadBytes + payload.length);
+export function frameOf(head: Omit<FrameHead, "length">, payload: Uint8Array, allocate = newBytes): Uint8Array {
+  const bytes = allocate(frameHeadBytes + payload.length);
   writeFrameHead(bytes, 0, { type: head.type, flags: head.flags, streamId: head.streamId, length: payload.length });
   bytes.set(payload, frameHeadBytes);
   return bytes;
 }
 
-export function number32(value: number): Buffer {
-  const bytes = Buffer.allocUnsafe(4);
-  bytes.writeUInt32BE(value);
+export function number32(value: number): Uint8Array {
+  const bytes = new Uint8Array(4);
+  writeUint32(bytes, 0, value);
   return bytes;
 }
 
@@ -81,17 +83,17 @@ export function number32(value: number): Buffer {
  *
  * @param isLast whether it ends the stream
  */
-export function headerFrames(streamId: number, block: Uint8Array, isLast: boolean): Buffer {
+export function headerFrames(streamId: number, block: Uint8Array, isLast: boolean, allocate = newBytes): Uint8Array {
   const endStream = isLast ? flagBits.endStream : 0;
   if (block.length <= frameBytesStandard) {
-    return frameOf({ type: frameTypes.headers, flags: flagBits.endHeaders | endStream, streamId }, block);
+    return frameOf({ type: frameTypes.headers, flags: flagBits.endHeaders | endStream, streamId }, block, allocate);
   }
-  const frames: Buffer[] = [];
+  const frames: Uint8Array[] = [];
   for (let from = 0; from < block.length; from += frameBytesStandard) {
     const type = from === 0 ? frameTypes.headers : frameTypes.continuation;
     const isEnd = from + frameBytesStandard >= block.length;
     const flags = (isEnd ? flagBits.endHeaders : 0) | (from === 0 ? endStream : 0);
     frames.push(frameOf({ type, flags, streamId }, block.subarray(from, from + frameBytesStandard)));
   }
-  return Buffer.concat(frames);
+  return joined(frames);
 }
