@@ -1,3 +1,4 @@
+import type { Attempts, SmallestPlan } from "../scenarios/findings/smallest-plan.ts";
 import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
 import type { Plan } from "../scenarios/plan/plan.ts";
@@ -29,8 +30,8 @@ export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> {
   simulate(plan: Kind | Draft, mode: RunMode, onClock?: (now: () => number) => void): SimulatedRun<Kind>;
   /** The number of parts that {@link shrink} can remove. */
   sizeOf(plan: Kind): number;
-  /** Returns the smallest plan found that still fails; the given plan if nothing can be removed. */
-  shrink(plan: Kind, options: ShrinkOptions<Kind>): Promise<Kind>;
+  /** The attempts depend only on the plan and on their results. */
+  shrink(smallest: SmallestPlan<Kind>): Attempts<Kind>;
   /** As {@link run}, but the result also has what only the simulator can tell about a failure. */
   explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
   /** Runs the plan and describes each of its events. */
@@ -72,14 +73,6 @@ export interface Recording<Kind> {
   readonly trace: readonly TraceEvent[];
   /** The members after the events with that {@link TraceEvent.position}. */
   snapshotsAt(position: number): readonly MemberSnapshot[];
-}
-
-export interface ShrinkOptions<Kind> {
-  /** True when the plan still fails in the same way. */
-  readonly fails: (plan: Kind) => boolean | Promise<boolean>;
-  /** False ends the shrinking. */
-  readonly mayGoOn: () => boolean;
-  readonly onSmaller?: (plan: Kind) => void;
 }
 
 /** A small scope has no times and always checks its rules, so it ignores these options. */

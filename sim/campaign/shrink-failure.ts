@@ -4,6 +4,7 @@
 
 import { groupOf } from "../../reports/explain/causes.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
+import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
@@ -14,7 +15,8 @@ export interface FailureShrinking {
   readonly mode?: RunMode;
   /** False ends the shrinking. */
   readonly mayGoOn: () => boolean;
-  readonly onSmaller?: (plan: AnyPlan) => void;
+  /** Receives the smallest plan so far, before each run. */
+  readonly onProgress?: (plan: AnyPlan) => void;
 }
 
 interface Shrunk<Kind> {
@@ -30,19 +32,20 @@ export function shrinkFailure<Kind extends AnyPlan>(
 ): Promise<Shrunk<Kind>>;
 export async function shrinkFailure(
   failed: RunResult<AnyPlan>,
-  { mode, ...options }: FailureShrinking,
+  { mode, mayGoOn, onProgress }: FailureShrinking,
 ): Promise<Shrunk<AnyPlan>> {
   const scope = scopeOf(failed.plan);
   let tries = 0;
-  const fails = async (candidate: AnyPlan): Promise<boolean> => {
+  const smallest = new SmallestPlan(failed.plan);
+  for (const attempt of scope.shrink(smallest)) {
+    onProgress?.(smallest.plan);
+    const result = mayGoOn() ? await unlessInterrupted(() => scope.run(attempt.plan, mode)) : undefined;
+    if (result === undefined) break;
     tries += 1;
-    const result = await unlessInterrupted(() => scope.run(candidate, mode));
-    if (result === undefined) return false;
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    return groupOf(result) === groupOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
-  };
-  const plan = await scope.shrink(failed.plan, { ...options, fails });
-  return { plan, tries };
+    attempt.fails = groupOf(result) === groupOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+  }
+  return { plan: smallest.plan, tries };
 }
 
 /** Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. */

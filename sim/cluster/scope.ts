@@ -4,6 +4,7 @@
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
+import { shrinkPlan, sizeOf } from "../../scenarios/findings/shrink-plan.ts";
 import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -13,7 +14,6 @@ import { defaultMode, type RunMode, type Scope, type SimulatedRun } from "../sco
 import { recordCluster } from "./recording.ts";
 import { verifyPlan } from "./replay.ts";
 import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth, worldOf } from "./runner.ts";
-import { shrinkPlan, sizeOf } from "./shrink.ts";
 import { traceOf } from "./trace.ts";
 import type { World } from "./world.ts";
 

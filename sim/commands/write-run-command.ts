@@ -75,7 +75,7 @@ export async function shrunkRunOf(
   const { plan, tries } = await shrinkFailure(failed, {
     mode,
     mayGoOn: () => performance.now() < endMs && signal?.aborted !== true,
-    onSmaller: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
+    onProgress: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
   });
   progress.clear();
   const shrinking = { parts: scope.sizeOf(plan), partsBefore };

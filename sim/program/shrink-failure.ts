@@ -4,8 +4,10 @@
  * The removal of a fault changes the program's later timing and random choices, so a failure can depend on faults that
  * do not explain it. If many faults remain, the search therefore continues with the same failure in later seeds.
  */
+
+import { shrinkFaults } from "../../scenarios/findings/shrink-plan.ts";
+import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-import { shrinkItems } from "../shrink-items.ts";
 import type { Failure } from "./failure.ts";
 
 /** Runs a seed with these faults, or with all of its own. Returns undefined if the run passes. */
@@ -49,22 +51,14 @@ export async function shrinkFailure(
 /** Removes faults of one seed as long as `rerun` returns a failure. */
 export async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean): Promise<Shrunk> {
   let smallest = failure;
-  const passed = new Set<string>();
-  const fails = async (faults: readonly ProgramFault[]): Promise<boolean> => {
-    const key = JSON.stringify(faults);
-    const again = passed.has(key) ? undefined : await rerun(failure.run.seed, faults);
-    if (again === undefined) passed.add(key);
-    else if (again.faults.length < smallest.faults.length) smallest = again;
-    return again !== undefined;
-  };
-  if (failure.faults.length > 0) await fails([]);
-  for (let before = Number.POSITIVE_INFINITY; smallest.faults.length < before && mayGoOn(); ) {
-    before = smallest.faults.length;
-    // A bug needs few kinds of faults, so whole kinds go first.
-    for (const name of new Set(smallest.faults.map(({ fault }) => fault.fault))) {
-      await fails(smallest.faults.filter(({ fault }) => fault.fault !== name));
-    }
-    await shrinkItems(smallest.faults, { fails, mayGoOn });
+  for (const attempt of shrinkFaults(new SmallestPlan(failure.faults))) {
+    if (!mayGoOn()) break;
+    const again = await rerun(failure.run.seed, attempt.plan);
+    if (again === undefined) continue;
+    smallest = again;
+    // The program may have ended before some of the faults.
+    attempt.plan = again.faults;
+    attempt.fails = true;
   }
   return { failure: smallest, faultsBefore: failure.faults.length };
 }

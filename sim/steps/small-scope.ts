@@ -3,6 +3,7 @@
  */
 
 import type { Random } from "../../core/index.ts";
+import type { StepChanges } from "../../scenarios/findings/shrink-steps.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
@@ -11,7 +12,7 @@ import type { Shape } from "../../scenarios/shape.ts";
 import type { EntryText } from "../recording/message-label.ts";
 import type { Observation } from "../recording/recorder.ts";
 
-export interface SmallScope<Setup = unknown, Step = unknown> {
+export interface SmallScope<Setup = unknown, Step = unknown> extends StepChanges<Setup, Step> {
   readonly name: SmallScopeName;
   /** These validate a plan file. A valid plan must not break a rule on a correct core. */
   readonly setupShape: Shape;
@@ -23,16 +24,6 @@ export interface SmallScope<Setup = unknown, Step = unknown> {
   tell(step: Step): Pick<StoryStep, "kind" | "text">;
   /** What the world does after the last step, in plain words. */
   finishText(setup: Setup): string;
-  /** Setups that differ from this one by one setting less, for shrinking. */
-  simplerSetups(setup: Setup): readonly Setup[];
-  /** A random valid setup that differs little from this one, for shrinking. It may make steps unnecessary. */
-  similarSetup?(setup: Setup, random: Random): Setup;
-  /** The same step with smaller amounts, the smallest first, for shrinking. */
-  simplerSteps?(step: Step): readonly Step[];
-  /** One step in place of two that follow each other, for shrinking; undefined if they are not alike. */
-  merged?(first: Step, second: Step): Step | undefined;
-  /** A random step that may have the effect of these steps together, for shrinking. The list may be empty. */
-  standIn?(steps: readonly Step[], setup: Setup, random: Random): Step;
   /** The content of a log entry in a few words. */
   readonly entryText: EntryText;
   /** What a diagram shows for a step that the world does not trace. */

@@ -3,14 +3,15 @@
  */
 
 import { type BrokenRule, type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { shrinkSteps } from "../../scenarios/findings/shrink-steps.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
 import { listOf } from "../../scenarios/shape.ts";
+import { SimRandom } from "../random.ts";
 import { essentialsOf } from "../recording/recorder.ts";
 import { defaultMode, type RunMode, type Scope, type Variation } from "../scope.ts";
 import { recordSteps, snapshotsOfSteps } from "./recording.ts";
 import { runSeed, runSteps, type StepRun } from "./run-steps.ts";
-import { shrinkSteps } from "./shrink-steps.ts";
 import type { SmallScope } from "./small-scope.ts";
 
 /** A seed with its variations. The run generates the steps. */
@@ -33,7 +34,7 @@ export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
       return { hasFailed: result.verdict !== "holds", check: () => result };
     },
     sizeOf: ({ steps }) => steps.length,
-    shrink: (plan, options) => shrinkSteps(small, plan, options),
+    shrink: (smallest) => shrinkSteps(small, smallest, new SimRandom(smallest.plan.seed).fork("shrink")),
     explain: (plan, mode = defaultMode) => ({ ...told(plan, mode), trace: essentialsOf(recordSteps(small, plan)) }),
     stepText: (step) => small.tell(step).text,
     trace: (plan) => traceOf(small, plan),

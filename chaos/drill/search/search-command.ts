@@ -128,7 +128,7 @@ async function reduceCause(
     return options.signal.aborted ? undefined : findingsOf(run).some((finding) => finding.cause === cause);
   };
   const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());
-  const { plan, repeats } = await reduce(found, { fails, leftMs });
+  const { plan, repeats } = await reduce(found, fails, leftMs);
   const file = join(runs[0].directory ?? options.out, `reduced-${fileNameOf(cause)}.json`);
   replaceTextFile(file, serialisePlan(plan), { sync: true });
   chosen.known?.offer(fileNameOf(cause), plan);

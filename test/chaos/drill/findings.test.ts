@@ -147,8 +147,12 @@ describe("reduction", () => {
   const hasKill = ({ faults }: Plan): boolean => faults.some((it) => it.fault.fault === "kill");
 
   test("keeps what the failure needs, and yields a valid plan", async () => {
-    const reduced = await reduce(found, { fails: async (it) => hasKill(it), leftMs: () => Number.POSITIVE_INFINITY });
-    expect(reduced.plan.faults.map((it) => it.fault.fault)).toEqual(["kill", "restart"]);
+    const reduced = await reduce(
+      found,
+      async (it) => hasKill(it),
+      () => Number.POSITIVE_INFINITY,
+    );
+    expect(reduced.plan.faults.map((it) => it.fault.fault)).toEqual(["kill"]);
     expect(reduced.plan.phases.safetyMs).toBe(1_000);
     expect(reduced.plan.watches).toEqual([]);
     expect(checkPlan(reduced.plan).ok).toBe(true);
@@ -157,7 +161,11 @@ describe("reduction", () => {
 
   test("spends little time on repeats only, and counts those that fail", async () => {
     let runs = 0;
-    const reduced = await reduce(found, { fails: async () => ++runs !== 2, leftMs: () => 1_000 });
+    const reduced = await reduce(
+      found,
+      async () => ++runs !== 2,
+      () => 1_000,
+    );
     expect(reduced).toEqual({ plan: found, repeats: { failed: 4, of: 5 } });
   });
 });

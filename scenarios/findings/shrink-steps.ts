@@ -4,12 +4,23 @@
  * replaces these deliveries by one step that lets all messages arrive.
  */
 import type { Random } from "../../core/index.ts";
-import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
-import { oneOf, withProbability } from "../../scenarios/random-values.ts";
-import { SimRandom } from "../random.ts";
-import type { ShrinkOptions } from "../scope.ts";
-import { type PlanList, SmallestPlan } from "../smallest-plan.ts";
-import type { SmallScope } from "./small-scope.ts";
+import type { StepPlan } from "../plan/step-plan.ts";
+import { oneOf, withProbability } from "../random-values.ts";
+import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
+
+/** The changes that a small scope offers for its own setups and steps. */
+export interface StepChanges<Setup = unknown, Step = unknown> {
+  /** Setups that differ from this one by one setting less. */
+  simplerSetups(setup: Setup): readonly Setup[];
+  /** A random valid setup that differs little from this one. It may make steps unnecessary. */
+  similarSetup?(setup: Setup, random: Random): Setup;
+  /** The same step with smaller amounts, the smallest first. */
+  simplerSteps?(step: Step): readonly Step[];
+  /** One step in place of two that follow each other; undefined if they are not alike. */
+  merged?(first: Step, second: Step): Step | undefined;
+  /** A random step that may have the effect of these steps together. The list may be empty. */
+  standIn?(steps: readonly Step[], setup: Setup, random: Random): Step;
+}
 
 /** A plan of so few steps is easy to read as it is. */
 const shortSteps = 6;
@@ -23,53 +34,43 @@ const stepList: PlanList<StepPlan> = {
   without: (plan, from, count) => ({ ...plan, steps: plan.steps.toSpliced(from, count) }),
 };
 
-/** The result depends only on the plan, unless the time ends first. */
-export async function shrinkSteps(
-  small: SmallScope,
-  plan: StepPlan,
-  options: ShrinkOptions<StepPlan>,
-): Promise<StepPlan> {
-  const random = new SimRandom(plan.seed).fork("shrink");
-  const smallest = new SmallestPlan(plan, options);
-  await removeParts(small, smallest);
-  while (smallest.plan.steps.length > shortSteps && (await walk(small, smallest, random))) {
-    await removeParts(small, smallest);
+export function* shrinkSteps(small: StepChanges, smallest: SmallestPlan<StepPlan>, random: Random): Attempts<StepPlan> {
+  yield* removeParts(small, smallest);
+  while (smallest.plan.steps.length > shortSteps && (yield* walk(small, smallest, random))) {
+    yield* removeParts(small, smallest);
   }
-  await simplifySteps(small, smallest);
-  return smallest.plan;
+  yield* simplifySteps(small, smallest);
 }
 
-/** Removing a step or a setting can make others removable, so it repeats until nothing changes. */
-async function removeParts(small: SmallScope, smallest: SmallestPlan<StepPlan>): Promise<void> {
+function removeParts(small: StepChanges, smallest: SmallestPlan<StepPlan>): Attempts<StepPlan> {
   const simplerPlans = (plan: StepPlan) => small.simplerSetups(plan.setup).map((setup) => ({ ...plan, setup }));
-  for (let before: StepPlan | undefined; smallest.plan !== before; ) {
-    before = smallest.plan;
-    await smallest.removeItems([stepList]);
+  return smallest.repeat(function* () {
+    yield* smallest.removeItems([stepList]);
     for (let at = smallest.plan.steps.length - 2; at >= 0; at--) {
       const { plan } = smallest;
       const step = small.merged?.(plan.steps[at], plan.steps[at + 1]);
-      if (step !== undefined) await smallest.offer({ ...plan, steps: plan.steps.toSpliced(at, 2, step) });
+      if (step !== undefined) yield* smallest.offer({ ...plan, steps: plan.steps.toSpliced(at, 2, step) });
     }
-    while (await smallest.offer(...simplerPlans(smallest.plan)));
-  }
+    while (yield* smallest.offer(...simplerPlans(smallest.plan)));
+  });
 }
 
 /** Returns false if it finds no shorter plan. */
-async function walk(small: SmallScope, smallest: SmallestPlan<StepPlan>, random: Random): Promise<boolean> {
+function* walk(small: StepChanges, smallest: SmallestPlan<StepPlan>, random: Random): Attempts<StepPlan, boolean> {
   let { plan } = smallest;
   const shortest = plan.steps.length;
-  for (let tries = triesMaxOf(plan); tries > 0 && smallest.mayGoOn; tries--) {
+  for (let tries = triesMaxOf(plan); tries > 0; tries--) {
     let candidate = changed(small, plan, random);
     while (withProbability(random, 35)) candidate = changed(small, candidate, random);
     const { length } = candidate.steps;
     if (length > plan.steps.length && (length > shortest + detourSteps || withProbability(random, 60))) continue;
-    if (length < shortest && (await smallest.offer(candidate))) return true;
-    if (await smallest.fails(candidate)) plan = candidate;
+    if (length < shortest && (yield* smallest.offer(candidate))) return true;
+    if (yield* smallest.attempt(candidate)) plan = candidate;
   }
   return false;
 }
 
-function changed(small: SmallScope, plan: StepPlan, random: Random): StepPlan {
+function changed(small: StepChanges, plan: StepPlan, random: Random): StepPlan {
   const { steps, setup } = plan;
   const at = random.below(steps.length + 1);
   const choice = random.below(100);
@@ -85,8 +86,8 @@ function changed(small: SmallScope, plan: StepPlan, random: Random): StepPlan {
 }
 
 /** Comes last, because a plan with spare ticks survives more changes of the walk. */
-async function simplifySteps(small: SmallScope, smallest: SmallestPlan<StepPlan>): Promise<void> {
+function* simplifySteps(small: StepChanges, smallest: SmallestPlan<StepPlan>): Attempts<StepPlan> {
   const simplerPlans = (plan: StepPlan, at: number) =>
     small.simplerSteps?.(plan.steps[at]).map((step) => ({ ...plan, steps: plan.steps.with(at, step) })) ?? [];
-  for (const at of smallest.plan.steps.keys()) while (await smallest.offer(...simplerPlans(smallest.plan, at)));
+  for (const at of smallest.plan.steps.keys()) while (yield* smallest.offer(...simplerPlans(smallest.plan, at)));
 }

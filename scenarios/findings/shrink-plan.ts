@@ -1,0 +1,217 @@
+/*
+ * Makes a failing plan smaller while it keeps failing in the same way. It removes faults, clients, calls, watches and
+ * options of members, and shortens the fault phase. It also lowers the thresholds that make a failure need many calls.
+ */
+
+import { memberConfigFields } from "../../core/index.ts";
+import { isRepair } from "../plan/faults.ts";
+import type { Plan, PlannedMember, PlannedOperation } from "../plan/plan.ts";
+import { checkPlan } from "../plan/plan-format.ts";
+import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
+
+/** Number of parts that shrinking can remove: faults, watches, clients and calls. */
+export const sizeOf = ({ faults, watches, clients }: Plan): number =>
+  faults.length + watches.length + clients.reduce((sum, client) => sum + 1 + client.calls.length, 0);
+
+/** For a world that repeats its runs exactly. */
+export const shrinkPlan = (smallest: SmallestPlan<Plan>): Attempts<Plan> =>
+  smallest.repeat(
+    shortenFaultPhase,
+    // A run with constant delays changes less when a call is removed, so the links come before the lists.
+    simplifyLinks,
+    () => smallest.removeItems([watchList, clientList, faultList, callList]),
+    mergeClients,
+    lowerThresholds,
+    simplifyCalls,
+    resetOptions,
+  );
+
+/**
+ * For real processes, where an attempt takes seconds and can miss the bug by chance. The largest cuts come first. The
+ * settings stay, and so do the calls after the fault phase, which prove progress.
+ */
+export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  if (smallest.plan.faults.length > 0) yield* smallest.offer({ ...smallest.plan, faults: [] });
+  while (yield* smallest.offer(firstHalf(smallest.plan)));
+  yield* smallest.removeKinds(
+    ({ faults }) => faults.flatMap(({ fault }) => (isRepair(fault) ? [] : fault.fault)),
+    (plan, kind) => readable({ ...plan, faults: plan.faults.filter(({ fault }) => fault.fault !== kind) }),
+  );
+  yield* smallest.removeItems([watchList]);
+  yield* smallest.removeKinds(
+    (plan) => loadOf(plan).map(({ operation }) => operation.op),
+    (plan, kind) =>
+      withoutCalls(
+        plan,
+        loadOf(plan).filter(({ operation }) => operation.op === kind),
+      ),
+  );
+  const thinned = (plan: Plan) =>
+    withoutCalls(
+      plan,
+      loadOf(plan).filter((_, position) => position % 2 === 1),
+    );
+  while (loadOf(smallest.plan).length > 1 && (yield* smallest.offer(thinned(smallest.plan))));
+  yield* smallest.removeItems([faultList]);
+}
+
+/** The fault of a program, or of a plan. */
+type TimedFault = { readonly fault: { readonly fault: string } };
+
+/** For a program, whose calls are not part of its plan. */
+export function shrinkFaults<Item extends TimedFault>(
+  smallest: SmallestPlan<readonly Item[]>,
+): Attempts<readonly Item[]> {
+  const list: PlanList<readonly Item[]> = {
+    length: ({ length }) => length,
+    without: (faults, from, count) => faults.toSpliced(from, count),
+  };
+  return smallest.repeat(function* () {
+    if (smallest.plan.length > 0) yield* smallest.offer([]);
+    yield* smallest.removeKinds(
+      (faults) => faults.map(({ fault }) => fault.fault),
+      (faults, kind) => faults.filter(({ fault }) => fault.fault !== kind),
+    );
+    yield* smallest.removeItems([list]);
+  });
+}
+
+const watchList: PlanList<Plan> = {
+  length: ({ watches }) => watches.length,
+  without: (plan, from, count) => ({ ...plan, watches: plan.watches.toSpliced(from, count) }),
+};
+
+const clientList: PlanList<Plan> = {
+  length: ({ clients }) => clients.length,
+  without: (plan, from, count) => ({ ...plan, clients: plan.clients.toSpliced(from, count) }),
+};
+
+const faultList: PlanList<Plan> = {
+  length: ({ faults }) => faults.length,
+  without: (plan, from, count) => readable({ ...plan, faults: plan.faults.toSpliced(from, count) }),
+};
+
+/** The calls of all clients in the order of time, so that whole periods can be removed at once. */
+const callList: PlanList<Plan> = {
+  length: ({ clients }) => clients.reduce((sum, { calls }) => sum + calls.length, 0),
+  without: (plan, from, count) => withoutCalls(plan, callsOf(plan.clients).slice(from, from + count)),
+};
+
+function withoutCalls(plan: Plan, calls: ReturnType<typeof callsOf>): Plan {
+  const removed = new Set(calls);
+  const clients = plan.clients.map((one) => ({ ...one, calls: one.calls.filter((call) => !removed.has(call)) }));
+  return { ...plan, clients };
+}
+
+/** The calls of the fault phase. */
+const loadOf = ({ clients, phases }: Plan) => callsOf(clients).filter(({ atMs }) => atMs < phases.safetyMs);
+
+const callsOf = (clients: Plan["clients"]) =>
+  clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs || a.id - b.id);
+
+/** Undefined for a plan that could not be read again, such as one that restores a disk without its copy. */
+const readable = (plan: Plan): Plan | undefined => (checkPlan({ ...plan, clients: [] }).ok ? plan : undefined);
+
+/** Halves the fault phase repeatedly, and removes the faults after its end. */
+function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  for (let safetyMs = smallest.plan.phases.safetyMs >> 1; safetyMs >= 100; safetyMs >>= 1) {
+    const { plan } = smallest;
+    const faults = plan.faults.filter(({ atMs }) => atMs < safetyMs);
+    if (!(yield* smallest.offer({ ...plan, faults, phases: { ...plan.phases, safetyMs } }))) return;
+  }
+}
+
+/** Removes the second half of the fault phase with its calls, unless less than a second would remain. */
+function firstHalf(plan: Plan): Plan | undefined {
+  const safetyMs = plan.phases.safetyMs >> 1;
+  const cutMs = plan.phases.safetyMs - safetyMs;
+  const clients = withoutCalls(
+    plan,
+    loadOf(plan).filter(({ atMs }) => atMs >= safetyMs),
+  ).clients.map((client) => ({
+    ...client,
+    calls: client.calls.map((call) => (call.atMs < safetyMs ? call : { ...call, atMs: call.atMs - cutMs })),
+  }));
+  const faults = plan.faults.filter(({ atMs }) => atMs < safetyMs);
+  return safetyMs < 1_000 ? undefined : readable({ ...plan, faults, clients, phases: { ...plan.phases, safetyMs } });
+}
+
+/** Tries a network without loss, copies and reordering and with a constant delay, then each of these alone. */
+function* simplifyLinks(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  const calm = { lossPpm: 0, duplicatePpm: 0, reorderPpm: 0, maxDelayMs: smallest.plan.link.minDelayMs };
+  for (const fields of [calm, ...Object.entries(calm).map(([name, value]) => ({ [name]: value }))]) {
+    const { plan } = smallest;
+    const link = { ...plan.link, ...fields };
+    if (JSON.stringify(link) !== JSON.stringify(plan.link)) yield* smallest.offer({ ...plan, link });
+  }
+}
+
+/** Gives the calls of a client to another client of the same user. */
+function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  for (let position = smallest.plan.clients.length - 1; position >= 0; position--) {
+    const { plan } = smallest;
+    const [giver, others] = [plan.clients.slice(position, position + 1), plan.clients.toSpliced(position, 1)];
+    const merged = others.flatMap((taker, at) =>
+      taker.user === giver[0]?.user
+        ? { ...plan, clients: others.with(at, { ...taker, calls: callsOf([taker, ...giver]) }) }
+        : [],
+    );
+    yield* smallest.offer(...merged);
+  }
+}
+
+/** The settings that count log entries. A failure that needs a snapshot needs so many calls first. */
+const thresholds = ["snapshotCatchUpEntries", "snapshotEntries"] as const;
+
+/** Halves these settings and the start revisions of watches, so that the next round can remove calls. */
+function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  for (const field of thresholds) {
+    const { min } = memberConfigFields[field];
+    for (let value = Number(smallest.plan.members[0]?.config[field]) >> 1; value >= Math.max(1, min); value >>= 1) {
+      if (!(yield* smallest.offer(withConfig(smallest.plan, (config) => ({ ...config, [field]: value }))))) break;
+    }
+  }
+  for (const [position, watch] of smallest.plan.watches.entries()) {
+    for (let startRevision = (watch.startRevision ?? 0) >> 1; startRevision >= 1; startRevision >>= 1) {
+      const watches = smallest.plan.watches.with(position, { ...watch, startRevision });
+      if (!(yield* smallest.offer({ ...smallest.plan, watches }))) break;
+    }
+  }
+}
+
+/** Replaces each transaction by one of its operations, and each read by a plain read of its first key. */
+function* simplifyCalls(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  for (const call of callsOf(smallest.plan.clients)) {
+    const { plan } = smallest;
+    const withOperation = (operation: PlannedOperation): Plan => ({
+      ...plan,
+      clients: plan.clients.map((client) => ({
+        ...client,
+        calls: client.calls.map((other) => (other === call ? { ...call, operation } : other)),
+      })),
+    });
+    yield* smallest.offer(...simplerOperations(call.operation).map(withOperation));
+  }
+}
+
+function simplerOperations(operation: PlannedOperation): readonly PlannedOperation[] {
+  if (operation.op === "txn") return [...operation.success, ...operation.failure];
+  if (operation.op !== "range") return [];
+  const plain = { op: "range", key: operation.key } as const;
+  return Object.keys(operation).length > Object.keys(plain).length ? [plain] : [];
+}
+
+/** Resets configuration fields to their defaults: all at once, or else one by one. */
+function* resetOptions(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  const fields = [...new Set(smallest.plan.members.flatMap(({ config }) => Object.keys(config)))].sort();
+  if (fields.length === 0 || (yield* smallest.offer(withConfig(smallest.plan, () => ({}))))) return;
+  for (const field of fields) {
+    yield* smallest.offer(withConfig(smallest.plan, ({ [field]: _reset, ...config }) => config));
+  }
+}
+
+/** Changes the configuration of all members. */
+const withConfig = (plan: Plan, change: (config: PlannedMember["config"]) => PlannedMember["config"]): Plan => ({
+  ...plan,
+  members: plan.members.map((member) => ({ ...member, config: change(member.config) })),
+});
