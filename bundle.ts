@@ -13,6 +13,7 @@ import { type BuildOptions, build, type Plugin } from "esbuild";
 import { copyDeclarations } from "./bundle-types.ts";
 import {
   bundledModules,
+  bundledPrograms,
   bundlePath,
   bundlesFolder,
   bytecodePath,
@@ -49,9 +50,8 @@ const packedPackages = [
 ];
 const packedFile = (name: string): string => `./packages/${name.replace("@", "").replace("/", "-")}.cjs`;
 
-/** The modules that the library's users import, and those that run as a thread or process of their own. */
+/** The modules that the library's users import. */
 const entryPoints = ["index", "sim", "check"];
-const programs = { "proxy-worker": "chaos/cluster/link/proxy-worker", "disk-server": "chaos/drill/disk/fuse/server" };
 /** The files in `entry/` import this folder. The error for a missing import quotes its name. */
 const forwardersFolder = join(bundlesFolder, "missing-if-faultline-was-not-built--install-its-packed-file");
 
@@ -116,7 +116,7 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
 async function writeLibrary(): Promise<readonly string[]> {
   const { metafile } = await build({
     ...commonOptions,
-    entryPoints: [...entryPoints.map((name) => [name, name] as const), ...Object.entries(programs)].map(
+    entryPoints: [...entryPoints.map((name) => [name, name] as const), ...Object.entries(bundledPrograms)].map(
       ([out, module]) => ({ in: join(dist, `${module}.js`), out }),
     ),
     outdir: bundlesFolder,

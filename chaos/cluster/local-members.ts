@@ -6,11 +6,11 @@ import { basename, join } from "node:path";
 import { type Certificates, makeCertificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
 import { logExcerpt } from "./crash-reason.ts";
-import { hasSocketTable, whySendersAreUnknown } from "./link/connection-owner.ts";
+import { whySendersAreUnknown } from "./link/connection-owner.ts";
 import { freePorts } from "./link/free-ports.ts";
-import type { Link } from "./link/links.ts";
+import type { Link, MemberEndpoints } from "./link/links.ts";
 import { type LinkState, linkName } from "./link/proxy.ts";
-import { ProxyThread } from "./link/proxy-thread.ts";
+import { ProxyLinks } from "./link/proxy-links.ts";
 import { jsonLogFlags, type MemberAddresses, memberFlags } from "./member-flags.ts";
 import type { ClusterSettings } from "./options.ts";
 import { etcdCommand, memberEnvironment } from "./programs.ts";
@@ -28,8 +28,7 @@ export class LocalMembers {
   certificates: Certificates | undefined;
   readonly #settings: ClusterSettings;
   readonly #linkStates = new Map<string, LinkState>();
-  readonly #dialFlags = new Map<string, string>();
-  #proxies: ProxyThread | undefined;
+  #proxies: ProxyLinks | undefined;
 
   constructor(settings: ClusterSettings) {
     this.#settings = settings;
@@ -38,28 +37,25 @@ export class LocalMembers {
   /** Creates the addresses and starts all processes. The caller calls `close`, also after an error. */
   async open(): Promise<void> {
     const { members, tls, linkFaults } = this.#settings;
-    if (linkFaults && members.length > 1) this.#proxies = new ProxyThread();
-    const urlOf = (port: number | string): string => `${tls ? "https" : "http"}://127.0.0.1:${port}`;
+    if (linkFaults && members.length > 1) this.#proxies = new ProxyLinks();
+    const urlOf = (address: string): string => `${tls ? "https" : "http"}://${address}`;
     if (tls) {
       const { caFile, certFile, keyFile } = await makeCertificates(this.directory, ["127.0.0.1"]);
       this.certificates = { caFile, certFile, keyFile };
     }
-    const ports = await freePorts(2 * members.length);
-    for (const { name, flags } of members) {
-      const [clientPort = 0, port = 0] = ports.splice(0, 2);
+    const endpoints =
+      (await this.#proxies?.open(members.map(({ name }) => name))) ?? (await directEndpoints(members.length));
+    for (const [position, { client, peerListen, peer }] of endpoints.entries()) {
+      const { name = "", flags = [] } = members[position] ?? {};
       this.all.push({
         name,
         flags,
         dataDir: join(this.directory, name),
         logFile: join(this.directory, `${name}.log`),
-        clientUrl: urlOf(clientPort),
-        peerListenUrl: urlOf(port),
-        peerUrl: urlOf((await this.#proxies?.request({ type: "member", name, port })) ?? port),
+        clientUrl: urlOf(client),
+        peerListenUrl: urlOf(peerListen),
+        peerUrl: urlOf(peer),
       });
-    }
-    if (this.#proxies !== undefined && this.#settings.program.kind === "faultline" && !hasSocketTable()) {
-      for (const { name } of members)
-        this.#dialFlags.set(name, `${await this.#proxies.request({ type: "sender", name })}`);
     }
     await Promise.all(this.all.map((member) => this.start(member)));
   }
@@ -68,14 +64,11 @@ export class LocalMembers {
     const { name, logFile, flags } = member;
     const { all: members, certificates, supervisor } = this;
     const place = memberFlags(member, { members, state: "new", token: basename(this.directory), certificates });
-    const command = etcdCommand(
-      this.#settings.program,
-      [...place, ...jsonLogFlags, ...flags].concat(this.#dialFlags.get(name) ?? []),
-    );
-    await Promise.all([
-      supervisor.start({ name, ...command, env: memberEnvironment(), logFile }),
-      this.#proxies?.request({ type: "process", name, pid: supervisor.pidOf(name) }),
-    ]);
+    const { program } = this.#settings;
+    const plain = etcdCommand(program, [...place, ...jsonLogFlags, ...flags]);
+    const command = this.#proxies?.commandAt(name, plain) ?? plain;
+    await supervisor.start({ name, ...command, env: memberEnvironment(program), logFile });
+    this.#proxies?.noteProcess(name, supervisor.pidOf(name));
   }
 
   get names(): readonly string[] {
@@ -95,7 +88,7 @@ export class LocalMembers {
     const problem = state === "up" ? undefined : this.#whyNoLinkFaults();
     if (problem !== undefined) throw new ClusterError(`links cannot be broken: ${problem}`);
     for (const { from, to } of links) this.#linkStates.set(linkName(from, to), state);
-    await this.#proxies?.request({ type: "links", links, state });
+    await this.#proxies?.set(links, state);
   }
 
   #whyNoLinkFaults(): string | undefined {
@@ -138,4 +131,12 @@ export class LocalMembers {
   async close(): Promise<void> {
     await Promise.all([this.supervisor.close(), this.#proxies?.close()]);
   }
+}
+
+async function directEndpoints(count: number): Promise<MemberEndpoints[]> {
+  const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
+  return Array.from({ length: count }, () => {
+    const [client = "", peer = ""] = addresses.splice(0, 2);
+    return { client, peerListen: peer, peer };
+  });
 }

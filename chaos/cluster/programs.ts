@@ -1,9 +1,11 @@
 /*
  * Finds the programs that members run: this package's compiled command line, or a stock etcd.
  */
+
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { bundledPrograms, isCurrent } from "../../reports/cli/bundles.ts";
 import { OptionError } from "./cluster-error.ts";
 import type { Command } from "./link/links.ts";
 
@@ -41,6 +43,10 @@ export const faultlineCommand = (...args: readonly string[]): Command => ({
   args: [compiledFile("faultline.js"), ...args],
 });
 
+/** The file of a program that runs as a thread or process of its own: its bundle, unless that is outdated. */
+export const programFile = (name: keyof typeof bundledPrograms): string =>
+  compiledFile(isCurrent("real") ? `bundles/${name}.js` : `${bundledPrograms[name]}.js`);
+
 /** The path of a file in `dist/`. It is the same whether this module runs as source, compiled or in a bundle. */
 export function compiledFile(path: string): string {
   let root = dirname(fileURLToPath(import.meta.url));
@@ -68,8 +74,25 @@ function isProgram(path: string): boolean {
   }
 }
 
-/** The variables that a member inherits. `ETCD_NAME` would conflict with its flags, and `NODE_OPTIONS` is the caller's. */
-export function memberEnvironment(): { readonly [variable: string]: string | undefined } {
-  const { PATH, HOME, TMPDIR, ETCD_UNSUPPORTED_ARCH } = process.env;
-  return { PATH, HOME, TMPDIR, ETCD_UNSUPPORTED_ARCH };
+export type Environment = { readonly [variable: string]: string | undefined };
+
+/** A stock etcd inherits all variables except those that would configure it, or send its peer traffic to a proxy. */
+export function memberEnvironment(program: MemberProgram): Environment {
+  if (program.kind === "faultline") return basicEnvironment();
+  const configuring = /^(?:ETCD_(?!UNSUPPORTED_ARCH)|NOTIFY_SOCKET$|(?:https?|all)_proxy$)/i;
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !configuring.test(name)));
+}
+
+/** What a program needs to start. `ETCD_NAME` would conflict with a member's flags, and `NODE_OPTIONS` is the caller's. */
+export function basicEnvironment(): Environment {
+  const { PATH, HOME, TMPDIR, LD_LIBRARY_PATH, ETCD_UNSUPPORTED_ARCH } = process.env;
+  return { PATH, HOME, TMPDIR, LD_LIBRARY_PATH, ETCD_UNSUPPORTED_ARCH, NODE_OPTIONS: loaderOptions() };
+}
+
+/** Yarn's Plug'n'Play keeps this package in a zip file, which Node reads only with Yarn's loaders. */
+function loaderOptions(): string | undefined {
+  const loader = /(?:--require|--import|--(?:experimental-)?loader)[ =](?:"[^"]*\.pnp\.[^"]*"|[^\s"]*\.pnp\.\S*)/g;
+  const loaders = process.env["NODE_OPTIONS"]?.match(loader);
+  // Node would otherwise print a warning about the loader into each log and each answer of a command.
+  return loaders?.concat("--disable-warning=ExperimentalWarning").join(" ");
 }

@@ -1,7 +1,7 @@
 /*
  * Finds out which release a binary of etcd is, what it offers, and which versions a running member reports.
  */
-import { execFile } from "node:child_process";
+
 import { readFile } from "node:fs/promises";
 import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
@@ -9,7 +9,8 @@ import { json } from "node:stream/consumers";
 import { isRecord } from "../../scenarios/shape.ts";
 import type { Certificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
-import { type MemberProgram, memberEnvironment, type StockEtcd } from "./programs.ts";
+import { etcdCommand, type MemberProgram, memberEnvironment, type StockEtcd } from "./programs.ts";
+import { type ProgramResult, runProgram } from "./run-program.ts";
 
 export interface Release {
   readonly program: StockEtcd;
@@ -21,14 +22,21 @@ export interface Release {
 export const releasesOf = (program: StockEtcd): Promise<readonly Release[]> =>
   Promise.all([program, ...(program.releases ?? [])].map(releaseOf));
 
-function releaseOf(program: StockEtcd): Promise<Release> {
-  const options = { env: memberEnvironment(), timeout: 10_000, killSignal: "SIGKILL" } as const;
-  return new Promise((resolve, reject) => {
-    execFile(program.binary, ["--version"], options, (_error, output) => {
-      const version = /^etcd Version: (\d+\.\d+\.\d+)/m.exec(output)?.[1];
-      if (version !== undefined) resolve({ program, version });
-      else reject(new ClusterError(`${program.binary} --version prints no version of etcd; give the path of an etcd`));
-    });
+async function releaseOf(program: StockEtcd): Promise<Release> {
+  const version = /^etcd Version: (\d+\.\d+\.\d+)/m.exec((await askVersion(program)).stdout)?.[1];
+  if (version !== undefined) return { program, version };
+  throw new ClusterError(`${program.binary} --version prints no version of etcd; give the path of an etcd`);
+}
+
+/** Ends a program that ignores --version. */
+const answerWithinMs = 10_000;
+
+/** Runs the program with these flags and `--version`. */
+export function askVersion(program: MemberProgram, ...flags: readonly string[]): Promise<ProgramResult> {
+  const { command, args } = etcdCommand(program, [...flags, "--version"]);
+  return runProgram([command, ...args], {
+    env: memberEnvironment(program),
+    signal: AbortSignal.timeout(answerWithinMs),
   });
 }
 

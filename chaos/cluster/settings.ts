@@ -3,11 +3,11 @@
  * setting in different ways, and their help texts omit some flags, so this file asks the binary for each spelling.
  */
 
-import { execFile } from "node:child_process";
 import type { MemberConfig } from "../../core/index.ts";
 import type { FlagEvent } from "../../scenarios/history/history.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
-import { etcdCommand, type MemberProgram, memberEnvironment } from "./programs.ts";
+import { etcdCommand, type MemberProgram } from "./programs.ts";
+import { askVersion } from "./releases.ts";
 
 export interface MemberSettings {
   readonly flags: readonly string[];
@@ -104,22 +104,14 @@ async function firstAccepted(program: MemberProgram, candidates: Spellings): Pro
 
 /** By program and name of the flag. */
 const answers = new Map<string, Promise<boolean>>();
-/** Ends a program that ignores --version. */
-const answerWithinMs = 10_000;
 
 /**
  * A flag with a wrong value counts as known, and so does every flag of a program that is no etcd. The member then fails
  * at its start, with its own message.
  */
 function hasFlag(program: MemberProgram, given: string): Promise<boolean> {
-  const { command, args } = etcdCommand(program, [given, "--version"]);
-  const key = `${command} ${given.split("=")[0]}`;
-  const options = { env: memberEnvironment(), timeout: answerWithinMs, killSignal: "SIGKILL" } as const;
-  const answer =
-    answers.get(key) ??
-    new Promise<boolean>((resolve) => {
-      execFile(command, args, options, (_error, _output, errors) => resolve(!errors.includes("not defined")));
-    });
+  const key = JSON.stringify([etcdCommand(program), given.split("=")[0]]);
+  const answer = answers.get(key) ?? askVersion(program, given).then(({ stderr }) => !stderr.includes("not defined"));
   answers.set(key, answer);
   return answer;
 }

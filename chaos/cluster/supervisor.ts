@@ -1,7 +1,7 @@
 /*
- * Starts, kills, pauses and resumes processes, each with a log file. It signals only processes that it started, by
- * the id of their process group. It removes them and its temporary directories on `close`, or else after the end of this process.
- * It knows nothing about clusters.
+ * Starts, kills, pauses and resumes processes, each with a log file. A process and its children count as one: signals go
+ * to their process group, and they have ended when that group is empty. The supervisor removes its processes and
+ * temporary directories on `close`, or else after the end of this process. It knows nothing about clusters.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -9,6 +9,7 @@ import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { shellWord } from "../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
+import { groupEnded, signalGroup } from "./process-group.ts";
 import { createTemporaryDirectory } from "./temporary-directory.ts";
 
 export interface ProcessStart {
@@ -38,6 +39,8 @@ interface ProcessRun {
   readonly ended: Promise<ProcessEnd>;
   paused: boolean;
   endExpected: boolean;
+  /** The last signal that asked the processes to end. */
+  endSignal?: "SIGTERM" | "SIGKILL";
 }
 
 export class Supervisor {
@@ -112,8 +115,10 @@ export class Supervisor {
   /** Registers the process before its start is confirmed, so that `close` always finds it. */
   #keep({ name, onGone }: ProcessStart, child: ChildProcess, pid: number): void {
     const ended = new Promise<ProcessEnd>((resolve) => {
-      child.once("exit", (exitCode, signal) => {
-        const end = { name, how: signal ?? `exit code ${exitCode}`, exitCode, signal, expected: run.endExpected };
+      child.once("exit", async (exitCode, signal) => {
+        const own = { how: signal ?? `exit code ${exitCode}`, exitCode, signal };
+        const last = signalGroup(pid, 0) ? await endOfChildren(run, own) : own;
+        const end = { name, ...last, expected: run.endExpected };
         if (this.#runs.get(name) === run) this.#runs.delete(name);
         this.#lastEnds.set(name, end);
         this.#updateGuard();
@@ -137,7 +142,7 @@ export class Supervisor {
   /** Does nothing if the process is down. */
   signal(name: string, signal: NodeJS.Signals): void {
     const run = this.#runs.get(name);
-    if (run !== undefined) signalGroup(run, signal);
+    if (run !== undefined) send(run, signal);
   }
 
   /** Sends SIGKILL and waits for the end of the process. Does nothing if it is down. */
@@ -145,7 +150,7 @@ export class Supervisor {
     const run = this.#runs.get(name);
     if (run === undefined) return;
     run.endExpected = true;
-    signalGroup(run, "SIGKILL");
+    send(run, "SIGKILL");
     await run.ended;
   }
 
@@ -154,9 +159,9 @@ export class Supervisor {
     const run = this.#runs.get(name);
     if (run === undefined) return;
     run.endExpected = true;
-    if (run.paused) signalGroup(run, "SIGCONT");
-    signalGroup(run, "SIGTERM");
-    const timer = setTimeout(() => signalGroup(run, "SIGKILL"), this.#gracefulMs);
+    if (run.paused) send(run, "SIGCONT");
+    send(run, "SIGTERM");
+    const timer = setTimeout(() => send(run, "SIGKILL"), this.#gracefulMs);
     await run.ended;
     clearTimeout(timer);
   }
@@ -171,7 +176,7 @@ export class Supervisor {
   pause(name: string): boolean {
     const run = this.#runs.get(name);
     if (run === undefined || run.paused) return false;
-    run.paused = signalGroup(run, "SIGSTOP");
+    run.paused = send(run, "SIGSTOP");
     return run.paused;
   }
 
@@ -179,7 +184,7 @@ export class Supervisor {
   resume(name: string): boolean {
     const run = this.#runs.get(name);
     if (run === undefined || !run.paused) return false;
-    signalGroup(run, "SIGCONT");
+    send(run, "SIGCONT");
     run.paused = false;
     return true;
   }
@@ -205,13 +210,22 @@ export class Supervisor {
   }
 }
 
-/** Also reaches the children of a script that starts a server without `exec`. Returns false if all have ended. */
-function signalGroup({ pid }: ProcessRun, signal: NodeJS.Signals): boolean {
-  try {
-    return process.kill(-pid, signal);
-  } catch (error) {
-    // macOS reports EPERM for a group whose processes have ended but were not yet reaped.
-    if (error instanceof Error && "code" in error && (error.code === "ESRCH" || error.code === "EPERM")) return false;
-    throw error;
-  }
+/** Returns false if all processes have ended. */
+function send(run: ProcessRun, signal: NodeJS.Signals): boolean {
+  if (signal === "SIGTERM" || signal === "SIGKILL") run.endSignal = signal;
+  return signalGroup(run.pid, signal);
+}
+
+type Ending = Pick<ProcessEnd, "how" | "exitCode" | "signal">;
+
+/**
+ * Waits for the children that outlive their parent: a server in the background, or one that still shuts down. A parent
+ * that fails takes them along, or a forgotten helper would hide the crash of the server.
+ */
+async function endOfChildren(run: ProcessRun, parent: Ending): Promise<Ending> {
+  const hasFailed = parent.exitCode !== 0 && run.endSignal === undefined;
+  if (hasFailed) signalGroup(run.pid, "SIGKILL");
+  await groupEnded(run.pid);
+  if (hasFailed || run.endSignal === "SIGTERM") return parent;
+  return { how: run.endSignal ?? "in the background", exitCode: null, signal: run.endSignal ?? null };
 }

@@ -29,7 +29,7 @@ import { NamespaceLinks } from "./link/namespace-links.ts";
 import type { Ability } from "./machine/abilities.ts";
 import { whyNot } from "./machine/capabilities.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
-import type { ServerTarget } from "./server/template.ts";
+import { type ServerTarget, serverEnvironment } from "./server/template.ts";
 import { commandOf, type Target } from "./target.ts";
 
 /** Exit code of Faultline's own member when its disk fails. */
@@ -128,7 +128,7 @@ export class MemberProcesses {
   static async open(options: OwnClusterOptions): Promise<MemberProcesses> {
     const supervisor = new Supervisor({ onEnd: options.onEnd });
     const root = supervisor.temporaryDirectory("faultline-drill-");
-    const links = linksOf(options, { root, supervisor });
+    const links = linksOf(options, root);
     const points = new FaultPointFiles(root);
     let disks: Disks | undefined;
     try {
@@ -344,14 +344,18 @@ export class MemberProcesses {
       name,
       ...this.links.commandAt(name, command),
       env: {
-        ...memberEnvironment(),
+        ...(program.kind === "server" ? serverEnvironment(this.addresses) : memberEnvironment(program)),
         ...this.points.environmentOf(name),
         ...this.#clocks.environmentOf(name),
         [failpointVariable]: this.#failpointAddresses.get(name),
       },
       logFile,
-      onGone: (pid) => this.#clocks.forget(pid),
+      onGone: (pid) => {
+        this.#clocks.forget(pid);
+        this.links.noteProcess(name, undefined);
+      },
     });
+    this.links.noteProcess(name, this.#supervisor.pidOf(name));
   }
 
   kill = (name: string): Promise<void> => this.#inTurn([name], () => this.#kill(name));
@@ -408,7 +412,7 @@ export class MemberProcesses {
 
   /**
    * Copies the member's disk. A running process is stopped while its files are copied, so that the copy is consistent.
-   * Copies must not block: the proxies run in this thread, so all links would stop.
+   * Copies must not block: the clients run in this thread.
    */
   copyDisk(name: string, label: string): Promise<void> {
     return this.changeFiles(name, { kills: false }, async (dataDir) => {
@@ -507,12 +511,9 @@ export class MemberProcesses {
   }
 }
 
-function linksOf(
-  { machine, random }: OwnClusterOptions,
-  { root, supervisor }: { readonly root: string; readonly supervisor: Supervisor },
-): Links {
+function linksOf({ machine, random }: OwnClusterOptions, root: string): Links {
   const own = random.fork("links");
-  if (machine?.network !== "netns") return new ProxyLinks({ pidOf: (name) => supervisor.pidOf(name), random: own });
+  if (machine?.network !== "netns") return new ProxyLinks(own);
   return new NamespaceLinks({ directory: join(root, "networks"), capabilities: machine.capabilities, random: own });
 }
 

@@ -15,7 +15,6 @@ import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
-import { checkUntilInterrupted } from "./check-history.ts";
 import { Cluster } from "./cluster.ts";
 import type { SettingNote } from "./cluster-options.ts";
 import { Faults } from "./faults/faults.ts";
@@ -27,6 +26,7 @@ import { effectChecks } from "./nodes/fault-effect.ts";
 import { withoutOtherWriters } from "./nodes/other-writers.ts";
 import { AlarmObserver } from "./observe/alarm-observer.ts";
 import { BusyMachine } from "./observe/busy-machine.ts";
+import { checkHistory } from "./observe/check-history.ts";
 import { checkLearners } from "./observe/learners.ts";
 import { MemberLogs } from "./observe/member-logs.ts";
 import { checkResponses, responseSilenceMs } from "./observe/responses.ts";
@@ -294,7 +294,7 @@ class DrillRun {
     const { history } = this.#recorder;
     const logs = this.#logs?.read();
     const situations = situationsOf(history, logs?.snapshots);
-    const planned = withoutOtherWriters(await checkUntilInterrupted(history, this.#plan), others?.problem);
+    const planned = withoutOtherWriters(await checkHistory(history, this.#plan, this.#options.signal), others?.problem);
     const { meets } = this.#plan;
     const all = [
       ...planned,

@@ -43,7 +43,7 @@ export class LocalSite {
     this.processes = new Supervisor({ onEnd: options.onEnd, gracefulMs });
     this.directory = this.processes.temporaryDirectory("faultline-runbook-");
     this.shell = new Shell(this.directory, options);
-    this.#links = new ProxyLinks({ pidOf: (name) => this.processes.pidOf(name), random: options.random });
+    this.#links = new ProxyLinks(options.random);
   }
 
   async open(): Promise<Site> {
@@ -126,7 +126,9 @@ export class LocalSite {
       cwd: this.directory,
       env: this.shell.environmentWith(variables),
       logFile: this.#options.logFileOf(name),
+      onGone: () => this.#links.noteProcess(name, undefined),
     });
+    this.#links.noteProcess(name, this.processes.pidOf(name));
   }
 
   /** Ends all members and deletes the directory. */

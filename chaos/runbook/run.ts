@@ -21,7 +21,7 @@ import { type Site, workstationVariables } from "../../scenarios/runbooks/site.t
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
-import { checkUntilInterrupted } from "../drill/check-history.ts";
+import { checkHistory } from "../drill/observe/check-history.ts";
 import { checkOf } from "../drill/world.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
@@ -226,7 +226,7 @@ export class RunbookRun {
     const skipped = this.#skipped === 0 ? "" : `, and the user skipped ${this.#skipped}`;
     const checks = [
       checkOf("steps", wrong, `${passed} steps gave the expected answer${skipped}`, passed),
-      ...(await checkUntilInterrupted(this.history, plan)),
+      ...(await checkHistory(this.history, plan, this.#options.signal)),
       checkOf("members-stay-up", this.crashes, "no member's process ended by itself", plan.members.length),
     ];
     // etcd drops proposals while it transfers leadership.

@@ -5,11 +5,11 @@
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { $ } from "zx/core";
 import { shellWord } from "../../core/text.ts";
 import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
 import type { Command } from "../cluster/link/links.ts";
-import { faultlineCommand, type MemberProgram, memberEnvironment, programNamed } from "../cluster/programs.ts";
+import { basicEnvironment, faultlineCommand, type MemberProgram, programNamed } from "../cluster/programs.ts";
+import { runProgram } from "../cluster/run-program.ts";
 
 export interface Programs {
   readonly target: MemberProgram;
@@ -34,21 +34,13 @@ export class Shell {
   }
 
   environmentWith(variables: Variables): NodeJS.ProcessEnv {
-    return { ...memberEnvironment(), PATH: this.#path, ...variables };
+    return { ...basicEnvironment(), PATH: this.#path, ...variables };
   }
 
   /** Ends at the first line or part of a pipe that fails. The signal ends the command and all its children. */
   async run(lines: string, variables: Variables, signal: AbortSignal): Promise<Answer> {
-    const shell = $({
-      cwd: this.#directory,
-      env: this.environmentWith(variables),
-      detached: true,
-      nothrow: true,
-      quiet: true,
-      stdio: ["ignore", "pipe", "pipe"],
-      signal,
-    });
-    const { exitCode, stdout, stderr } = await shell`eval ${lines}`;
+    const options = { cwd: this.#directory, env: this.environmentWith(variables), signal };
+    const { exitCode, stdout, stderr } = await runProgram(["bash", "-c", `set -euo pipefail; ${lines}`], options);
     return {
       exitCode: signal.aborted ? undefined : (exitCode ?? undefined),
       stdout,

@@ -21,6 +21,13 @@ export const bundledModules = {
 } as const;
 export type BundleName = keyof typeof bundledModules;
 
+/** The modules that run as a thread or process of their own. They are bundled with the library. */
+export const bundledPrograms = {
+  "proxy-worker": "chaos/cluster/link/proxy-worker",
+  "check-worker": "chaos/drill/observe/check-worker",
+  "disk-server": "chaos/drill/disk/fuse/server",
+} as const;
+
 const dist = join(import.meta.dirname, "../..");
 export const bundlesFolder = join(dist, "bundles");
 export const bundlePath = (name: string): string => join(bundlesFolder, `${name}.cjs`);

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ServiceError, status as statusNumbers } from "@grpc/grpc-js";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
-import { etcdCommand, type MemberProgram, memberEnvironment } from "../../chaos/cluster/programs.ts";
+import { basicEnvironment, etcdCommand, type MemberProgram } from "../../chaos/cluster/programs.ts";
 import { Supervisor } from "../../chaos/cluster/supervisor.ts";
 import { MemberListResponseSchema } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Caller, type OpenStream, type Outcome, okStatus, type PendingCall, type Target } from "./target.ts";
@@ -139,7 +139,7 @@ export class GrpcTarget implements Target {
     await this.#supervisor.start({
       name: this.name,
       ...command,
-      env: memberEnvironment(),
+      env: basicEnvironment(),
       logFile: join(directory, "log"),
     });
     this.#client = new Client(`127.0.0.1:${clientPort}`, credentials.createInsecure(), {

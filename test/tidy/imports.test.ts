@@ -63,7 +63,7 @@ function violations(file: SourceFile): string[] {
     }
     if (
       target === "core/text.ts" ||
-      (folder === "chaos" && /^reports\/(native-library|interruptible)\.ts$/.test(target))
+      (folder === "chaos" && /^reports\/(native-library|cli\/bundles)\.ts$/.test(target))
     )
       return [];
     const other = target.split("/")[0] as string;

@@ -3,7 +3,9 @@
  * to the inode of its socket, and the process has that inode among its open files. So it works for any server, with or
  * without TLS. Only Linux has that file. Elsewhere each Faultline member gets proxies of its own (`addSender`).
  */
+
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { processesOf } from "../process-group.ts";
 
 /** Both ends of a connection from the client's side; IPv4 only. */
 export interface DialledConnection {
@@ -32,8 +34,10 @@ export function connectionOwner(
   const inode = inodeOf(connection);
   if (inode === undefined) return undefined;
   const wanted = `socket:[${inode}]`;
-  for (const { name, pid } of processes) if (pid !== undefined && holds(pid, wanted)) return name;
-  return undefined;
+  const ownerAmong = (pidsOf: (pid: number) => readonly number[]): string | undefined =>
+    processes.find(({ pid }) => pid !== undefined && pidsOf(pid).some((each) => holds(each, wanted)))?.name;
+  // The search for the children of a script is slower.
+  return ownerAmong((pid) => [pid]) ?? ownerAmong(processesOf);
 }
 
 /**

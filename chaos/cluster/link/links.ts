@@ -40,6 +40,8 @@ export interface Links {
   open(names: readonly string[]): Promise<readonly MemberEndpoints[]>;
   /** Returns the command that runs the given command for that member. */
   commandAt(name: string, command: Command): Command;
+  /** Call it after each start and each end of the member's process. */
+  noteProcess(name: string, pid: number | undefined): void;
   /** Cuts these links: they lose all data. */
   cut(links: readonly Link[]): Promise<void>;
   /** Clogs the links from and to that member: they hold data back, up to a limit. */

@@ -1,53 +1,41 @@
 /*
- * Links through TCP proxies in this process, on the machine's loopback interface. They need no privileges and no tools.
- * The kernel's socket table shows which member opened a connection. Without that table, only the links of
- * Faultline members can be cut.
+ * Links through TCP proxies on the machine's loopback interface. They need no privileges and no tools. The kernel's socket
+ * table shows which member opened a connection. Without that table, only the links of Faultline members can be cut.
  */
 import type { Random } from "../../../core/index.ts";
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
-import { connectionOwner, hasSocketTable } from "./connection-owner.ts";
+import { Thread } from "../thread.ts";
+import { hasSocketTable } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
 import { type Command, type Link, type Links, type MemberEndpoints, type Slowness, unsupportedParts } from "./links.ts";
-import { LinkProxy } from "./proxy.ts";
+import type { LinkState } from "./proxy.ts";
+import type { Proxies } from "./proxy-worker.ts";
+
+const loopback = "127.0.0.1";
 
 export class ProxyLinks implements Links {
-  readonly #proxy: LinkProxy;
-  #names: readonly string[] = [];
-  /** By the port of their proxy. */
-  readonly #memberAtPort = new Map<number, string>();
+  protected readonly proxies = new Thread<Proxies>("proxy-worker");
   readonly #dialFlags = new Map<string, string>();
 
-  /** @param options.pidOf returns the current process id of a member */
-  constructor(options: { readonly pidOf: (name: string) => number | undefined; readonly random: Random }) {
-    const { pidOf, random } = options;
-    this.#proxy = new LinkProxy({
-      senderOf: (dialled) => {
-        // Members dial a peer that is down many times a second. Those connections fail, and the lookup is slow.
-        if (pidOf(this.#memberAtPort.get(dialled.remotePort) ?? "") === undefined) return undefined;
-        return connectionOwner(
-          dialled,
-          this.#names.map((name) => ({ name, pid: pidOf(name) })),
-        );
-      },
-      random,
-    });
+  /** @param random decides delays and losses */
+  constructor(random?: Random) {
+    if (random !== undefined) this.#tell(this.proxies.call("seed", random.below(2 ** 31)));
   }
 
   async open(names: readonly string[]): Promise<readonly MemberEndpoints[]> {
-    this.#names = names;
     const endpoints: MemberEndpoints[] = [];
     const ports = await freePorts(names.length * 2);
-    for (const [position, name] of names.entries()) {
-      const peerPort = ports[position * 2 + 1] ?? 0;
-      const proxyPort = await this.#proxy.addMember(name, { at: loopback, to: { host: loopback, port: peerPort } });
-      this.#memberAtPort.set(proxyPort, name);
+    for (const name of names) {
+      const [client, port = 0] = ports.splice(0, 2);
+      const proxy = await this.proxies.call("addMember", name, { at: loopback, to: { host: loopback, port } });
       endpoints.push({
-        client: `${loopback}:${ports[position * 2] ?? 0}`,
-        peerListen: `${loopback}:${peerPort}`,
-        peer: `${loopback}:${proxyPort}`,
+        client: `${loopback}:${client}`,
+        peerListen: `${loopback}:${port}`,
+        peer: `${loopback}:${proxy}`,
       });
     }
-    if (!hasSocketTable()) for (const name of names) this.#dialFlags.set(name, await this.#proxy.addSender(name));
+    if (!hasSocketTable())
+      for (const name of names) this.#dialFlags.set(name, await this.proxies.call("addSender", name));
     return endpoints;
   }
 
@@ -56,35 +44,46 @@ export class ProxyLinks implements Links {
     return flag === undefined ? command : { ...command, args: [...command.args, flag] };
   }
 
-  async cut(links: readonly Link[]): Promise<void> {
-    for (const link of links) this.#proxy.cutOneWay(link);
+  noteProcess(name: string, pid: number | undefined): void {
+    this.#tell(this.proxies.call("noteProcess", name, pid));
   }
 
-  async clog(name: string): Promise<void> {
-    this.#proxy.clog(name);
+  set(links: readonly Link[], state: LinkState): Promise<void> {
+    return this.proxies.call("setLinks", links, state);
+  }
+
+  cut(links: readonly Link[]): Promise<void> {
+    return this.set(links, "cut");
+  }
+
+  clog(name: string): Promise<void> {
+    return this.proxies.call("clog", name);
   }
 
   async slow(names: readonly string[], slowness: Slowness): Promise<void> {
-    for (const name of names) this.#proxy.slow(name, slowness);
+    await Promise.all(names.map((name) => this.proxies.call("slow", name, slowness)));
   }
 
   async setParameters(parameters: LinkParameters): Promise<string> {
     const { minDelayMs, maxDelayMs, lossPpm } = parameters;
-    this.#proxy.setParameters({ minDelayMs, maxDelayMs, resetPpm: lossPpm });
+    await this.proxies.call("setParameters", { minDelayMs, maxDelayMs, resetPpm: lossPpm });
     return `delay ${minDelayMs}..${maxDelayMs} ms, ${lossPpm} ppm of chunks lost as resets${unsupportedParts(parameters)}`;
   }
 
-  async heal(): Promise<void> {
-    this.#proxy.heal();
+  heal(): Promise<void> {
+    return this.proxies.call("heal");
   }
 
-  async healAmong(members: readonly string[]): Promise<void> {
-    this.#proxy.healAmong(members);
+  healAmong(members: readonly string[]): Promise<void> {
+    return this.proxies.call("healAmong", members);
   }
 
-  async close(): Promise<void> {
-    await this.#proxy.close();
+  close(): Promise<void> {
+    return this.proxies.close();
+  }
+
+  /** Calls take effect in order, and the next one fails with the same error. */
+  #tell(call: Promise<void>): void {
+    call.catch(() => undefined);
   }
 }
-
-const loopback = "127.0.0.1";

@@ -1,39 +1,56 @@
 /*
- * The thread behind `proxy-thread.ts`. It answers each request with one message, in order.
+ * The thread of a cluster's proxies. In the caller's thread they would stop whenever that thread blocks: the
+ * `execSync("etcdctl put …")` of a test, a breakpoint or the page of another drill would cut all links.
  */
-import { randomInt } from "node:crypto";
-import { on } from "node:events";
-import { parentPort } from "node:worker_threads";
-import { connectionOwner } from "./connection-owner.ts";
-import type { Link } from "./links.ts";
-import { LinkProxy, type LinkState } from "./proxy.ts";
+import { seededRandom } from "../../member/random.ts";
+import { serve } from "../thread.ts";
+import { connectionOwner, type DialledConnection } from "./connection-owner.ts";
+import { type Address, LinkProxy } from "./proxy.ts";
 
-export type ProxyRequest =
-  /** Answered with the port of the member's proxy. */
-  | { readonly type: "member"; readonly name: string; readonly port: number }
-  /** Answered with the flag that sends the member to proxies of its own. */
-  | { readonly type: "sender"; readonly name: string }
-  | { readonly type: "process"; readonly name: string; readonly pid: number | undefined }
-  | { readonly type: "links"; readonly links: readonly Link[]; readonly state: LinkState };
+interface Member {
+  readonly name: string;
+  readonly proxyPort: number;
+  /** Set if only this member connects from that host. */
+  readonly ownHost: string | undefined;
+  /** undefined while the member is down. */
+  pid: number | undefined;
+}
 
-const host = "127.0.0.1";
-const processes = new Map<string, Extract<ProxyRequest, { type: "process" }>>();
-const proxy = new LinkProxy({
-  senderOf: (dialled) => connectionOwner(dialled, [...processes.values()]),
-  random: { below: (bound) => randomInt(bound) },
-});
+const members: Member[] = [];
+let random = seededRandom("proxies");
+const proxy = new LinkProxy({ senderOf, random: { below: (bound) => random.below(bound) } });
 
-async function handle(request: ProxyRequest): Promise<number | string> {
-  if (request.type === "sender") return proxy.addSender(request.name);
-  if (request.type === "member") return proxy.addMember(request.name, { at: host, to: { host, port: request.port } });
-  if (request.type === "process") {
-    processes.set(request.name, request);
+function senderOf(dialled: DialledConnection): string | undefined {
+  const byHost = members.find(({ ownHost }) => ownHost === dialled.localAddress.replace(/^::ffff:/, ""));
+  if (byHost !== undefined) return byHost.name;
+  // Members dial a peer that is down many times a second. Those connections fail, and the lookup is slow.
+  const isUp = members.some(({ proxyPort, pid }) => proxyPort === dialled.remotePort && pid !== undefined);
+  return isUp ? connectionOwner(dialled, members) : undefined;
+}
+
+const api = {
+  seed(seed: number): void {
+    random = seededRandom(String(seed));
+  },
+  /** Returns the port of the member's proxy. */
+  async addMember(name: string, way: { readonly at: string; readonly to: Address }): Promise<number> {
+    const proxyPort = await proxy.addMember(name, way);
+    members.push({ name, proxyPort, pid: undefined, ownHost: way.to.host === way.at ? undefined : way.to.host });
+    return proxyPort;
+  },
+  noteProcess(name: string, pid: number | undefined): void {
+    for (const member of members) if (member.name === name) member.pid = pid;
     // The process may have connected before its id arrived here.
-    proxy.closeUnknown();
-  } else proxy.setLinks(request.links, request.state);
-  return 0;
-}
+    if (pid !== undefined) proxy.closeUnknown();
+  },
+  addSender: proxy.addSender.bind(proxy),
+  setLinks: proxy.setLinks.bind(proxy),
+  clog: proxy.clog.bind(proxy),
+  slow: proxy.slow.bind(proxy),
+  setParameters: proxy.setParameters.bind(proxy),
+  heal: proxy.heal.bind(proxy),
+  healAmong: proxy.healAmong.bind(proxy),
+};
+export type Proxies = typeof api;
 
-if (parentPort !== null) {
-  for await (const [request] of on(parentPort, "message")) parentPort.postMessage(await handle(request));
-}
+await serve(api);

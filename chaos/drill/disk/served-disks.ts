@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
 import { describeLoss, type FileSystemKind, type PowerLoss } from "../../../scenarios/disk/file-tree.ts";
-import { compiledFile } from "../../cluster/programs.ts";
+import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
 import { problemOf, ToolError } from "../machine/tools.ts";
 import type { Disks } from "./disks.ts";
@@ -39,7 +39,7 @@ export class ServedDisks implements Disks {
 
   /** @throws ToolError when this machine does not allow it */
   static async open(names: readonly string[], kind: FileSystemKind): Promise<ServedDisks> {
-    const program = compiledFile("bundles/disk-server.js");
+    const program = programFile("disk-server");
     return new ServedDisks(await mountFuse(), [program, kind, ...names]);
   }
 
@@ -48,7 +48,7 @@ export class ServedDisks implements Disks {
     // In a process group of its own, so that it still serves the members while Ctrl-C ends the drill in order.
     const server = spawn(process.execPath, args, {
       stdio: ["ignore", "ignore", "inherit", mount.device, "ipc"],
-      env: {},
+      env: basicEnvironment(),
       detached: true,
     });
     closeSync(mount.device);

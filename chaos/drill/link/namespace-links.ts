@@ -1,7 +1,7 @@
 /*
  * Links between network namespaces. nft drops packets, and a token bucket (tc tbf) holds them back, as on a real
- * network. Connections survive as long as TCP keeps them. Most kernels lack a module for delays (netem), so a proxy in
- * this process delays data; nft redirects the members' new connections to it (dnat).
+ * network. Connections survive as long as TCP keeps them. Most kernels lack a module for delays (netem), so the cluster's
+ * proxy delays data; nft redirects the members' new connections to it (dnat).
  *
  * A one-way cut drops packets with data and lets bare acknowledgements pass, so that the other direction still works. A
  * cut in both directions drops all packets.
@@ -11,12 +11,11 @@ import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import {
   type Command,
   type Link,
-  type Links,
   type MemberEndpoints,
   type Slowness,
   unsupportedParts,
 } from "../../cluster/link/links.ts";
-import { LinkProxy } from "../../cluster/link/proxy.ts";
+import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Capabilities } from "../machine/abilities.ts";
 import { whyNot } from "../machine/capabilities.ts";
 import { runTool } from "../machine/tools.ts";
@@ -29,10 +28,9 @@ const closedBucket = ["rate", "8bit", "burst", "1600", "limit", "8mb"];
 /** Faster than any link here, so that queued packets leave immediately. */
 const openBucket = ["rate", "10gbit", "burst", "10mb", "limit", "8mb"];
 
-export class NamespaceLinks implements Links {
+export class NamespaceLinks extends ProxyLinks {
   readonly #capabilities: Pick<Capabilities, "cut" | "loss" | "delay">;
   readonly #directory: string;
-  readonly #proxy: LinkProxy;
   readonly #proxyPorts = new Map<string, number>();
   #namespaces: readonly MemberNamespace[] = [];
   /** Cut links as "from→to". */
@@ -50,21 +48,20 @@ export class NamespaceLinks implements Links {
     readonly capabilities: Pick<Capabilities, "cut" | "loss" | "delay">;
     readonly random: Random;
   }) {
+    super(options.random);
     this.#directory = options.directory;
     this.#capabilities = options.capabilities;
-    this.#proxy = new LinkProxy({
-      senderOf: ({ localAddress }) =>
-        this.#namespaces.find(({ peerAddress }) => peerAddress === localAddress.replace(/^::ffff:/, ""))?.name,
-      random: options.random,
-    });
   }
 
-  async open(names: readonly string[]): Promise<readonly MemberEndpoints[]> {
+  override async open(names: readonly string[]): Promise<readonly MemberEndpoints[]> {
     this.#namespaces = await createNamespaces(this.#directory, names);
     for (const namespace of this.#namespaces) {
       if (this.#can("cut")) await this.#filter(namespace, filterTable());
       const to = { host: namespace.peerAddress, port: peerPort };
-      this.#proxyPorts.set(namespace.name, await this.#proxy.addMember(namespace.name, { at: drillPeerAddress, to }));
+      this.#proxyPorts.set(
+        namespace.name,
+        await this.proxies.call("addMember", namespace.name, { at: drillPeerAddress, to }),
+      );
     }
     return this.#namespaces.map(({ peerAddress, clientAddress }) => ({
       client: `${clientAddress}:${clientPort}`,
@@ -73,62 +70,60 @@ export class NamespaceLinks implements Links {
     }));
   }
 
-  commandAt(name: string, { command, args }: Command): Command {
+  override commandAt(name: string, { command, args }: Command): Command {
     const [program = "", ...rest] = inside(this.#namespaceOf(name), [command, ...args]);
     return { command: program, args: rest };
   }
 
-  async cut(links: readonly Link[]): Promise<void> {
-    for (const link of links) {
-      this.#cut.add(linkName(link));
-      this.#proxy.cutOneWay(link);
-    }
+  override async cut(links: readonly Link[]): Promise<void> {
+    for (const link of links) this.#cut.add(linkName(link));
+    await super.cut(links);
     await this.#applyRules();
   }
 
-  async clog(name: string): Promise<void> {
+  override async clog(name: string): Promise<void> {
     this.#clogged.add(name);
-    this.#proxy.clog(name);
+    await super.clog(name);
     await this.#applyBuckets();
   }
 
-  async slow(names: readonly string[], slowness: Slowness): Promise<void> {
-    for (const name of names) this.#proxy.slow(name, slowness);
+  override async slow(names: readonly string[], slowness: Slowness): Promise<void> {
+    await super.slow(names, slowness);
     this.#isSlow = true;
     await this.#applyRules();
   }
 
-  async setParameters(parameters: LinkParameters): Promise<string> {
+  override async setParameters(parameters: LinkParameters): Promise<string> {
     const { minDelayMs, maxDelayMs, lossPpm } = parameters;
     this.#lossPpm = this.#can("loss") ? lossPpm : 0;
     this.#isDelayed = maxDelayMs > 0 && this.#can("delay");
-    this.#proxy.setParameters({ minDelayMs, maxDelayMs, resetPpm: 0 });
+    await super.setParameters({ ...parameters, lossPpm: 0 });
     await this.#applyRules();
     const delay = this.#isDelayed ? `delay ${minDelayMs}..${maxDelayMs} ms by a proxy` : "no delay";
     return `${delay}, ${this.#lossPpm} ppm of packets lost${unsupportedParts(parameters)}`;
   }
 
-  async heal(): Promise<void> {
+  override async heal(): Promise<void> {
     this.#cut.clear();
     this.#clogged.clear();
     this.#lossPpm = 0;
     this.#isDelayed = false;
     this.#isSlow = false;
-    this.#proxy.heal();
+    await super.heal();
     await this.#applyRules();
     await this.#applyBuckets();
   }
 
-  async healAmong(members: readonly string[]): Promise<void> {
+  override async healAmong(members: readonly string[]): Promise<void> {
     for (const from of members) for (const to of members) this.#cut.delete(linkName({ from, to }));
     for (const name of members) this.#clogged.delete(name);
-    this.#proxy.healAmong(members);
+    await super.healAmong(members);
     await this.#applyRules();
     await this.#applyBuckets();
   }
 
-  async close(): Promise<void> {
-    await this.#proxy.close();
+  override async close(): Promise<void> {
+    await super.close();
     await deleteNamespaces(this.#namespaces);
   }
 

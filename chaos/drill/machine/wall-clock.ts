@@ -8,8 +8,8 @@ import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { jsonLogFlags } from "../../cluster/member-flags.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
+import { runProgram } from "../../cluster/run-program.ts";
 import type { Answer } from "./abilities.ts";
-import { shell } from "./tools.ts";
 
 const libraryName = "libfaketimeMT.so.1";
 /** Library directories; some systems have a subdirectory for each architecture. */
@@ -85,10 +85,9 @@ export async function probeWallClock(target: MemberProgram, scratch: string): Pr
   const { command, args } = etcdCommand(target, [...jsonLogFlags, "--heartbeat-interval=0"]);
   // Set by `env`, so that the library is not loaded into the shell too.
   const variables = Object.entries(clocks.environmentOf("probe")).map((entry) => entry.join("="));
-  const $ = await shell(memberEnvironment());
-  const running = $`env ${variables} ${command} ${args}`.timeout(probeTimeoutMs, "SIGKILL");
-  const { stderr: log } = await running;
-  if (running.pid !== undefined) clocks.forget(running.pid);
+  const options = { env: memberEnvironment(target), signal: AbortSignal.timeout(probeTimeoutMs) };
+  const { pid, stderr: log } = await runProgram(["env", ...variables, command, ...args], options);
+  if (pid !== undefined) clocks.forget(pid);
   const shown = /"ts":"([^"]+)"/.exec(log)?.[1];
   if (shown === undefined) return { whyNot: `libfaketime cannot be tried: ${command} writes no time to its log` };
   const isReached = Math.abs(Date.parse(shown) - Date.now() - probeOffsetMs) < Math.abs(probeOffsetMs) / 2;

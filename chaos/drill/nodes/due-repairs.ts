@@ -3,15 +3,17 @@
  * drill is killed. A copy in the run directory stays until the repairs have succeeded, for the case that the guard is
  * killed too, as with the container of a cancelled CI job.
  */
+
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { messageOf, shellWord } from "../../../core/text.ts";
 import { ExitGuard } from "../../cluster/exit-guard.ts";
+import type { NodeCommand } from "./node-commands.ts";
 
 /** The repairs of one node, in order. */
 export interface NodeRepairs {
   readonly name: string;
-  readonly lines: readonly string[];
+  readonly commands: readonly NodeCommand[];
   /** A command that makes a fault may run until then, and undo an earlier repair. Milliseconds since 1970. */
   readonly unsettledUntilMs: number;
 }
@@ -57,11 +59,11 @@ export class DueRepairs {
   /** The nodes are repaired at the same time, because a start may wait for a quorum. */
   #scriptOf(nodes: readonly NodeRepairs[]): string {
     const limit = this.#commandSeconds;
-    const starts = nodes.map(({ name, lines, unsettledUntilMs }) =>
+    const starts = nodes.map(({ name, commands, unsettledUntilMs }) =>
       [
         `${name}() {`,
         "  code=0",
-        ...lines.map((line) => `  timeout ${limit} ${line} </dev/null || code=1`),
+        ...commands.map(scriptLineOf),
         "  return $code",
         "}",
         `repair ${name} ${Math.ceil(unsettledUntilMs / 1_000)} & pids="$pids $!"`,
@@ -82,6 +84,10 @@ repair() {
   echo "$1 is repaired"
 }
 
+# macOS has no timeout.
+limited=
+if command -v timeout >/dev/null; then limited="timeout ${limit}"; fi
+
 cd ${shellWord(process.cwd())}
 pids=
 ${starts.join("\n")}
@@ -91,3 +97,7 @@ ${this.path === undefined ? "" : `[ $code = 0 ] && rm -f ${shellWord(this.path)}
 `;
   }
 }
+
+/** `timeout` ends all children of its command. */
+const scriptLineOf = ({ words, mayBeParent }: NodeCommand): string =>
+  `  ${mayBeParent ? "" : "$limited "}${words.map(shellWord).join(" ")} </dev/null || code=1`;

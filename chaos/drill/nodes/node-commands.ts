@@ -5,8 +5,8 @@ import { shellWord } from "../../../core/text.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { fillShellCommand } from "../../cluster/placeholders.ts";
 import { programNamed } from "../../cluster/programs.ts";
-import { shell } from "../machine/tools.ts";
-import type { CommandName, Damage, Node, NodesFile } from "./nodes-file.ts";
+import { runProgram } from "../../cluster/run-program.ts";
+import { type CommandName, type Damage, type Node, type NodesFile, repairOf } from "./nodes-file.ts";
 
 export interface NodeFault {
   readonly node: Node;
@@ -19,6 +19,10 @@ export interface NodeCommand {
   readonly node: Node;
   /** The program and its arguments. */
   readonly words: readonly string[];
+  /** The command as a user types it. */
+  readonly line: string;
+  /** The node's server may be a child of the command, so a time limit must not kill its children. */
+  readonly mayBeParent: boolean;
   /** For messages: without the options of ssh. */
   readonly text: string;
 }
@@ -45,21 +49,42 @@ export function commandOf(file: NodesFile, { node, peer }: NodeFault, name: Comm
   if (written === undefined) throw new Error(`${node.name} has no command ${name}`);
   const values = new Map(Object.entries({ peer: peer?.address ?? [], container: node.container ?? [] }));
   const line = fillShellCommand(written, (placeholder) => values.get(placeholder));
-  return commandOn(file, node, line);
+  return commandOn(file, node, line, name);
 }
 
-function commandOn({ sshOptions }: NodesFile, node: Node, line: string): NodeCommand {
-  if (node.ssh === undefined) return { node, words: ["sh", "-c", line], text: shellWord(line) };
-  const words = ["ssh", ...sshOptions, ...standardOptions, "--", node.ssh, line];
-  return { node, words, text: `ssh ${node.ssh} ${shellWord(line)}` };
-}
+/**
+ * Runs the command $1 with the shell $0, and prints its last line of errors. A server that the command leaves in the
+ * background inherits a deleted file, and no pipe: ssh would wait for it, and a closed pipe would end it with SIGPIPE.
+ */
+const withoutPipes = [
+  'f=$(mktemp) && exec 4<"$f" 5>"$f" && rm "$f" || exec 4</dev/null 5>/dev/null',
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: a variable of the shell
+  '"${0:-sh}" -c "$1" >/dev/null 2>&5 4<&- 5>&-',
+  "code=$?",
+  "tail -n 1 <&4 >&2",
+  "exit $code",
+].join("; ");
 
-/** The command as a user types it. */
-export const lineOf = ({ words }: NodeCommand): string => words.map(shellWord).join(" ");
+function commandOn({ sshOptions }: NodesFile, node: Node, line: string, name?: CommandName): NodeCommand {
+  const isRepair = Object.values(repairOf).some((repair) => repair === name);
+  if (node.ssh === undefined) {
+    const words = isRepair ? ["sh", "-c", withoutPipes, "sh", line] : ["sh", "-c", line];
+    return { node, words, line: `sh -c ${shellWord(line)}`, text: shellWord(line), mayBeParent: name === "start" };
+  }
+  const ssh = ["ssh", ...sshOptions, ...standardOptions, "--", node.ssh];
+  return {
+    node,
+    words: [...ssh, isRepair ? `sh -c ${shellWord(withoutPipes)} "$SHELL" ${shellWord(line)}` : line],
+    line: [...ssh, line].map(shellWord).join(" "),
+    text: `ssh ${node.ssh} ${shellWord(line)}`,
+    mayBeParent: false,
+  };
+}
 
 /** @throws CommandError */
-export async function runCommand({ node, words, text }: NodeCommand, limitSeconds: number): Promise<void> {
-  const { exitCode, stderr } = await (await shell())`${words} </dev/null`.timeout(limitSeconds * 1_000, "SIGKILL");
+export async function runCommand({ node, words, text, mayBeParent }: NodeCommand, limitSeconds: number): Promise<void> {
+  const signal = AbortSignal.timeout(limitSeconds * 1_000);
+  const { exitCode, stderr } = await runProgram(words, { signal, sparesChildren: mayBeParent });
   if (exitCode === 0) return;
   const how = exitCode === null ? `did not end within ${limitSeconds} s` : `failed with exit code ${exitCode}`;
   const lastLine = stderr.trim().split("\n").at(-1);

@@ -10,7 +10,7 @@ import { shellWord } from "../../../core/text.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../cluster/supervisor.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
-import { CommandError, commandOf, lineOf, type NodeFault, runCommand } from "./node-commands.ts";
+import { CommandError, commandOf, type NodeCommand, type NodeFault, runCommand } from "./node-commands.ts";
 import { type Damage, type Node, type NodesFile, repairOf } from "./nodes-file.ts";
 
 /** For a repair that reaches its node and fails there. */
@@ -24,6 +24,8 @@ export class NodeControl {
   /** Commands run in order on each node, and at the same time on different nodes: a start may wait for a quorum. */
   readonly #queues = new Map<Node, Promise<unknown>>();
   #isClosing = false;
+  /** The last repair that succeeded on each node. */
+  readonly lastRepairs = new Map<Node, NodeCommand>();
 
   /** @param directory receives the script with the due repairs */
   constructor(file: NodesFile, directory: string | undefined) {
@@ -67,6 +69,7 @@ export class NodeControl {
       if (!this.#active.has(fault)) return;
       const beganMs = Date.now();
       await runCommand(this.#repairOf(fault), this.#file.commandSeconds);
+      this.lastRepairs.set(fault.node, this.#repairOf(fault));
       // A command without {peer} repairs all links of its node.
       for (const other of faults) {
         const isSame = other.node === fault.node && this.#repairLine(other) === this.#repairLine(fault);
@@ -132,15 +135,15 @@ export class NodeControl {
   }
 
   readonly #repairOf = (fault: NodeFault) => commandOf(this.#file, fault, repairOf[fault.damage]);
-  readonly #repairLine = (fault: NodeFault): string => lineOf(this.#repairOf(fault));
+  readonly #repairLine = (fault: NodeFault): string => this.#repairOf(fault).line;
 
   #store(): void {
     this.#stored.set(
       this.#file.nodes.flatMap((node) => {
         const due = this.due.filter((fault) => fault.node === node);
         const unsettledUntilMs = Math.max(...due.map((fault) => this.#active.get(fault) ?? 0));
-        const lines = [...new Set(due.map(this.#repairLine))];
-        return due.length === 0 ? [] : [{ name: node.name, lines, unsettledUntilMs }];
+        const commands = [...new Map(due.map((fault) => [this.#repairLine(fault), this.#repairOf(fault)])).values()];
+        return due.length === 0 ? [] : [{ name: node.name, commands, unsettledUntilMs }];
       }),
     );
   }

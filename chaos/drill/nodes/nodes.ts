@@ -76,8 +76,11 @@ export class Nodes {
       await within({ timeoutMs: cleanWithinMs }, (signal) => this.#clean(signal));
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
+      const repairs = [...this.control.lastRepairs.values()].map(({ node, text }) => `; ${node.name} got ${text}`);
       const problem =
-        error instanceof CallError ? `a node does not serve after its repair: ${error.message}` : error.message;
+        error instanceof CallError
+          ? `a node does not serve after its repair: ${error.message}${repairs.join("")}`
+          : error.message;
       throw new ClusterError(`${problem}\nthen delete the drill's keys: etcdctl del --prefix ${this.#scope.prefix}`);
     } finally {
       this.#admin.close();

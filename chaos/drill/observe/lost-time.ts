@@ -3,7 +3,8 @@
  * that hangs seldom asks for a processor, and so loses little time even on a busy machine. A limit that is missed with little
  * loss therefore proves a hang. Source: Linux, Documentation/scheduler/sched-stats.rst.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
+import { readOfProcess, unlessEnded } from "../../cluster/process-group.ts";
 
 const tickMs = 20;
 const sampleEveryMs = 500;
@@ -90,16 +91,4 @@ function threadsOf(pid: number): string[] {
   const own = unlessEnded(() => readdirSync(directory), []).map((name) => `${directory}/${name}`);
   const children = own.flatMap((thread) => readOfProcess(`${thread}/children`).match(/\d+/g) ?? []);
   return [...own, ...children.map(Number).flatMap(threadsOf)];
-}
-
-const readOfProcess = (path: string): string => unlessEnded(() => readFileSync(path, "latin1"), "");
-
-/** A process or thread can end at any moment. */
-function unlessEnded<Result>(read: () => Result, otherwise: Result): Result {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof Error && "code" in error && /^(?:ENOENT|ESRCH)$/.test(String(error.code))) return otherwise;
-    throw error;
-  }
 }

@@ -5,8 +5,9 @@
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import type { Command } from "../../cluster/link/links.ts";
-import { type InitialCluster, type MemberAddresses, memberFlags } from "../../cluster/member-flags.ts";
+import { type InitialCluster, type MemberAddresses, memberFlags, placeFlagNames } from "../../cluster/member-flags.ts";
 import { fillShellCommand, placeholdersIn } from "../../cluster/placeholders.ts";
+import type { Environment } from "../../cluster/programs.ts";
 import type { ServerApi } from "./features.ts";
 
 export interface ServerTarget {
@@ -57,5 +58,16 @@ export const formsCluster = ({ template }: ServerTarget): boolean =>
 /** The shell only splits the words. The server replaces it, so that the drill's signals reach the server. */
 export function serverCommand({ template }: ServerTarget, member: MemberAddresses, cluster: InitialCluster): Command {
   const line = fillShellCommand(template, (name) => placeholders.get(name)?.(member, cluster));
-  return { command: "/bin/sh", args: ["-c", `exec env ${line}`] };
+  // etcd refuses a variable beside its flag, and ignores all flags beside a configuration file.
+  const flags = [...placeFlagNames, "config-file", ...(line.match(/(?<=\s--?)[a-z][a-z\d-]*/g) ?? [])];
+  const variables = new Set(flags.map((flag) => `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`));
+  const unset = [...variables].filter((name) => name in process.env).map((name) => `-u ${name} `);
+  return { command: "/bin/sh", args: ["-c", `exec env ${unset.join("")}${line}`] };
+}
+
+/** The user's environment. The members must reach each other without the user's proxy. */
+export function serverEnvironment(members: readonly MemberAddresses[]): Environment {
+  const { no_proxy: lower, NO_PROXY: upper } = process.env;
+  const hosts = new Set([lower || upper || [], members.map(({ peerUrl }) => new URL(peerUrl).hostname)].flat());
+  return { ...process.env, no_proxy: [...hosts].join(), NO_PROXY: [...hosts].join() };
 }

@@ -1,10 +1,15 @@
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
+import { connectionOwner } from "../../../chaos/cluster/link/connection-owner.ts";
+import { runProgram } from "../../../chaos/cluster/run-program.ts";
 import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/supervisor.ts";
+import { shellWord } from "../../../core/text.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { isAlive } from "./is-alive.ts";
 
@@ -70,6 +75,56 @@ test("stop sends SIGTERM first and kills a process that ignores it", async () =>
   await waitUntil(() => ticksOf("deaf") > 0, "ticks in the log");
   await supervisor.stop("deaf");
   expect(ends.at(-1)).toEqual({ name: "deaf", how: "SIGKILL", exitCode: null, signal: "SIGKILL", expected: true });
+});
+
+/** A shell script whose child writes its id to the log when it has set its handlers. */
+async function startWrapper(script: string, source = counter): Promise<number> {
+  const child = `${shellWord(process.execPath)} -e ${shellWord(`${source}; console.log("pid " + process.pid)`)}`;
+  await supervisor.start({ ...program("a", ""), command: "sh", args: ["-c", script.replace("CHILD", () => child)] });
+  const pidOfChild = () => Number(/pid (\d+)/.exec(readFileSync(join(directory, "a.log"), "utf8"))?.[1]);
+  await waitUntil(() => pidOfChild() > 0, "the child");
+  return pidOfChild();
+}
+
+test("a server that its script leaves in the background runs until it is killed", async () => {
+  const child = await startWrapper("CHILD &");
+  await waitUntil(() => !isAlive(supervisor.pidOf("a")), "the end of the script");
+  expect(supervisor.stateOf("a")).toBe("running");
+  await supervisor.kill("a");
+  expect(isAlive(child)).toBe(false);
+  expect(ends).toMatchObject([{ how: "SIGKILL", expected: true }]);
+});
+
+test("stop waits for a server whose script ends first", async () => {
+  const child = await startWrapper("CHILD; true", `process.on("SIGTERM", () => {}); ${counter}`);
+  await supervisor.stop("a");
+  expect(isAlive(child)).toBe(false);
+  expect(ends).toMatchObject([{ how: "SIGKILL" }]);
+});
+
+test("a script that fails takes its children along", async () => {
+  const child = await startWrapper(`CHILD & until [ -e ${directory}/go ]; do sleep 0.05; done; exit 3`);
+  writeFileSync(join(directory, "go"), "");
+  expect(await supervisor.ended("a")).toMatchObject({ exitCode: 3, expected: false });
+  expect(isAlive(child)).toBe(false);
+});
+
+test("the connection of a script's child belongs to that member", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const accepted = once(server, "connection");
+  const { port } = server.address() as AddressInfo;
+  await startWrapper("CHILD; true", `require("node:net").connect(${port}, "127.0.0.1")`);
+  const [{ remotePort: localPort }] = await accepted;
+  const connection = { localAddress: "127.0.0.1", localPort, remoteAddress: "127.0.0.1", remotePort: port };
+  expect(connectionOwner(connection, [{ name: "a", pid: supervisor.pidOf("a") }])).toBe("a");
+});
+
+test("a short program has ended when it exits, although its child keeps its pipes", async () => {
+  const { exitCode, stdout } = await runProgram(["sh", "-c", "sleep 600 & echo $!"]);
+  expect({ exitCode, isChildAlive: isAlive(Number(stdout)) }).toEqual({ exitCode: 0, isChildAlive: true });
+  process.kill(Number(stdout));
 });
 
 test("a command that cannot be run is an error that names it", async () => {

@@ -1,16 +1,18 @@
 /*
  * Drills on an operator's nodes. The nodes are local processes, and `ssh` is a script that runs its command here.
  */
+
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
+import { faultlineCommand, programNamed } from "../../../chaos/cluster/programs.ts";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { run as drillCommand } from "../../../chaos/drill/drill-command.ts";
 import { KeyScope } from "../../../chaos/drill/nodes/key-scope.ts";
+import { NodeControl } from "../../../chaos/drill/nodes/node-control.ts";
 import { planOnNodes } from "../../../chaos/drill/nodes/node-plan.ts";
 import { readNodesFile } from "../../../chaos/drill/nodes/nodes-file.ts";
 import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
@@ -44,7 +46,11 @@ const dueRepairs = (out: string): string =>
 beforeAll(() => {
   // Each character in the file "refusals" is a refused connection.
   const refuse = `f='${directory}/refusals'; if [ -s "$f" ]; then truncate -s -1 "$f"; exit 255; fi`;
-  const script = `${refuse}; while [ "$1" != -- ]; do shift; done; sh -c "$3"; code=$?; echo "$2 $3" >> '${directory}/sent'; exit $code`;
+  // Like ssh, it waits until the command's output is closed. A repair is the last word of its wrapper.
+  const run = `sh -c "$3" 2>&1; echo $? >'${directory}/code.'$$`;
+  const unwrap = `host=$2; line=$3; case $3 in *mktemp*) eval "set -- $3"; line=$5 ;; esac`;
+  const log = `echo "$host $line" >> '${directory}/sent'; exit $(cat '${directory}/code.'$$)`;
+  const script = `${refuse}; while [ "$1" != -- ]; do shift; done; { ${run}; } | cat >&2; ${unwrap}; ${log}`;
   write("ssh", `#!/bin/sh\n${script}\n`);
   vi.stubEnv("PATH", `${directory}${delimiter}${process.env["PATH"]}`);
 });
@@ -219,7 +225,7 @@ describe("three nodes with the operator's data", () => {
     await expect(drill(killOf("n2"), target, { directory: out })).rejects.toThrow(
       /exit code 4: denied\nthe nodes are not repaired: .*run:\n {2}ssh .* m2 'exit 5'\nor run them all with: sh .*\nthen delete the drill's keys: etcdctl del/,
     );
-    expect(dueRepairs(out)).toContain("m2 'exit 5'");
+    expect(dueRepairs(out)).toContain("exit 5");
   });
 
   test("a file that omits a voter is refused", async () => {
@@ -256,6 +262,52 @@ test("a drill logs in, also after a restart, and runs the commands of a containe
   expect(failedChecks(run)).toEqual([]);
   expect(sent()).toEqual(["docker kill db", "docker start db"]);
   expect(JSON.stringify(run.history)).not.toMatch(/auth token|user name/);
+});
+
+describe("a start that leaves its server in the background", () => {
+  /** Makes a kill and returns the control. The server writes to its standard error for as long as it lives. */
+  async function killed(place: object, end = "") {
+    const folder = temporaryFolder();
+    const start = `[ -e ${folder}/stop ] && exit; (while echo log >&2; do echo >>${folder}/beats; sleep 0.02; done) & echo $! >${folder}/pid${end}`;
+    const nodes = [{ endpoint: "127.0.0.1:1", ...place }];
+    const text = JSON.stringify({ nodes, commands: { kill: ":", start }, "command-timeout": end === "" ? 240 : 1 });
+    const file = readNodesFile(write("background.json", text));
+    const control = new NodeControl(file, folder);
+    await control.make(file.nodes.map((node) => ({ node, damage: "kill" })));
+    const beats = () => statSync(join(folder, "beats"), { throwIfNoEntry: false })?.size ?? 0;
+    const expectServer = async (): Promise<void> => {
+      const before = beats();
+      await waitUntil(() => beats() > before + 10, "a server that runs");
+      process.kill(Number(readFileSync(join(folder, "pid"), "utf8")));
+      writeFileSync(join(folder, "stop"), "");
+    };
+    return { control, folder, expectServer };
+  }
+
+  test.each([{ container: "db" }, { ssh: "db" }])("has ended when it exits, on %j", async (place) => {
+    const { control, expectServer } = await killed(place);
+    await control.close();
+    await expectServer();
+  });
+
+  test("keeps its server when it exceeds its time limit", async () => {
+    const { control, expectServer } = await killed({ container: "db" }, "; wait");
+    await expect(control.repair()).rejects.toThrow(/echo log.* did not end within 1 s/);
+    await expectServer();
+    await control.close();
+  });
+
+  test("runs from the script of due repairs on a system without timeout", async () => {
+    const { control, folder, expectServer } = await killed({ ssh: "db" });
+    const bin = temporaryFolder();
+    for (const name of ["sh", "ssh", "cat", "date", "sleep", "mktemp", "rm", "tail"]) {
+      symlinkSync(programNamed(name) ?? "", join(bin, name));
+    }
+    const { stdout } = spawnSync("sh", ["-c", dueRepairs(folder)], { env: { PATH: bin }, encoding: "utf8" });
+    expect(stdout).toBe("n1 is repaired\n");
+    await expectServer();
+    await control.close();
+  });
 });
 
 const oneNode = "nodes:\n  - endpoint: 127.0.0.1:1\n    ssh: a\n";

@@ -2,7 +2,7 @@
  * Drills on a server that a command template starts.
  */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
 import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
 import { has, needsOf, type ServerApi } from "../../../chaos/drill/server/features.ts";
@@ -52,6 +52,14 @@ test("a command that ends at once is reported with its output", async () => {
   await expect(probeServer(target, temporaryFolder(), signal)).rejects.toThrow(
     /ended while the cluster started.*broken/s,
   );
+});
+
+test("a server inherits the environment, except for the variables of its flags", async () => {
+  const variables = { SHOW: "echo", JAVA_HOME: "/java", ETCD_NAME: "a", ETCD_QUOTA: "1", ETCD_OTHER: "kept" };
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const template = `sh -c '$0 "$JAVA_HOME/$ETCD_NAME/$ETCD_QUOTA/$ETCD_OTHER"' $SHOW --quota=2 {etcd-flags}`;
+  await expect(probeServer({ kind: "server", template }, temporaryFolder(), signal)).rejects.toThrow("/java///kept");
 });
 
 test("a correct server holds with the few calls and fields of a server like kine", async () => {
