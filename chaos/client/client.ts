@@ -15,22 +15,20 @@ import {
   type ServiceError,
   status as statusNumbers,
 } from "@grpc/grpc-js";
-import type { Answer, Header, KeepAliveReply, LeaseId, Request, StreamRequest, WatchReply } from "../../core/index.ts";
-import { messageOf } from "../../core/text.ts";
+import type { LeaseId, Request } from "../../core/index.ts";
 import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
+import {
+  type BytesResult,
+  type CallFailure,
+  type CallMetadata,
+  type CallResult,
+  decoded,
+  type KeepAliveResult,
+  type WatchHandlers,
+  type WatchStream,
+} from "../../scenarios/drive/member-client.ts";
 
-/** The result of a call: the inputs of a session, without time and call id. */
-export type CallResult =
-  | { readonly type: "reply"; readonly reply: { readonly ok: true; readonly header: Header; readonly answer: Answer } }
-  /** The server's status: name of the gRPC code and complete message. */
-  | { readonly type: "status"; readonly code: string; readonly text: string }
-  /** The request was not sent. `reason`: why there is no connection, unless the port is closed. */
-  | { readonly type: "connectionRefused"; readonly reason?: string }
-  /** The request may have been sent, and may have taken effect. */
-  | { readonly type: "connectionLost" };
-export type CallFailure = Exclude<CallResult, { readonly type: "reply" }>;
-export type KeepAliveResult = { readonly type: "reply"; readonly reply: KeepAliveReply } | CallFailure;
-export type BytesResult = { readonly type: "bytes"; readonly bytes: Uint8Array } | CallFailure;
+export type { BytesResult, CallFailure, CallResult, KeepAliveResult, WatchHandlers, WatchStream };
 
 /** A call in progress. After `cancel` its result has no meaning. */
 export interface Pending<Result> {
@@ -38,28 +36,9 @@ export interface Pending<Result> {
   cancel(): void;
 }
 
-export interface CallSettings {
+export interface CallSettings extends CallMetadata {
   /** Absent: no time limit. */
   readonly timeoutMs?: number;
-  /** Fail immediately if the member knows no leader. */
-  readonly requireLeader?: boolean;
-  /** The token that Authenticate returned. */
-  readonly token?: string;
-}
-
-export interface WatchHandlers {
-  /** Called while a long reply arrives, if the client can tell. */
-  readonly receiving?: () => void;
-  /** Receives one reply at a time: the next one follows after `taken`. */
-  readonly reply: (reply: WatchReply) => void;
-  /** Called once when the stream ends for any reason, except after `close`. */
-  readonly ended: (reason: string) => void;
-}
-export interface WatchStream {
-  request(request: Exclude<StreamRequest, { type: "leaseKeepAlive" }>): void;
-  /** The last reply was processed: deliver the next one. */
-  taken(): void;
-  close(): void;
 }
 
 export interface ClientOptions {
@@ -229,13 +208,9 @@ export class EtcdClient {
 
   /** Returns the result of `decode`, or the status that a gRPC library gives to a response that it cannot decode. */
   decoded<Result>(path: string, decode: () => Result): Result | Extract<CallResult, { type: "status" }> {
-    try {
-      return decode();
-    } catch (error) {
-      const text = `the response to ${path} cannot be decoded: ${messageOf(error)}`;
-      this.malformed ??= text;
-      return { type: "status", code: "INTERNAL", text };
-    }
+    return decoded(path, decode, (problem) => {
+      this.malformed ??= problem;
+    });
   }
 }
 

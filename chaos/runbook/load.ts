@@ -10,7 +10,7 @@ import { EtcdClient } from "../client/client.ts";
 import { Transport } from "../client/transport.ts";
 import { statusOf } from "../drill/cluster.ts";
 import { RoleObserver } from "../drill/observe/roles.ts";
-import { type PlanOutcome, PlanRunner } from "../drill/plan-runner.ts";
+import { type PlanOutcome, type RunningPlan, startPlan } from "../drill/plan-runner.ts";
 import type { LocalSite } from "./local-site.ts";
 
 export interface LoadOptions {
@@ -24,7 +24,7 @@ export interface LoadOptions {
 
 export class Load {
   readonly #clients: readonly EtcdClient[];
-  readonly #runner: PlanRunner;
+  readonly #run: RunningPlan;
   readonly #roles: RoleObserver;
 
   /** Starts the load. The certificates of the site must exist. */
@@ -34,7 +34,7 @@ export class Load {
     const names = plan.members.map(({ name }) => name);
     const [clients, observers] = [connect("app", options), connect("root", options)];
     this.#clients = [...clients, ...observers];
-    this.#runner = new PlanRunner({
+    this.#run = startPlan({
       ...{ plan, recorder, nowMs, signal, clients, observers, members: names },
       servesClients: (member) => processes.stateOf(names[member] ?? "") !== "down",
       // The only fault of the plan is the final healing. The steps must have repaired everything themselves.
@@ -47,28 +47,27 @@ export class Load {
       record: (event) => recorder.record(event),
     });
     this.#roles.begin();
-    this.#runner.begin();
-    signal.addEventListener("abort", () => this.#runner.interrupt());
   }
 
   /** Resolves when no call is in flight. */
   pause(): Promise<void> {
-    return this.#runner.pauseClients();
+    const drained = new Promise<void>((resolve) => this.#run.runner.pauseClients(resolve));
+    return Promise.race([drained, this.#run.outcome.then(() => undefined)]);
   }
 
   resume(): void {
-    this.#runner.resumeClients();
+    this.#run.runner.resumeClients();
   }
 
   /** Waits for one more write, then reads all keys and the hash of each running member. */
   finish(): Promise<PlanOutcome> {
-    this.#runner.resumeClients();
-    this.#runner.endFaults();
-    return this.#runner.outcome;
+    this.#run.runner.resumeClients();
+    this.#run.runner.endFaults();
+    return this.#run.outcome;
   }
 
   close(): void {
-    this.#runner.close();
+    this.#run.close();
     this.#roles.close();
     for (const client of this.#clients) client.close();
   }

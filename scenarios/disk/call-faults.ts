@@ -71,7 +71,7 @@ export function fileKindOf(path: string): FileCall["file"] {
 /** Far longer than a world needs for the kill. */
 const heldMs = 60_000;
 
-const matches = ({ calls, file }: CallPattern, made: FileCall): boolean =>
+export const matches = ({ calls, file }: CallPattern, made: FileCall): boolean =>
   calls.includes(made.call) && (file === "any" || file === made.file);
 
 /** The faults of one member's disk. */

@@ -2,7 +2,10 @@
  * Carries out the planned faults on simulated machines, links, disks and clocks. Each planned fault is recorded once in
  * the history: as done, or as skipped with the reason.
  */
+
+import type { Output } from "../../core/index.ts";
 import { unreachable } from "../../core/index.ts";
+import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import type { Fault, FaultName, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
 import {
@@ -15,14 +18,17 @@ import {
 import type { Recorder } from "../../scenarios/session/recorder.ts";
 import type { Invariants } from "../invariants.ts";
 import { combine32 } from "../random.ts";
-import { Interrupts, type InterruptWorld, simulatedMoments } from "./interrupts.ts";
+import { interruptOf, simulatedMoments } from "./interrupts.ts";
 import type { DiskCopy } from "./machine/host-disk.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 import { changeRelease, enableDowngrade } from "./machine/release-changes.ts";
 import type { SimNetwork } from "./network.ts";
 import type { Operator } from "./operator.ts";
 
-interface FaultWorld extends Pick<InterruptWorld, "later" | "makeFault"> {
+interface FaultWorld {
+  /** Calls the action in an event of its own, after that simulated time. */
+  later(afterMs: number, action: () => void): void;
+  makeFault(fault: Fault): void;
   readonly operator: Operator;
   readonly timeUs: number;
   readonly hosts: readonly MemberHost[];
@@ -41,7 +47,7 @@ interface Made {
 const outputsMax = 6;
 
 export class Faults {
-  readonly interrupts: Interrupts;
+  readonly #interrupts: Interrupts;
   readonly #world: FaultWorld;
   readonly #recorder: Recorder;
   readonly #seed: number;
@@ -60,12 +66,30 @@ export class Faults {
     this.#recorder = options.recorder;
     this.#seed = options.seed;
     this.#drifts = options.driftsPpm;
-    this.interrupts = new Interrupts({
+    this.#interrupts = new Interrupts({
       later: (afterMs, action) => this.#world.later(afterMs, action),
-      makeFault: (fault) => this.#world.makeFault(fault),
-      nameOf: (target) => this.#resolve(target)?.name,
-      record: (fault, host, detail) => this.#record(fault, { hosts: [host], detail }),
+      nowMs: () => Math.floor(this.#world.timeUs / 1_000),
+      makeFault: (fault, done) => {
+        this.#world.makeFault(fault);
+        done();
+      },
+      nameOf: (target, answer) => answer(this.#resolve(target)?.name),
+      record: ({ fault }, { member, detail }) =>
+        this.#record(fault, { hosts: this.#world.hosts.filter(({ name }) => name === member), detail }),
     });
+  }
+
+  /** Call this before the host carries out the outputs of a step. */
+  beforeOutputs(host: MemberHost, outputs: readonly Output[]): void {
+    const due = interruptOf(this.#interrupts, outputs);
+    if (due === undefined) return;
+    const makeAtOnce = (fault: Fault): boolean => {
+      if (fault.fault !== "kill") return false;
+      host.killWithinStep({ afterOutputs: due.afterOutputs, powerLoss: fault.powerLoss });
+      this.#record("kill", { hosts: [host], detail: "" });
+      return true;
+    };
+    this.#interrupts.begin(due.interrupt, { member: host.name, makeAtOnce });
   }
 
   /** @param salt determines the random details of the fault. Default: the next number after the previous salt */
@@ -233,7 +257,7 @@ export class Faults {
         });
       case "interrupt":
         if (!simulatedMoments.has(fault.after)) return { hosts: [], skipped: `only a drill sees ${fault.after}` };
-        this.interrupts.arm(fault);
+        this.#interrupts.arm(fault);
         return { hosts: [], detail: `waits until a member ${criticalMoments[fault.after]}` };
       case "changeRelease":
         return this.#each(fault.target, (host) => changeRelease(host, fault.version));
@@ -268,7 +292,7 @@ export class Faults {
 
   #heal(healed: readonly MemberHost[], what: "core" | "all"): Made {
     const { hosts, network, timeUs } = this.#world;
-    this.interrupts.cancel();
+    this.#interrupts.cancel();
     if (what === "all") network.heal();
     else network.healAmong(healed.map((host) => host.slot));
     for (const host of hosts) host.disk.freeSpace();

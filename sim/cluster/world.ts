@@ -22,6 +22,7 @@ import {
   unreachable,
 } from "../../core/index.ts";
 import type { BrokenRule } from "../../scenarios/check/verdict.ts";
+import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/sessions.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";
@@ -33,7 +34,6 @@ import { Digest } from "../digest.ts";
 import { Invariants } from "../invariants.ts";
 import { SimRandom } from "../random.ts";
 import { ClientLinks } from "./clients/client-links.ts";
-import { PlannedSessions } from "./clients/planned-sessions.ts";
 import { changedField, MessageSample } from "./codec-round-trip.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
 import { Faults } from "./faults.ts";
@@ -113,7 +113,13 @@ export class World implements HostWorld<MemberHost> {
     this.invariants = new Invariants(names);
     this.hosts = this.#hosts();
     this.links = new ClientLinks({ plan, world: this });
-    this.#sessions = new PlannedSessions({ plan, recorder: this.recorder, world: this, links: this.links });
+    this.#sessions = new PlannedSessions({
+      plan,
+      members: names,
+      recorder: this.recorder,
+      links: this.links,
+      world: this.#sessionsWorld(),
+    });
     this.operator = new Operator({ world: this, recorder: this.recorder });
     this.#phases = new PhaseSchedule({ plan, recorder: this.recorder });
     const driftsPpm = plan.members.map((member) => member.clockDriftPpm);
@@ -162,6 +168,17 @@ export class World implements HostWorld<MemberHost> {
   /** Calls the action in an event of its own, after that simulated time. */
   later(afterMs: number, action: () => void): void {
     this.schedule.add(this.timeUs + afterMs * 1_000, kindOrders[kinds.phases] ?? 0, kinds.phases, 0, 0, 0, action);
+  }
+
+  #sessionsWorld(): SessionsWorld {
+    const order = kindOrders[kinds.sessionWake] ?? 0;
+    return {
+      nowMs: () => Math.floor(this.timeUs / 1_000),
+      wakeAt: (caller, atMs) =>
+        this.schedule.add(Math.max(this.timeUs, atMs * 1_000), order, kinds.sessionWake, caller, 0, 0, undefined),
+      servesClients: (member) => this.hosts[member]?.servesClients ?? false,
+      finalFinished: (missing) => this.finalFinished(missing),
+    };
   }
 
   /** Starts the operator of a plan that has none. It changes the membership, and tells members of their connections. */
@@ -253,7 +270,7 @@ export class World implements HostWorld<MemberHost> {
   stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[]): void {
     if (host.member !== undefined && this.checksInvariants) this.invariants.afterStep(host.slot, host.member);
     this.#rules.afterStep(host.slot, inputs, outputs);
-    this.#faults.interrupts.beforeOutputs(host, outputs);
+    this.#faults.beforeOutputs(host, outputs);
   }
 
   processStarted(host: MemberHost): void {

@@ -53,6 +53,7 @@ export class Faults {
   constructor(options: FaultOptions) {
     this.#options = options;
     this.#interrupts = new Interrupts({
+      nowMs: options.nowMs,
       nameOf: (target) => nameOf(target, options.cluster),
       makeFault: options.makeLater,
       record: (fault, result) => this.#record(fault, result),
@@ -102,7 +103,7 @@ export class Faults {
 
   /** Ends all waits for a moment. @throws the error of a fault that waited */
   close(): Promise<void> {
-    return this.#interrupts.cancel();
+    return this.#interrupts.close();
   }
 
   /** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */

@@ -1,24 +1,18 @@
 /*
- * Carries out `interrupt` faults: it waits for a critical moment, makes the fault then, and repairs it later. A moment
- * comes from a member's log, from its disk, or from a defragmentation that the drill requested. At a moment of its disk
- * the member is held in that call until a fault without delay has been made.
+ * Finds the moments of `interrupt` faults on real processes: in a member's log, at its disk, or in a defragmentation that
+ * the drill requested. At a moment of its disk the member is held in that call until a fault without delay has been made.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Trap } from "../../../scenarios/disk/call-faults.ts";
+import { diskTraps, Interrupts as PlannedInterrupts } from "../../../scenarios/drive/interrupts.ts";
 import type { Fault, Interrupt } from "../../../scenarios/plan/faults.ts";
-import { faultsOfInterrupt } from "../../../scenarios/plan/interrupt-faults.ts";
-import {
-  criticalMoments,
-  type DiskMoment,
-  isDiskMoment,
-  isLogMoment,
-  type RequestMoment,
-} from "../../../scenarios/plan/moments.ts";
+import { isDiskMoment, isLogMoment, type RequestMoment } from "../../../scenarios/plan/moments.ts";
+import { Timers } from "../load/timers.ts";
 import type { MemberProcesses } from "../member-processes.ts";
 import { type FaultResult, skipped } from "./fault-targets.ts";
 import { followLog } from "./log-moments.ts";
 
 export interface InterruptWorld {
+  nowMs(): number;
   /** Returns the name of the member that has this role or name now. */
   nameOf(target: string): Promise<string | undefined>;
   makeFault(fault: Fault): Promise<void>;
@@ -30,47 +24,47 @@ export interface Job extends InterruptWorld {
   readonly signal: AbortSignal;
 }
 
-const traps: { readonly [Moment in DiskMoment]: Omit<Trap, "id" | "count"> } = {
-  logWriteStarted: { when: "before", calls: ["write"], file: "log" },
-  logWritten: { when: "after", calls: ["write"], file: "log" },
-  logSyncStarted: { when: "before", calls: ["sync"], file: "log" },
-  logSynced: { when: "after", calls: ["sync"], file: "log" },
-  segmentsChanged: { when: "after", calls: ["create", "resize", "rename", "remove"], file: "log" },
-  backendWriteStarted: { when: "before", calls: ["write"], file: "backend" },
-  backendSyncStarted: { when: "before", calls: ["sync"], file: "backend" },
-  backendSynced: { when: "after", calls: ["sync"], file: "backend" },
-  snapshotWritten: { when: "after", calls: ["write"], file: "snapshot" },
-  snapshotSynced: { when: "after", calls: ["sync"], file: "snapshot" },
-  renameStarted: { when: "before", calls: ["rename"], file: "any" },
-  renamed: { when: "after", calls: ["rename"], file: "any" },
-  fileRemoved: { when: "after", calls: ["remove"], file: "any" },
-  directorySyncStarted: { when: "before", calls: ["directorySync"], file: "any" },
-};
-
-/** Ends the wait for a moment, and lets a held call go on. It may be called again. */
-type Release = () => Promise<void>;
-
 export class Interrupts {
   readonly #world: InterruptWorld;
-  /** Bounded by the faults of the plan, as is `#running`. */
-  readonly #waiting = new Map<Release, Interrupt>();
+  readonly #timers = new Timers();
+  readonly #planned: PlannedInterrupts;
+  /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan, as is `#running`. */
+  readonly #releases: (() => Promise<void>)[] = [];
   readonly #running: Promise<void>[] = [];
-  readonly #listeners = new Set<(moment: RequestMoment, member: string) => void>();
   #cancelling = new AbortController();
 
   constructor(world: InterruptWorld) {
     this.#world = world;
+    this.#planned = new PlannedInterrupts({
+      nowMs: world.nowMs,
+      later: this.#timers.later,
+      makeFault: (fault, done) => this.inBackground(() => world.makeFault(fault).finally(done)),
+      nameOf: (target, answer) => this.inBackground(() => world.nameOf(target).then(answer)),
+      record: (interrupt, { member, detail, skipped: isSkipped }) =>
+        world.record(interrupt, isSkipped ? skipped(detail, [member]) : { members: [member], detail }),
+    });
   }
 
   /** Returns when it waits. Its result is recorded at its moment, or when it is cancelled. */
   async arm(interrupt: Interrupt, processes: MemberProcesses): Promise<void> {
-    const { promise: moment, resolve } = promiseOf<string>();
-    const release = await this.#listen(interrupt, processes, resolve);
-    this.#waiting.set(release, interrupt);
-    void moment.then((member) => {
-      if (!this.#waiting.delete(release)) return;
-      this.inBackground((job) => run(interrupt, { member, release }, job).finally(release));
-    });
+    const { after, count } = interrupt;
+    const begin = this.#planned.arm(interrupt);
+    if (isDiskMoment(after)) {
+      const trap = processes.servedDisks.setTrap({ ...diskTraps[after], count }, (member) =>
+        begin({ member, release: () => this.inBackground(async () => (await trap)()) }),
+      );
+      this.#releases.push(await trap);
+    } else if (isLogMoment(after)) {
+      let momentsLeft = count;
+      const see = (member: string): void => {
+        if (--momentsLeft === 0) begin({ member, release: stop });
+      };
+      const stops = processes.names.map((name) => followLog(processes.logFileOf(name), after, () => see(name)));
+      const stop = (): void => {
+        for (const each of stops.splice(0)) each();
+      };
+      this.#releases.push(async () => stop());
+    }
   }
 
   /** Runs work beside the faults of the plan. It must end soon after its signal aborts. */
@@ -83,83 +77,29 @@ export class Interrupts {
 
   /** Reports a moment of a request that the drill makes itself. */
   notice(moment: RequestMoment, member: string): void {
-    for (const listener of [...this.#listeners]) listener(moment, member);
+    const due = this.#planned.count(moment);
+    if (due !== undefined) this.#planned.begin(due, { member });
   }
 
   /**
-   * Drops all faults and repairs that have not begun, except the repairs of disks, and waits for the others.
+   * Drops all faults and repairs that have not begun, except the repairs of slow disks, and waits for the others.
    *
    * @throws the error of a fault that could not be made
    */
   async cancel(): Promise<void> {
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
     this.#cancelling.abort();
     this.#cancelling = new AbortController();
-    for (const [, interrupt] of waiting) {
-      const often = interrupt.count === 1 ? "" : ` ${interrupt.count} times`;
-      this.#world.record(
-        interrupt,
-        skipped(`it waited in vain until a member ${criticalMoments[interrupt.after]}${often}`),
-      );
-    }
-    await Promise.all([...waiting.map(([release]) => release()), ...this.#running.splice(0)]);
+    for (const { interrupt, detail } of this.#planned.cancel()) this.#world.record(interrupt, skipped(detail));
+    await Promise.all([...this.#releases.splice(0).map((release) => release()), ...this.#running.splice(0)]);
   }
 
-  async #listen(
-    { after, count }: Interrupt,
-    processes: MemberProcesses,
-    onMoment: (member: string) => void,
-  ): Promise<Release> {
-    if (isDiskMoment(after)) return processes.servedDisks.setTrap({ ...traps[after], count }, onMoment);
-    let momentsLeft = count;
-    const see = (member: string): void => {
-      momentsLeft -= 1;
-      if (momentsLeft === 0) onMoment(member);
-    };
-    if (isLogMoment(after)) {
-      const stops = processes.names.map((name) => followLog(processes.logFileOf(name), after, () => see(name)));
-      return async () => {
-        for (const stop of stops) stop();
-      };
-    }
-    const listener = (moment: RequestMoment, member: string): void => void (moment === after && see(member));
-    this.#listeners.add(listener);
-    return async () => void this.#listeners.delete(listener);
+  /** Also drops the repairs of slow disks. */
+  close(): Promise<void> {
+    this.#timers.close();
+    return this.cancel();
   }
-}
-
-/** A member that is held in a call cannot shut down or defragment, and stops for SIGSTOP only after the call. */
-const needRunningMember: readonly Interrupt["by"][] = ["pause", "terminate", "defragment"];
-
-async function run(
-  interrupt: Interrupt,
-  { member, release }: { readonly member: string; readonly release: Release },
-  { nameOf, makeFault, record, signal }: Job,
-): Promise<void> {
-  const { after, by, target, delayMs, forMs } = interrupt;
-  const moment = `it ${criticalMoments[after]}`;
-  if (target !== "self" || delayMs > 0 || needRunningMember.includes(by)) await release();
-  const name = target === "self" ? member : await nameOf(target);
-  if (name === undefined) return record(interrupt, skipped(`${moment}, but there is no ${target}`, [member]));
-  record(interrupt, { members: [member], detail: moment });
-  const { fault, repair } = faultsOfInterrupt(interrupt, name);
-  if (delayMs > 0 && !(await hasWaited(delayMs, signal))) return;
-  await makeFault(fault);
-  await release();
-  // A slow leader outside of a healed quorum would stay in office and delay every write.
-  const isOfDisk = by === "slowDisk" || by === "stallDisk";
-  if (repair !== undefined && ((await hasWaited(forMs, signal)) || isOfDisk)) await makeFault(repair);
 }
 
 /** Returns false as soon as the signal aborts. */
 export const hasWaited = (ms: number, signal: AbortSignal): Promise<boolean> =>
   pause(ms, true, { signal }).catch(() => false);
-
-function promiseOf<Value>(): { readonly promise: Promise<Value>; readonly resolve: (value: Value) => void } {
-  let resolve: (value: Value) => void = () => undefined;
-  const promise = new Promise<Value>((own) => {
-    resolve = own;
-  });
-  return { promise, resolve };
-}

@@ -1,10 +1,9 @@
 /*
- * Carries calls and streams between callers and members. Callers are the planned sessions (planned-sessions.ts) and the
+ * Carries calls and streams between callers and members. Callers are the planned sessions (scenarios/drive) and the
  * clients of a program under test (sim/program). Each message takes a delay, and messages of one stream keep their order.
  * When a member's process ends, all its connections break, and callers learn only that.
  */
 import {
-  type Credential,
   defaultMemberConfig,
   type LeaseId,
   type MemberConfig,
@@ -18,6 +17,7 @@ import {
   streamIdOf,
   unreachable,
 } from "../../../core/index.ts";
+import type { CallOptions, SessionLinks } from "../../../scenarios/drive/session-links.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { combine32, remainder } from "../../random.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";
@@ -34,22 +34,13 @@ export interface Caller {
   receive(result: Result): void;
 }
 
-/** How a caller presents itself to a member. */
-export interface CallOptions {
-  /** Position of the member in the plan. */
-  readonly member: number;
-  readonly credential?: Credential | undefined;
-  /** The member refuses the call while it knows no leader. */
-  readonly requireLeader: boolean;
-}
-
 export interface LinksWorld {
   readonly schedule: Schedule;
   readonly timeUs: number;
   readonly hosts: readonly MemberHost[];
 }
 
-export class ClientLinks {
+export class ClientLinks implements SessionLinks {
   readonly #world: LinksWorld;
   readonly #seed: number;
   readonly #minUs: number;

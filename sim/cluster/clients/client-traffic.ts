@@ -10,9 +10,9 @@ import type {
   StreamReply,
   StreamRequest,
 } from "../../../core/index.ts";
+import type { CallerId } from "../../../scenarios/drive/session-links.ts";
 
-/** Identifies a caller: its position in the order in which callers were connected. */
-export type CallerId = number;
+export type { CallerId };
 
 /** A unary call from its sending to its reply. */
 export interface Call {

@@ -11,6 +11,7 @@ import {
   type StreamRequest,
 } from "../../../core/index.ts";
 import { callsByPath, streamCalls, type UnaryCall, unaryCalls } from "../../../core/wire/calls.ts";
+import type { CallOptions } from "../../../scenarios/drive/session-links.ts";
 import {
   type CallHead,
   type CallListener,
@@ -23,7 +24,7 @@ import {
 } from "../../../scenarios/program/transport.ts";
 import type { Recorder } from "../../../scenarios/session/recorder.ts";
 import { hashName } from "../../random.ts";
-import type { CallOptions, ClientLinks, LinksWorld } from "./client-links.ts";
+import type { ClientLinks, LinksWorld } from "./client-links.ts";
 import type { CallerId, Result } from "./client-traffic.ts";
 
 /** The versions that a member reports in `status`. */

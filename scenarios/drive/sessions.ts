@@ -2,15 +2,13 @@
  * Runs the sessions of a plan: its clients, its watches, and the reads at the end of the run. Sessions are the state
  * machines of scenarios/session; this file wakes them, sends what they ask for, and hands them the results.
  */
-import { unreachable } from "../../../core/index.ts";
-import type { Plan, PlannedClient } from "../../../scenarios/plan/plan.ts";
-import { type ClientInput, type ClientOutput, ClientSession } from "../../../scenarios/session/client.ts";
-import { FinalSession } from "../../../scenarios/session/final.ts";
-import type { Recorder } from "../../../scenarios/session/recorder.ts";
-import { type WatchInput, type WatchOutput, WatchSession } from "../../../scenarios/session/watch.ts";
-import { kindOrders, kinds } from "../event-kinds.ts";
-import type { ClientLinks, LinksWorld } from "./client-links.ts";
-import type { CallerId, Result } from "./client-traffic.ts";
+import { unreachable } from "../../core/index.ts";
+import type { Plan, PlannedClient } from "../plan/plan.ts";
+import { type ClientInput, type ClientOutput, ClientSession } from "../session/client.ts";
+import { FinalSession } from "../session/final.ts";
+import type { Recorder } from "../session/recorder.ts";
+import { type WatchInput, type WatchOutput, WatchSession } from "../session/watch.ts";
+import type { CallerId, SessionLinks, SessionResult } from "./session-links.ts";
 
 type Session = { readonly requireLeader: boolean } & (
   | { readonly kind: "client"; readonly session: ClientSession }
@@ -18,13 +16,18 @@ type Session = { readonly requireLeader: boolean } & (
   | { readonly kind: "final"; readonly session: FinalSession }
 );
 
-export interface SessionsWorld extends LinksWorld {
+export interface SessionsWorld {
+  nowMs(): number;
+  /** Calls `wake` for the caller at that time, in an event of its own. The time may have passed. */
+  wakeAt(caller: CallerId, atMs: number): void;
+  /** Whether the final reads include the member at that position. */
+  servesClients(member: number): boolean;
   finalFinished(missing: readonly string[]): void;
 }
 
 export class PlannedSessions {
   readonly #world: SessionsWorld;
-  readonly #links: ClientLinks;
+  readonly #links: SessionLinks;
   readonly #recorder: Recorder;
   readonly #members: readonly string[];
   /** User of the final reads: root may read every key. Undefined when the clients use no authentication. */
@@ -32,72 +35,99 @@ export class PlannedSessions {
   readonly #sessions = new Map<CallerId, Session>();
 
   constructor(options: {
-    readonly plan: Plan;
+    readonly plan: Pick<Plan, "clients" | "watches">;
+    /** A cluster that was running before can have fewer members than the plan. */
+    readonly members: readonly string[];
     readonly recorder: Recorder;
     readonly world: SessionsWorld;
-    readonly links: ClientLinks;
+    readonly links: SessionLinks;
   }) {
     const { plan, recorder } = options;
     this.#world = options.world;
     this.#links = options.links;
     this.#recorder = recorder;
-    this.#members = plan.members.map((member) => member.name);
+    this.#members = options.members;
     for (const client of plan.clients) this.#addClient(client);
     for (const watch of plan.watches) {
-      const session = new WatchSession({ watch, members: this.#members, recorder });
+      const session = new WatchSession({ watch: this.#atHome(watch), members: this.#members, recorder });
       // Half of the watches require a leader, as etcd recommends; the others stay with their member without one.
-      this.#add(watch.client, { kind: "watch", requireLeader: (watch.client & 1) === 1, session });
+      this.#add(watch, { kind: "watch", requireLeader: (watch.client & 1) === 1, session });
     }
   }
 
   start(): void {
-    for (const caller of this.#sessions.keys()) this.#wakeAt(caller, this.#nowMs());
+    for (const caller of this.#sessions.keys()) this.#world.wakeAt(caller, this.#world.nowMs());
   }
 
   /** Starts a client that is not part of the plan. */
   startClient(client: PlannedClient): void {
-    this.#wakeAt(this.#addClient(client), this.#nowMs());
+    this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
   }
 
-  beginFinal(): void {
-    const isAsked = (slot: number): boolean => this.#world.hosts[slot]?.servesClients ?? false;
-    const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
+  /** @param withoutHashes the server cannot hash its keys */
+  beginFinal(withoutHashes = false): void {
+    const isAsked = (member: number): boolean => this.#world.servesClients(member);
+    const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser, withoutHashes };
     const session = new FinalSession(options);
-    this.#wakeAt(this.#add(0, { kind: "final", requireLeader: false, session }), this.#nowMs());
+    this.#world.wakeAt(this.#add({ client: 0 }, { kind: "final", requireLeader: false, session }), this.#world.nowMs());
   }
 
   /** Clients make no new calls, and slow watchers read everything at once. */
   stopClients(): void {
     for (const [caller, { kind, session }] of this.#sessions) {
-      if (kind === "client") this.#carryOut(caller, session.step({ type: "stop", nowMs: this.#nowMs() }));
-      else if (kind === "watch") this.#carryOut(caller, session.step({ type: "hurry", nowMs: this.#nowMs() }));
+      if (kind === "client") this.#carryOut(caller, session.step({ type: "stop", nowMs: this.#world.nowMs() }));
+      else if (kind === "watch") this.#carryOut(caller, session.step({ type: "hurry", nowMs: this.#world.nowMs() }));
     }
+  }
+
+  /** Clients make no new calls. Watches continue as they are. */
+  pauseClients(): void {
+    for (const [caller, { kind }] of this.#sessions) {
+      if (kind === "client") this.#step(caller, { type: "stop", nowMs: this.#world.nowMs() });
+    }
+  }
+
+  get haveClientsFinished(): boolean {
+    return [...this.#sessions.values()].every(({ kind, session }) => kind !== "client" || session.finished);
+  }
+
+  get watches(): readonly (readonly [CallerId, WatchSession])[] {
+    return [...this.#sessions].flatMap(([caller, { kind, session }]) => (kind === "watch" ? [[caller, session]] : []));
   }
 
   closeWatches(): void {
     for (const [caller, { kind, session }] of this.#sessions) {
-      if (kind === "watch") this.#carryOut(caller, session.step({ type: "close", nowMs: this.#nowMs() }));
+      if (kind === "watch") this.#carryOut(caller, session.step({ type: "close", nowMs: this.#world.nowMs() }));
     }
   }
 
   wake(caller: CallerId): void {
-    this.#step(caller, { type: "wake", nowMs: this.#nowMs() });
+    this.#step(caller, { type: "wake", nowMs: this.#world.nowMs() });
   }
 
   #addClient(client: PlannedClient): CallerId {
     if (client.user !== undefined) this.#finalUser = "root";
-    const session = new ClientSession({ client, members: this.#members, recorder: this.#recorder });
-    return this.#add(client.client, { kind: "client", requireLeader: client.requireLeader === true, session });
+    const session = new ClientSession({
+      client: this.#atHome(client),
+      members: this.#members,
+      recorder: this.#recorder,
+    });
+    return this.#add(client, { kind: "client", requireLeader: client.requireLeader === true, session });
   }
 
-  #add(link: number, session: Session): CallerId {
-    const caller = this.#links.connect({ link, receive: (result) => this.#step(caller, this.#inputOf(result)) });
+  #atHome<Planned extends { readonly home: number }>(planned: Planned): Planned {
+    return planned.home < this.#members.length ? planned : { ...planned, home: planned.home % this.#members.length };
+  }
+
+  #add({ client: link, user }: Pick<PlannedClient, "client" | "user">, session: Session): CallerId {
+    const receive = (result: SessionResult): void => this.#step(caller, this.#inputOf(result));
+    const caller: CallerId = this.#links.connect({ link, user, isObserver: session.kind !== "client", receive });
     this.#sessions.set(caller, session);
     return caller;
   }
 
-  #inputOf(result: Result): ClientInput | WatchInput {
-    const nowMs = this.#nowMs();
+  #inputOf(result: SessionResult): ClientInput | WatchInput {
+    const nowMs = this.#world.nowMs();
     switch (result.type) {
       case "watchReply":
         return { type: "reply", nowMs, watch: result.watch, reply: result.reply };
@@ -105,6 +135,8 @@ export class PlannedSessions {
         return { type: "ended", nowMs, watch: result.watch, reason: result.reason };
       case "reply":
         return { type: "reply", nowMs, callId: result.callId, reply: result.reply };
+      case "status":
+        return { ...result, nowMs };
       case "connectionRefused":
       case "connectionLost":
         return { type: result.type, nowMs, callId: result.callId };
@@ -130,7 +162,7 @@ export class PlannedSessions {
     for (const output of outputs) {
       switch (output.type) {
         case "wakeAt":
-          this.#wakeAt(caller, output.atMs);
+          this.#world.wakeAt(caller, output.atMs);
           break;
         case "call": {
           const { callId, request, member, credential } = output;
@@ -166,15 +198,5 @@ export class PlannedSessions {
           unreachable(output);
       }
     }
-  }
-
-  #wakeAt(caller: CallerId, atMs: number): void {
-    const atUs = Math.max(this.#world.timeUs, atMs * 1_000);
-    const order = kindOrders[kinds.sessionWake] ?? 0;
-    this.#world.schedule.add(atUs, order, kinds.sessionWake, caller, 0, 0, undefined);
-  }
-
-  #nowMs(): number {
-    return Math.floor(this.#world.timeUs / 1_000);
   }
 }

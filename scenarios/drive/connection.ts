@@ -2,10 +2,9 @@
  * The client side of one HTTP/2 connection that carries gRPC calls. A gRPC library spends more processor time on a call
  * than the member that answers it, so it would limit the load of a drill. Source: RFC 9113; gRPC over HTTP/2.
  */
-import type { Socket } from "node:net";
-import { rpcCodeNumbers } from "../../../core/index.ts";
-import { uint16At, uint32At } from "../../../core/wire/http2/buffers.ts";
-import { FrameReader, type FrameTarget, unpadded } from "../../../core/wire/http2/frame-reader.ts";
+import { ByteSlab, bytesOfText, emptyBytes, rpcCodeNumbers, utf8Decode } from "../../core/index.ts";
+import { type Allocate, joined, uint16At, uint32At } from "../../core/wire/http2/buffers.ts";
+import { ConnectionError, FrameReader, type FrameTarget, unpadded } from "../../core/wire/http2/frame-reader.ts";
 import {
   errorCodes,
   flagBits,
@@ -14,13 +13,42 @@ import {
   frameTypes,
   headerFrames,
   number32,
+  preface,
   settingIds,
   windowBytesLimit,
   windowBytesStandard,
-} from "../../../core/wire/http2/frames.ts";
-import { HpackDecoder } from "../../../core/wire/http2/hpack.ts";
-import { framed, MessageReader } from "../../../core/wire/http2/messages.ts";
-import type { CallFailure } from "../../client/client.ts";
+} from "../../core/wire/http2/frames.ts";
+import { HpackDecoder, HpackError } from "../../core/wire/http2/hpack.ts";
+import { framed, MessageReader } from "../../core/wire/http2/messages.ts";
+import type { Later } from "../later.ts";
+import type { CallFailure } from "./member-client.ts";
+
+/** A TCP connection, with or without TLS. */
+export interface ByteSocket {
+  /** Takes all bytes, also while the socket connects. They do not change afterwards. */
+  write(bytes: Uint8Array): void;
+  /** May be called again, and after the socket has closed. */
+  close(): void;
+}
+
+export interface SocketListener {
+  /** @param piece must not change afterwards */
+  data(piece: Uint8Array): void;
+  /** @param reason the error; absent if the port is closed or the other side has closed the socket */
+  closed(reason?: string): void;
+}
+
+/** Begins to connect. The listener is not called before this function returns. */
+export type Dial = (listener: SocketListener) => ByteSocket;
+
+export interface ConnectionOptions {
+  readonly dial: Dial;
+  readonly later: Later;
+  /** What the server may send on all streams before it gets new credit; above the standard window. Absent: the limit. */
+  readonly windowBytes?: number | undefined;
+  /** Called when the server breaks the protocol. */
+  readonly onMalformed: (problem: string) => void;
+}
 
 export interface StreamHandlers {
   readonly message: (bytes: Uint8Array) => void;
@@ -47,23 +75,24 @@ export class Stream {
   /** All data bytes of the response; undefined until its headers have arrived. */
   receivedBytes: number | undefined;
 
-  /** @param head the encoded header block */
-  constructor(head: Uint8Array, isUnary: boolean, handlers: StreamHandlers) {
+  constructor(head: Uint8Array, isUnary: boolean, handlers: StreamHandlers, allocate: Allocate) {
     this.head = head;
     this.isUnary = isUnary;
     this.handlers = handlers;
-    this.reader = new MessageReader({ bytesMax: windowBytesLimit, allocate: Buffer.allocUnsafe }, handlers.message);
+    this.reader = new MessageReader({ bytesMax: windowBytesLimit, allocate }, handlers.message);
   }
 }
 
-const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-const nothing = Buffer.alloc(0);
 const codeNames = new Map<number, string>(Object.entries(rpcCodeNumbers).map(([name, code]) => [code, name]));
 
 export class Connection implements FrameTarget {
   readonly blockBytesMax = 1024 * 1024;
   isOpen = true;
-  readonly #socket: Socket;
+  readonly #socket: ByteSocket;
+  readonly #later: Later;
+  readonly #slab = new ByteSlab();
+  readonly #allocate: Allocate = (length) => this.#slab.take(length);
+  readonly #reader = new FrameReader(this, { hasPreface: false, allocate: this.#allocate });
   readonly #windowBytes: number;
   readonly #onMalformed: (problem: string) => void;
   readonly #headers = new HpackDecoder(this.blockBytesMax);
@@ -78,31 +107,13 @@ export class Connection implements FrameTarget {
   #owedBytes = 0;
   #out: Uint8Array[] = [];
 
-  /**
-   * @param socket may still be connecting
-   * @param windowBytes what the server may send on all streams before it gets new credit; above the standard window
-   * @param onMalformed called when the server breaks the protocol; the connection then closes
-   */
-  constructor(socket: Socket, windowBytes: number, onMalformed: (problem: string) => void) {
+  constructor({ dial, later, windowBytes = windowBytesLimit, onMalformed }: ConnectionOptions) {
     this.#onMalformed = onMalformed;
-    this.#socket = socket;
+    this.#later = later;
     this.#windowBytes = windowBytes;
-    const reader = new FrameReader(this, { hasPreface: false });
-    let failure: NodeJS.ErrnoException | undefined;
-    socket.on("error", (error) => {
-      failure = error;
-    });
-    socket.on("close", () => this.#handleClose(failure));
-    socket.on("data", (piece: Uint8Array) => {
-      try {
-        reader.read(piece);
-      } catch (error) {
-        if (!(error instanceof Error && ["ConnectionError", "HpackError"].includes(error.name))) throw error;
-        this.#reject(error.message);
-      }
-    });
+    this.#socket = dial({ data: (piece) => this.#read(piece), closed: (reason) => this.#handleClose(reason) });
     this.#write(preface);
-    this.#writeFrame(frameTypes.settings, 0, 0, nothing);
+    this.#writeFrame(frameTypes.settings, 0, 0, emptyBytes);
     this.#writeFrame(frameTypes.windowUpdate, 0, 0, number32(windowBytes - windowBytesStandard));
   }
 
@@ -115,10 +126,15 @@ export class Connection implements FrameTarget {
     return [...this.#streams.values()].flatMap(({ isUnary, receivedBytes }) => (isUnary ? (receivedBytes ?? []) : []));
   }
 
+  /** @param head the encoded header block */
+  newStream(head: Uint8Array, isUnary: boolean, handlers: StreamHandlers): Stream {
+    return new Stream(head, isUnary, handlers, this.#allocate);
+  }
+
   /** Sends a message. The first one opens the stream. A unary stream ends with it. */
   send(stream: Stream, message: Uint8Array): void {
     if (stream.id !== 0 && !this.#streams.has(stream.id)) return;
-    stream.unsent.push(framed(message));
+    stream.unsent.push(framed(message, this.#allocate));
     this.#transmit(stream);
   }
 
@@ -133,11 +149,24 @@ export class Connection implements FrameTarget {
     if (this.#streams.delete(stream.id)) this.#writeFrame(frameTypes.reset, 0, stream.id, number32(errorCodes.cancel));
   }
 
-  close(): void {
-    this.#socket.destroy();
+  /** Its streams end in a later event. */
+  close(reason?: string): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.#socket.close();
+    this.#later(0, () => this.#handleClose(reason));
   }
 
   // ---- receiving -----------------------------------------------------------------------------------------------
+
+  #read(piece: Uint8Array): void {
+    try {
+      this.#reader.read(piece);
+    } catch (error) {
+      if (!(error instanceof ConnectionError || error instanceof HpackError)) throw error;
+      this.#reject(error.message);
+    }
+  }
 
   frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
     const stream = this.#streams.get(streamId);
@@ -193,19 +222,19 @@ export class Connection implements FrameTarget {
       for (const stream of this.#streams.values()) stream.sendWindow += window - this.#streamWindow;
       this.#streamWindow = window;
     }
-    this.#writeFrame(frameTypes.settings, flagBits.ack, 0, nothing);
+    this.#writeFrame(frameTypes.settings, flagBits.ack, 0, emptyBytes);
     this.#isReady = true;
     for (const stream of this.#waiting) this.#transmit(stream);
   }
 
   #reject(problem: string): void {
-    this.#onMalformed(problem);
-    this.#socket.destroy(new Error(problem));
+    this.#onMalformed(`a frame cannot be decoded: ${problem}`);
+    this.close(problem);
   }
 
-  #handleClose(error: NodeJS.ErrnoException | undefined): void {
+  #handleClose(error: string | undefined): void {
     this.isOpen = false;
-    const reason = error === undefined || error.code === "ECONNREFUSED" ? {} : { reason: error.message };
+    const reason = error === undefined ? {} : { reason: error };
     for (const stream of new Set([...this.#streams.values(), ...this.#waiting])) {
       this.#end(stream, stream.id === 0 ? { type: "connectionRefused", ...reason } : { type: "connectionLost" });
     }
@@ -226,7 +255,7 @@ export class Connection implements FrameTarget {
       this.#nextId += 2;
       stream.sendWindow = this.#streamWindow;
       this.#streams.set(stream.id, stream);
-      this.#write(headerFrames(stream.id, stream.head, false));
+      this.#write(headerFrames(stream.id, stream.head, false, this.#allocate));
     }
     for (let bytes = stream.unsent[0]; bytes !== undefined; bytes = stream.unsent[0]) {
       const length = Math.min(bytes.length, frameBytesStandard, this.#sendWindow, stream.sendWindow);
@@ -252,19 +281,21 @@ export class Connection implements FrameTarget {
   }
 
   #writeFrame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
-    this.#write(frameOf({ type, flags, streamId }, payload));
+    this.#write(frameOf({ type, flags, streamId }, payload, this.#allocate));
   }
 
-  /** Collects the frames of one turn of the event loop into one write. */
+  /** Collects the frames of one event into one write. */
   #write(bytes: Uint8Array): void {
     if (this.#out.push(bytes) > 1) return;
-    setImmediate(() => {
-      const out = Buffer.concat(this.#out);
+    this.#later(0, () => {
+      const out = joined(this.#out, this.#allocate);
       this.#out = [];
-      if (!this.#socket.destroyed) this.#socket.write(out);
+      if (this.isOpen) this.#socket.write(out);
     });
   }
 }
 
 const percentDecoded = (text: string): string =>
-  text.replace(/(?:%[0-9A-Fa-f]{2})+/g, (bytes) => Buffer.from(bytes.replaceAll("%", ""), "hex").toString());
+  utf8Decode(
+    bytesOfText(text.replace(/%([0-9a-f]{2})/gi, (_all, hex) => String.fromCharCode(Number.parseInt(hex, 16)))),
+  );

@@ -1,0 +1,196 @@
+/*
+ * Runs one plan against members that it reaches through clients. The phase schedule decides when clients, watches and
+ * faults act; faults are made one after the other. The world supplies the time, the clients and the faults.
+ */
+import { unreachable } from "../../core/index.ts";
+import { defaultCheckOptions } from "../check/context.ts";
+import type { Later } from "../later.ts";
+import type { Plan, PlannedClient } from "../plan/plan.ts";
+import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
+import type { Recorder } from "../session/recorder.ts";
+import { ClientLinks, type LinkOptions } from "./client-links.ts";
+import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
+import { PlannedSessions } from "./sessions.ts";
+
+export interface PlanWorld extends FaultWorld, Pick<LinkOptions, "clientsOf"> {
+  readonly plan: Plan;
+  readonly recorder: Recorder;
+  /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
+  readonly members: readonly string[];
+  /** Whether the final reads include the member at that position. */
+  readonly servesClients: (member: number) => boolean;
+  /** The server cannot hash its keys. */
+  readonly withoutHashes?: boolean;
+  /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
+  readonly ended: (outcome: PlanOutcome) => void;
+  /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
+  readonly broken?: (error: unknown) => void;
+}
+
+export interface PlanOutcome {
+  /** Final reads without an answer. */
+  readonly missing: readonly string[];
+  readonly interrupted: boolean;
+}
+
+/** Interval of the checks for calls in flight and for watches that catch up. */
+const drainCheckMs = 10;
+const catchUpMsMax = 120_000;
+/** Silence after which a watch counts as caught up, if its range or filter leaves that unknown. */
+const caughtUpAfterMs = 400;
+/** Silence after which a watch that is behind counts as stuck. The watch check allows a little less. */
+const stuckAfterMs = defaultCheckOptions.watchDelayMs + 500;
+
+export class PlanRunner {
+  readonly #world: PlanWorld;
+  readonly #schedule: PhaseSchedule;
+  readonly #links: ClientLinks;
+  readonly #sessions: PlannedSessions;
+  #clients: readonly PlannedClient[];
+  #pausedAtMs: number | undefined;
+  /** Faults, and the final reads after them. The first one is in progress. */
+  readonly #jobs: ((done: () => void) => void)[] = [];
+  #missing: readonly string[] = [];
+  #isOpen = true;
+
+  constructor(world: PlanWorld) {
+    const { plan, members, recorder, nowMs, clientsOf, servesClients } = world;
+    this.#world = world;
+    this.#clients = plan.clients;
+    const isPaced = plan.phases.awaitsRestarts === true;
+    this.#schedule = new PhaseSchedule({ plan: isPaced ? { ...plan, faults: [] } : plan, recorder });
+    this.#links = new ClientLinks({ clientsOf, nowMs, handle: this.#handle });
+    this.#sessions = new PlannedSessions({
+      ...{ plan, members, recorder, links: this.#links },
+      world: {
+        nowMs,
+        servesClients,
+        wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
+        finalFinished: (missing) => {
+          this.#missing = missing;
+          // Watches have nothing to catch up with at a member that is broken.
+          this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
+        },
+      },
+    });
+  }
+
+  begin(): void {
+    const { plan, nowMs } = this.#world;
+    if (plan.phases.awaitsRestarts === true) {
+      this.#inTurn((done) => makePacedFaults(plan, { ...this.#world, later: this.#later }, done));
+    }
+    this.#carryOut(this.#schedule.wake(nowMs()));
+    this.#sessions.start();
+  }
+
+  /** Starts no more calls, and calls `done` when none is in flight. Watches continue. */
+  pauseClients(done: () => void): void {
+    this.#pausedAtMs ??= this.#world.nowMs();
+    this.#sessions.pauseClients();
+    if (this.#sessions.haveClientsFinished) done();
+    else this.#later(drainCheckMs, () => this.pauseClients(done));
+  }
+
+  /** Makes the calls that were not due before the pause, later by its length. Does nothing without a pause. */
+  resumeClients(): void {
+    const pausedAtMs = this.#pausedAtMs;
+    if (pausedAtMs === undefined) return;
+    this.#pausedAtMs = undefined;
+    const pauseMs = this.#world.nowMs() - pausedAtMs;
+    this.#clients = this.#clients.map((planned) => ({
+      ...planned,
+      client: this.#world.recorder.freshClient(),
+      calls: planned.calls
+        .filter(({ atMs }) => atMs > pausedAtMs)
+        .map((call) => ({ ...call, atMs: call.atMs + pauseMs })),
+    }));
+    for (const client of this.#clients) this.#sessions.startClient(client);
+  }
+
+  /** Ends the fault phase now instead of at its planned time. */
+  endFaults(): void {
+    this.#handle(() => this.#carryOut(this.#schedule.endFaults(this.#world.nowMs())));
+  }
+
+  /** Ends the run now, and lets its sessions record their ends. */
+  interrupt(): void {
+    this.#handle(() => {
+      this.#sessions.pauseClients();
+      this.#end({ interrupted: true });
+    });
+  }
+
+  /** Ends all calls now. Nothing more is recorded, and `ended` is not called. */
+  close(): void {
+    this.#isOpen = false;
+    this.#links.close();
+  }
+
+  readonly #handle = (work: () => void): void => {
+    if (!this.#isOpen) return;
+    try {
+      work();
+    } catch (error) {
+      if (this.#world.broken === undefined) throw error;
+      this.#world.broken(error);
+    }
+  };
+
+  /** Rounds up, so that a coarse clock has reached the time. */
+  readonly #later: Later = (delayMs, work) =>
+    this.#world.later(Math.max(0, Math.ceil(delayMs)), () => this.#handle(work));
+
+  #inTurn(job: (done: () => void) => void): void {
+    const next = (): void =>
+      this.#handle(() => {
+        this.#jobs.shift();
+        this.#jobs[0]?.(next);
+      });
+    if (this.#jobs.push(job) === 1) job(next);
+  }
+
+  #carryOut(outputs: readonly PhaseOutput[]): void {
+    const { nowMs, makeFault, withoutHashes } = this.#world;
+    for (const output of outputs) {
+      switch (output.type) {
+        case "fault":
+          this.#inTurn((done) => makeFault(output.fault, done));
+          break;
+        case "stopClients":
+          this.#sessions.stopClients();
+          break;
+        case "beginFinal":
+          // Wait for the faults: a membership change can take long, and healing follows it.
+          this.#inTurn(() => this.#sessions.beginFinal(withoutHashes));
+          break;
+        case "endRun":
+          this.#end({ interrupted: false });
+          break;
+        case "wakeAt":
+          this.#later(output.atMs - nowMs(), () => this.#carryOut(this.#schedule.wake(nowMs())));
+          break;
+        default:
+          unreachable(output);
+      }
+    }
+  }
+
+  /** Ends the run when no watch is still receiving old events. Otherwise a slow machine would make it look stuck. */
+  #endAfterWatches(revision: number, sinceMs: number): void {
+    const nowMs = this.#world.nowMs();
+    const isCatchingUp = this.#sessions.watches.some(([caller, session]) => {
+      const silentMs = nowMs - Math.max(sinceMs, this.#links.lastEventMsOf(caller));
+      return !session.hasSeen(revision) && silentMs < (session.seesEveryRevision ? stuckAfterMs : caughtUpAfterMs);
+    });
+    if (isCatchingUp && nowMs < sinceMs + catchUpMsMax) {
+      this.#later(drainCheckMs, () => this.#endAfterWatches(revision, sinceMs));
+    } else this.#carryOut(this.#schedule.finalDone(nowMs));
+  }
+
+  #end({ interrupted }: Pick<PlanOutcome, "interrupted">): void {
+    this.#sessions.closeWatches();
+    this.close();
+    this.#world.ended({ missing: this.#missing, interrupted });
+  }
+}

@@ -1,0 +1,105 @@
+import { expect, test } from "vitest";
+import steady from "../../../scenarios/catalog/steady.ts";
+import type { CallResult, MemberClient } from "../../../scenarios/drive/member-client.ts";
+import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
+import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { Recorder } from "../../../scenarios/session/recorder.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { eventsOf, plannedWatch, replyOf } from "../../kit/watch-replies.ts";
+import { virtualClock } from "./virtual-clock.ts";
+
+const phases = { safetyMs: 1_000, progressBoundMs: 0, settleMs: 0 };
+const newestRevision = 50;
+const emptyStore: CallResult = {
+  type: "reply",
+  reply: {
+    ok: true,
+    header: replyOf(newestRevision).header,
+    answer: { type: "range", keyValues: [], more: false, count: 0 },
+  },
+};
+
+/** One member that answers each call with an empty range, and sends one event a second up to `lastEvent`. */
+function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromMs = 0 } = {}) {
+  const { nowMs, later, run } = virtualClock();
+  const plan = {
+    ...generatePlan(steady, { seed: 1, random: new SimRandom(1), world: "real" }),
+    phases,
+    clients: [],
+    watches: [],
+    faults: [],
+    ...parts,
+  };
+  const client: MemberClient = {
+    call: (_request, _metadata, done) => {
+      later(10, () => done(emptyStore));
+      return () => undefined;
+    },
+    keepAlive: () => expect.fail("the plan has no leases"),
+    watch: ({ reply }) => {
+      for (let revision = 2; revision <= lastEvent; revision++)
+        later(revision * 1_000, () => reply(eventsOf(revision)));
+      return { request: () => undefined, taken: () => undefined, close: () => undefined };
+    },
+  };
+  const faults: string[] = [];
+  const ends: (PlanOutcome & { readonly atMs: number })[] = [];
+  const world: PlanWorld = {
+    ...{ plan, nowMs, later, members: ["n1"], recorder: new Recorder({ plan }), withoutHashes: true },
+    clientsOf: () => [client],
+    servesClients: () => true,
+    allServe: (answer) => answer(nowMs() >= servesFromMs),
+    makeFault: ({ fault }, done) => {
+      faults.push(`${nowMs()} ${fault}`);
+      later(faultMs, done);
+    },
+    skipFault: ({ fault }) => faults.push(`${nowMs()} skipped ${fault}`),
+    ended: (outcome) => ends.push({ ...outcome, atMs: nowMs() }),
+  };
+  const runner = new PlanRunner(world);
+  runner.begin();
+  return { runner, later, run, faults, ends };
+}
+
+const crashes: PlannedFault[] = [100, 500].flatMap((atMs) => [
+  { atMs, fault: { fault: "kill", target: "n1", powerLoss: false } },
+  { atMs: atMs + 100, fault: { fault: "restart", target: "n1" } },
+]);
+
+test("each fault waits for the one before it, and the final reads wait for the healing", () => {
+  const { run, faults, ends } = worldOf({ faults: crashes }, { faultMs: 300 });
+  run();
+  expect(faults).toEqual(["100 kill", "400 restart", "700 kill", "1000 restart", "1300 healAll"]);
+  expect(ends).toEqual([{ missing: [], interrupted: false, atMs: 1_610 }]);
+});
+
+test.each([
+  [400, ["100 kill", "200 restart", "700 kill", "800 restart", "1000 healAll"]],
+  [800, ["100 kill", "200 restart", "1000 skipped kill", "1000 healAll"]],
+])("paced faults wait for a member that serves from %d ms", (servesFromMs, expected) => {
+  const { run, faults } = worldOf({ faults: crashes, phases: { ...phases, awaitsRestarts: true } }, { servesFromMs });
+  run();
+  expect(faults).toEqual(expected);
+});
+
+test("a run waits for a watch as long as its events arrive, however slowly", () => {
+  const { run, ends } = worldOf({ watches: [plannedWatch] }, { lastEvent: newestRevision });
+  run();
+  expect(ends).toMatchObject([{ atMs: expect.closeTo(50_000, -2) }]);
+});
+
+test("a run does not wait long for a watch that has become silent", () => {
+  const { run, ends } = worldOf({ watches: [plannedWatch] }, { lastEvent: 20 });
+  run();
+  expect(ends[0]?.atMs).toBeGreaterThan(20_000);
+  expect(ends[0]?.atMs).toBeLessThan(40_000);
+});
+
+test("a run that is interrupted during its final reads ends once, as interrupted", () => {
+  const { runner, later, run, ends } = worldOf({});
+  later(1_005, () => runner.interrupt());
+  run();
+  expect(ends).toEqual([{ missing: [], interrupted: true, atMs: 1_005 }]);
+});
