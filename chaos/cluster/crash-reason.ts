@@ -54,11 +54,11 @@ function logMessageOf(line: string): string {
 }
 
 /** The end of a log, but nothing from before that offset. */
-export function tailOf(path: string, offset = 0): string {
+export function tailOf(path: string, offset = 0, bytesMax = tailBytes): string {
   const file = openSync(path, "r");
   try {
     const { size } = fstatSync(file);
-    const bytes = Buffer.alloc(Math.max(0, Math.min(size - offset, tailBytes)));
+    const bytes = Buffer.alloc(Math.max(0, Math.min(size - offset, bytesMax)));
     readSync(file, bytes, 0, bytes.length, size - bytes.length);
     return bytes.toString("utf8");
   } finally {

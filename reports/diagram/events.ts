@@ -4,9 +4,10 @@
  */
 
 import { roleText } from "../../scenarios/history/beliefs.ts";
-import { faultText } from "../../scenarios/history/fault-text.ts";
 import { watchText } from "../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
+import { faultText } from "../../scenarios/plan/fault-text.ts";
+import { idleFaultsOf } from "../explain/fault-periods.ts";
 import { callerOf, programText, type ShownEvent, watcherOf, watchReplyText } from "../explain/shown-history.ts";
 
 export interface RunEvent extends TraceEvent {
@@ -24,10 +25,12 @@ type Described = Omit<RunEvent, "position">;
 export function runEventsOf(history: readonly ShownEvent[], trace: readonly TraceEvent[] = []): RunEvent[] {
   const events: RunEvent[] = [];
   const describer = new HistoryDescriber();
+  const idle = idleFaultsOf(history);
   let described = 0;
   let position = 0;
   const describeUntil = (length: number): void => {
     for (const event of history.slice(described, length)) {
+      if (event.type === "fault" && idle.has(event)) continue;
       const one = describer.describe(event);
       if (one !== undefined && event.type !== "meta") events.push({ position, atMs: event.atMs, ...one });
     }

@@ -2,15 +2,19 @@
  * Selects the few events of a history that explain a violation: its evidence, the faults and elections before it, and
  * other calls if there are only a few, as in a shrunk run.
  */
+
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import { beliefsAt } from "../../scenarios/history/beliefs.ts";
-import { faultText } from "../../scenarios/history/fault-text.ts";
-import type { HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import type { FaultEvent, HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
-import type { PlannedFault } from "../../scenarios/plan/faults.ts";
+import { faultText } from "../../scenarios/plan/fault-text.ts";
+import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
+import { idleFaultsOf } from "./fault-periods.ts";
+import { groupBy } from "./groups.ts";
 import { type OperationPair, pairOperations } from "./pairs.ts";
+import { withCredibleTerms } from "./polled-roles.ts";
 
 /** A history has a time for each step. */
 type TimedStep = StoryStep & { readonly atMs: number };
@@ -25,10 +29,11 @@ const slowMs = 100;
 
 /** @param planned the faults of the plan, whose values the history does not record */
 export function storyOfHistory(
-  history: readonly HistoryEvent[],
+  recorded: readonly HistoryEvent[],
   violation: Violation,
   planned: readonly PlannedFault[],
 ): StoryStep[] {
+  const history = withCredibleTerms(recorded);
   const pairs = pairOperations(history);
   const evidence = pairs.filter(({ call }) => violation.calls.includes(call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
@@ -77,19 +82,38 @@ function callStep({ call, returned }: OperationPair): TimedStep {
 }
 
 function faultSteps(history: readonly HistoryEvent[], planned: readonly PlannedFault[], endMs: number): TimedStep[] {
-  const made = history.filter((event) => event.type === "fault").filter((e) => e.result === "done" && e.atMs <= endMs);
-  // The end of the faults says nothing in a run that had none.
-  if (made.every(({ fault }) => fault === "healAll" || fault === "healCore")) return [];
-  return made.slice(-faultsMax).map((event) => {
-    const source = planned.findLast(({ atMs, fault }) => fault.fault === event.fault && atMs <= event.atMs);
-    return { atMs: event.atMs, kind: "fault", text: faultText(event, source?.fault) };
-  });
+  const idle = idleFaultsOf(history);
+  const sources = sourcesOf(history, planned);
+  return [...sources]
+    .filter(([event]) => event.result === "done" && event.atMs <= endMs && !idle.has(event))
+    .slice(-faultsMax)
+    .map(([event, source]) => ({ atMs: event.atMs, kind: "fault", text: faultText(event, source) }));
+}
+
+/**
+ * The planned fault behind each event. Undefined for a fault that an interrupt made, and if a late drill leaves a choice:
+ * the values of another fault would be worse than none.
+ */
+function sourcesOf(
+  history: readonly HistoryEvent[],
+  planned: readonly PlannedFault[],
+): Map<FaultEvent, Fault | undefined> {
+  const waiting = new Map(groupBy(planned, ({ fault }): string => fault.fault));
+  const sources = new Map<FaultEvent, Fault | undefined>();
+  for (const event of history.filter((event) => event.type === "fault")) {
+    const queue = waiting.get(event.fault) ?? [];
+    const [first, second] = queue.slice(0, 2).filter(({ atMs }) => atMs <= event.atMs);
+    if (first !== undefined) queue.shift();
+    sources.set(event, second === undefined || second.atMs === first?.atMs ? first?.fault : undefined);
+  }
+  return sources;
 }
 
 function electionSteps(history: readonly HistoryEvent[], endMs: number): TimedStep[] {
   const steps = new Map<number, TimedStep>();
   for (const event of history) {
     if (event.type !== "role" || event.role !== "leader" || event.atMs > endMs || steps.has(event.term)) continue;
+    if (event.term === 0) continue;
     const { atMs, member, term } = event;
     steps.set(term, { atMs, kind: "member", text: `${member} becomes the leader of term ${term}` });
   }

@@ -2,6 +2,7 @@
  * A history as a page shows it: requests and answers are text. Histories of other systems, whose operations etcd does not
  * have, can take this form too.
  */
+
 import type {
   CallEvent,
   HistoryEvent,
@@ -11,6 +12,7 @@ import type {
   WatchReplyEvent,
 } from "../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText } from "../../scenarios/history/operation-text.ts";
+import { withCredibleTerms } from "./polled-roles.ts";
 
 export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member" | "caller"> {
   /** The kind of call, for example "put". */
@@ -27,7 +29,7 @@ export type ShownEvent = Exclude<HistoryEvent, CallEvent | ReturnEvent> | ShownC
 
 /** Each event keeps its position. */
 export function shownHistoryOf(history: readonly HistoryEvent[]): ShownEvent[] {
-  return history.map((event) => {
+  return withCredibleTerms(history).map((event) => {
     if (event.type === "call") return { kind: event.operation.op, request: operationText(event.operation), ...event };
     return event.type === "return" ? { ...event, answer: returnText(event) } : event;
   });

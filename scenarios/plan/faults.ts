@@ -35,10 +35,21 @@ export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
 
 type FaultFields = { readonly [field: string]: FaultField };
 
+/** What a history records of a fault that was made. */
+export interface RecordedFault {
+  readonly names: readonly string[];
+  /** The names as a text: "n1", or "n1 and n2". `are` is the verb that fits them. */
+  readonly members: string;
+  readonly are: "is" | "are";
+  readonly detail: string;
+}
+
 interface FaultRow<Own extends FaultFields = FaultFields> {
   /** One sentence for lists and reports. */
   readonly meaning: string;
   readonly fields: Own;
+  /** One plain sentence for a step of a report. The values of the fields are absent if only the history is known. */
+  phrase(made: RecordedFault & Partial<ValuesOf<Own>>): string;
   /** What a drill must be able to do. The ability says which targets have it. */
   readonly needs: Ability;
   /** Further abilities, which depend on the values of the fields. */
@@ -55,15 +66,22 @@ const row = <Own extends FaultFields>(described: FaultRow<Own>): FaultRow<Own> =
 
 const moment = oneOfTexts(momentNames);
 const interruptKind = oneOfTexts(interruptKinds);
+const diskError = oneOfTexts(["EIO", "ENOSPC"]);
+const failpointAction = oneOfTexts(["panic", "sleep"]);
 const target = naming("target");
 const member = naming("member");
 const joiner = naming("joiner");
+
+const percent = (ppm: number): string => `${ppm / 10_000} %`;
+const fileCallText = (member: string, call = "any", file = "any"): string =>
+  `${call === "any" ? "change" : call} of the ${file === "any" ? "files" : file} of ${member}`;
 
 const rows = {
   /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. */
   kill: row({
     meaning: "A member's process is killed; with power loss its unsynced data is lost too.",
     fields: { target, powerLoss: trueOrFalse },
+    phrase: ({ members, powerLoss }) => `${members} ${powerLoss ? "loses power" : "is killed"}`,
     needs: "processes",
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
@@ -72,6 +90,7 @@ const rows = {
   killAll: row({
     meaning: "The processes of all members are killed.",
     fields: { powerLoss: trueOrFalse },
+    phrase: ({ powerLoss }) => `all members ${powerLoss ? "lose power" : "are killed"}`,
     needs: "processes",
     alsoNeeds: ({ powerLoss }) => (powerLoss ? ["powerLoss"] : []),
     repair: "restart",
@@ -80,18 +99,21 @@ const rows = {
   restart: row({
     meaning: "Members that are down restart from their disks.",
     fields: { target: naming("target or all") },
+    phrase: ({ members, are }) => `${members} ${are} started again`,
     needs: "processes",
     isRepair: true,
   }),
   pause: row({
     meaning: "A member stops running for a while (SIGSTOP).",
     fields: { target },
+    phrase: ({ members }) => `${members} is paused`,
     needs: "processes",
     repair: "resume",
   }),
   resume: row({
     meaning: "A paused member continues.",
     fields: { target: naming("target or all") },
+    phrase: ({ members }) => `the pause of ${members} ends`,
     needs: "processes",
     isRepair: true,
   }),
@@ -99,30 +121,38 @@ const rows = {
   isolate: row({
     meaning: "A member can neither send to nor receive from any other member.",
     fields: { target },
+    phrase: ({ members }) => `${members} is cut off from the other members`,
     needs: "cut",
     repair: "healNetwork",
   }),
   cutOneWay: row({
     meaning: "Messages from one member to another are lost in one direction only.",
     fields: { from: target, to: target },
+    phrase: ({ names }) => `messages from ${names.join(" to ")} are lost`,
     needs: "cut",
     repair: "healNetwork",
   }),
   partition: row({
     meaning: "Groups of members cannot exchange messages.",
     fields: { groups: several(several(member)) },
+    phrase: ({ detail }) => `the members are partitioned${detail && ` into ${detail}`}`,
     needs: "cut",
     repair: "healNetwork",
   }),
   healNetwork: row({
     meaning: "All links work again.",
     fields: {},
+    phrase: () => "all links work again",
     needs: "processes",
     isRepair: true,
   }),
   linkLaw: row({
     meaning: "Links delay, lose, repeat and reorder messages.",
     fields: { law: linkParameters },
+    phrase: ({ law }) =>
+      law === undefined
+        ? "the delay and the loss of the links change"
+        : `the links delay messages by up to ${law.maxDelayMs} ms and lose ${percent(law.lossPpm)} of them`,
     needs: "processes",
     alsoNeeds: ({ law }) => (law.lossPpm > 0 ? ["loss"] : law.maxDelayMs > 0 ? ["delay"] : []),
     repair: "healNetwork",
@@ -130,41 +160,53 @@ const rows = {
   copyDisk: row({
     meaning: "A copy of a member's disk is stored.",
     fields: { target, label: name },
+    phrase: ({ members }) => `the disk of ${members} is copied`,
     needs: "oldDisk",
   }),
   /** Kills the member and restores the labelled copy of its own disk. The member stays down. */
   restoreDisk: row({
     meaning: "A member's disk is restored from an old copy.",
     fields: { label: name },
+    phrase: ({ members }) => `${members} is killed and gets the old copy of its disk`,
     needs: "oldDisk",
   }),
   /** As `restoreDisk`, but the files keep their identities, as after the rollback of a virtual machine. */
   rollBackDisk: row({
     meaning: "A member's whole disk is rolled back to an old copy, so its files do not look like copies.",
     fields: { label: name },
+    phrase: ({ members }) => `${members} is killed and its whole disk is rolled back`,
     needs: "oldDisk",
   }),
   /** Kills the member and empties its disk. The member stays down. */
   wipeDisk: row({
     meaning: "A member's disk is emptied.",
     fields: { target },
+    phrase: ({ members }) => `${members} is killed and its disk is emptied`,
     needs: "oldDisk",
   }),
   clockJump: row({
     meaning: "A member's clock jumps.",
     fields: { target, byMs: signedMs },
+    phrase: ({ members, byMs }) =>
+      `the clock of ${members} jumps${byMs ? ` ${byMs < 0 ? "back" : "ahead"} by ${Math.abs(byMs)} ms` : ""}`,
     needs: "clockJump",
   }),
   /** From now on the member's clock runs at (1 + ppm/10^6) times its normal speed. */
   clockDrift: row({
     meaning: "A member's clock runs fast or slow.",
     fields: { target, ppm: driftPpm },
+    phrase: ({ members, ppm }) =>
+      `the clock of ${members} ${ppm ? `runs ${percent(Math.abs(ppm))} ${ppm < 0 ? "slower" : "faster"}` : "changes its speed"}`,
     needs: "clockDrift",
   }),
   /** Each sync takes that much longer. */
   slowDisk: row({
     meaning: "A member's syncs take longer.",
     fields: { target, byMs: milliseconds },
+    phrase: ({ members, byMs }) =>
+      byMs === undefined
+        ? `the disk of ${members} changes its speed`
+        : `each sync of ${members} ${byMs === 0 ? "is fast again" : `takes ${byMs} ms longer`}`,
     needs: "slowSync",
     repair: "mendDisk",
   }),
@@ -172,6 +214,7 @@ const rows = {
   fillDisk: row({
     meaning: "A member's disk is full.",
     fields: { target },
+    phrase: ({ members }) => `the disk of ${members} is full`,
     needs: "fullDisk",
     repair: "mendDisk",
     mayStop: true,
@@ -180,12 +223,14 @@ const rows = {
   defragment: row({
     meaning: "A member's backend file is defragmented.",
     fields: { target },
+    phrase: ({ members }) => `${members} is defragmented`,
     needs: "processes",
   }),
   /** Disarms all NOSPACE alarms, and those raised within the next seconds. Members with an alarm get free space. */
   disarmAlarms: row({
     meaning: "An operator disarms the alarms that stop writes.",
     fields: {},
+    phrase: () => "an operator disarms the alarms",
     needs: "processes",
     isRepair: true,
   }),
@@ -193,6 +238,7 @@ const rows = {
   failSync: row({
     meaning: "A sync of a member's disk reports an error; unsynced data may be lost.",
     fields: { target, persistent: trueOrFalse },
+    phrase: ({ members, persistent }) => `${persistent ? "every" : "the next"} sync of ${members} fails`,
     needs: "failingSync",
     repair: "mendDisk",
     mayStop: true,
@@ -201,18 +247,21 @@ const rows = {
   damageLog: row({
     meaning: "A bit of a member's log flips while the member is down.",
     fields: { target },
+    phrase: ({ members }) => `${members} is killed and a bit of its log flips`,
     needs: "logDamage",
   }),
   /** The member keeps running. */
   flipValue: row({
     meaning: "A bit of a stored value flips, and the member is not notified.",
     fields: { target },
+    phrase: ({ members }) => `a bit of a stored value of ${members} flips`,
     needs: "valueFlip",
   }),
   /** There is free space again, and syncs succeed at full speed. The process is not restarted. */
   mendDisk: row({
     meaning: "A member's disk is repaired.",
     fields: { target },
+    phrase: ({ members }) => `the disk of ${members} is repaired`,
     needs: "processes",
     isRepair: true,
   }),
@@ -220,6 +269,7 @@ const rows = {
   clogLinks: row({
     meaning: "The links of a member hold all messages and later deliver them at once.",
     fields: { target },
+    phrase: ({ members }) => `the links of ${members} hold all messages`,
     needs: "clog",
     repair: "healNetwork",
   }),
@@ -227,12 +277,14 @@ const rows = {
   addMember: row({
     meaning: "An operator adds a member to the running cluster, as a voter or as a learner.",
     fields: { target: joiner, learner: trueOrFalse },
+    phrase: ({ members, learner }) => `an operator adds ${members}${learner ? " as a learner" : ""}`,
     needs: "processes",
   }),
   /** The member's process ends by itself. */
   removeMember: row({
     meaning: "An operator removes a member from the cluster for good.",
     fields: { target },
+    phrase: ({ members }) => `an operator removes ${members}`,
     needs: "processes",
     mayStop: true,
   }),
@@ -240,6 +292,7 @@ const rows = {
   promoteMember: row({
     meaning: "An operator promotes a learner to voter.",
     fields: { target: member },
+    phrase: ({ members }) => `an operator promotes ${members}`,
     needs: "processes",
   }),
   changeMembers: row({
@@ -251,12 +304,14 @@ const rows = {
       promote: several(member),
       demote: several(target),
     },
+    phrase: ({ members }) => `an operator changes the membership of ${members}`,
     needs: "manyChanges",
     mayStop: true,
   }),
   transferLeader: row({
     meaning: "An operator asks the leader to transfer leadership to another member.",
     fields: { target },
+    phrase: ({ members }) => `an operator transfers leadership to ${members}`,
     needs: "processes",
   }),
   /** It waits at all members and repairs itself. `healAll` and `healCore` cancel it. */
@@ -278,6 +333,8 @@ const rows = {
        */
       forMs: milliseconds,
     },
+    phrase: ({ members, detail }) =>
+      members === "" ? `a fault ${detail}` : `${members} triggers a fault as ${detail}`,
     needs: "processes",
     alsoNeeds: ({ after }) => (isDiskMoment(after) ? ["fileCalls"] : isInnerMoment(after) ? ["innerMoments"] : []),
   }),
@@ -288,6 +345,8 @@ const rows = {
   changeRelease: row({
     meaning: "A member restarts with another release, as in an upgrade or a downgrade.",
     fields: { target, version },
+    phrase: ({ members, version }) =>
+      `${members} restarts with ${version === undefined ? "another release" : `release ${version}`}`,
     needs: "otherRelease",
     mayStop: true,
   }),
@@ -295,12 +354,14 @@ const rows = {
   enableDowngrade: row({
     meaning: "An operator enables a downgrade of the cluster version.",
     fields: { version },
+    phrase: ({ version }) => `an operator enables a downgrade${version === undefined ? "" : ` to ${version}`}`,
     needs: "otherRelease",
   }),
   /** A drill kills a member that takes longer than two seconds. The simulator kills it at once. */
   terminate: row({
     meaning: "A member is asked to shut down (SIGTERM).",
     fields: { target },
+    phrase: ({ members }) => `${members} is shut down`,
     needs: "processes",
     repair: "restart",
     mayStop: true,
@@ -309,6 +370,7 @@ const rows = {
   shutDown: row({
     meaning: "A member is asked to shut down (SIGTERM), and must end in order within a time limit.",
     fields: { target, withinMs: milliseconds },
+    phrase: ({ members }) => `${members} is shut down`,
     needs: "processes",
     repair: "restart",
     mayStop: true,
@@ -317,13 +379,19 @@ const rows = {
   slowFile: row({
     meaning: "A member's writes, syncs or renames of some files take longer.",
     fields: { target, ...fileCalls, byMs: milliseconds },
+    phrase: ({ members, call, file, byMs }) =>
+      byMs === undefined
+        ? `the disk of ${members} changes its speed`
+        : `each ${fileCallText(members, call, file)} takes ${byMs} ms longer`,
     needs: "fileCalls",
     repair: "mendDisk",
   }),
   /** The next such call fails, or with persistent each one. The simulator makes a sync fail instead. */
   failFile: row({
     meaning: "A member's writes, syncs or renames of some files report an error.",
-    fields: { target, ...fileCalls, error: oneOfTexts(["EIO", "ENOSPC"]), persistent: trueOrFalse },
+    fields: { target, ...fileCalls, error: diskError, persistent: trueOrFalse },
+    phrase: ({ members, call, file, error = "an error", persistent }) =>
+      `${persistent ? "each" : "the next"} ${fileCallText(members, call, file)} fails with ${error}`,
     needs: "fileCalls",
     repair: "mendDisk",
     mayStop: true,
@@ -332,6 +400,7 @@ const rows = {
   slowLinks: row({
     meaning: "The links of a member have a long delay or a limited bandwidth.",
     fields: { target: naming("target or all"), delayMs: milliseconds, bytesPerSecond },
+    phrase: ({ members }) => `the links of ${members} become slow`,
     needs: "slowLinks",
     repair: "healNetwork",
   }),
@@ -339,7 +408,8 @@ const rows = {
   failpoint: row({
     meaning: "A member panics or sleeps at a failpoint of etcd.",
     /** If several failpoints match `point`, the drill picks one at random. */
-    fields: { target, point: failpointName, action: oneOfTexts(["panic", "sleep"]), forMs: milliseconds },
+    fields: { target, point: failpointName, action: failpointAction, forMs: milliseconds },
+    phrase: ({ members, detail }) => `${members} gets a failpoint (${detail})`,
     needs: "failpoints",
     mayStop: true,
   }),
@@ -351,12 +421,14 @@ const rows = {
   healCore: row({
     meaning: "A quorum of members is repaired; the others stay as they are.",
     fields: { members: several(member) },
+    phrase: ({ members }) => `the faults of ${members} end`,
     needs: "processes",
     isRepair: true,
   }),
   healAll: row({
     meaning: "All members, links and disks are repaired.",
     fields: {},
+    phrase: () => "all faults end",
     needs: "processes",
     isRepair: true,
   }),

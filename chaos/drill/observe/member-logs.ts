@@ -1,9 +1,12 @@
 /*
  * Reads the logs of the members for what no client sees: installed snapshots, errors that a member survived, frames that
- * it rejected from a peer, and connections that break without a fault. It knows the messages of etcd and of Faultline.
+ * it rejected from a peer, connections that break without a fault, and its roles. It knows the messages of etcd and of Faultline.
  */
+
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import type { Belief } from "../../../scenarios/history/trace.ts";
+import { tailOf } from "../../cluster/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;
@@ -58,6 +61,49 @@ export class MemberLogs {
 
   #sizes(): ReadonlyMap<string, number> {
     return new Map([...this.#files].map(([member, file]) => [member, sizeOf(file)]));
+  }
+}
+
+const roleLine = /\b([0-9a-f]+) became (follower|pre-candidate|candidate|leader) at term (\d+)(?=\D)/g;
+const loggedRoles: { readonly [word: string]: Belief["role"] } = {
+  follower: "follower",
+  "pre-candidate": "preCandidate",
+  candidate: "candidate",
+  leader: "leader",
+};
+/** Longer than a match of `roleLine`, so that a line which was only partly written is read again. */
+const overlapBytes = 100;
+
+/** Follows the role that the Raft library of one member logs. */
+export class LoggedRole {
+  readonly #file: string;
+  /** Where the running process began to write, and how far it was read. */
+  #from = 0;
+  #readUntil = 0;
+  #belief: Belief | undefined;
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** Returns undefined if the running process has logged no role of that member. */
+  read(memberId: bigint): Belief | undefined {
+    const size = sizeOf(this.#file);
+    if (size === this.#readUntil) return this.#belief;
+    const text = tailOf(this.#file, Math.max(this.#from, this.#readUntil - overlapBytes), Number.POSITIVE_INFINITY);
+    this.#readUntil = size;
+    for (const [, id, word = "", term] of text.matchAll(roleLine)) {
+      const role = loggedRoles[word];
+      if (role !== undefined && BigInt(`0x${id}`) === memberId) this.#belief = { role, term: Number(term) };
+    }
+    return this.#belief;
+  }
+
+  /** Call it when the process has ended. */
+  forget(): void {
+    this.#from = sizeOf(this.#file);
+    this.#readUntil = this.#from;
+    this.#belief = undefined;
   }
 }
 

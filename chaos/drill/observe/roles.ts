@@ -1,17 +1,22 @@
 /*
- * Records the role and term of each member as seen from outside: it asks each one for its status ten times a second.
- * Processes that are down or paused are known without asking. A running member that does not answer is recorded as
- * unreachable, because its last role may have changed.
+ * Records the role and term of each member: it asks each one for its status ten times a second. If the member answers, the
+ * role comes from its log where it has one, because etcd's status can pair a new leader with an old term. Processes that
+ * are down or paused are known without asking. A running member that does not answer is recorded as unreachable, because
+ * its last role may have changed.
  */
+
 import type { RoleEvent } from "../../../scenarios/history/history.ts";
+import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { ProcessState } from "../../cluster/supervisor.ts";
+import { LoggedRole } from "./member-logs.ts";
 import { Observer } from "./observer.ts";
 
 const askEveryMs = 100;
 const askTimeoutMs = 300;
 
 export class RoleObserver extends Observer {
-  readonly #last = new Map<string, { role: RoleEvent["role"]; term: number }>();
+  readonly #last = new Map<string, Belief>();
+  readonly #logs = new Map<string, LoggedRole>();
 
   begin(): void {
     for (const [position, name] of this.observed.cluster.names.entries()) {
@@ -21,7 +26,8 @@ export class RoleObserver extends Observer {
 
   /** Records the effect of a signal or of an ended process. */
   note(name: string, role: "down" | "paused"): void {
-    this.#become(name, role, this.#last.get(name)?.term ?? 0);
+    if (role === "down") this.#logOf(name)?.forget();
+    this.#become(name, { role, term: this.#last.get(name)?.term ?? 0 });
   }
 
   async #ask(position: number, name: string): Promise<void> {
@@ -31,14 +37,22 @@ export class RoleObserver extends Observer {
     if (state !== "running") return this.note(name, state);
     const status = await cluster.status(position, askTimeoutMs);
     if (!this.isOpen || stateNow() !== "running") return;
-    if (status === undefined) return this.#become(name, "unreachable", this.#last.get(name)?.term ?? 0);
-    this.#become(name, status.leaderId === status.memberId ? "leader" : "follower", status.term);
+    if (status === undefined) return this.#become(name, { role: "unreachable", term: this.#last.get(name)?.term ?? 0 });
+    const logged = this.#logOf(name)?.read(status.memberId);
+    if (logged !== undefined) return this.#become(name, logged, { isLogged: true });
+    this.#become(name, { role: status.leaderId === status.memberId ? "leader" : "follower", term: status.term });
   }
 
-  #become(name: string, role: RoleEvent["role"], term: number): void {
+  #logOf(name: string): LoggedRole | undefined {
+    const file = this.observed.cluster.processes?.logFileOf(name);
+    if (file !== undefined && !this.#logs.has(name)) this.#logs.set(name, new LoggedRole(file));
+    return this.#logs.get(name);
+  }
+
+  #become(name: string, belief: Belief, source: Pick<RoleEvent, "isLogged"> = {}): void {
     const last = this.#last.get(name);
-    if (last?.role === role && last.term === term) return;
-    this.#last.set(name, { role, term });
-    this.observed.record({ type: "role", atMs: this.observed.nowMs(), member: name, role, term });
+    if (last?.role === belief.role && last.term === belief.term) return;
+    this.#last.set(name, belief);
+    this.observed.record({ type: "role", atMs: this.observed.nowMs(), member: name, ...belief, ...source });
   }
 }

@@ -1,0 +1,45 @@
+/*
+ * Removes the terms that a polled status does not prove. etcd reports its leader at once, but its term only after it has
+ * applied an entry of that term. So a new leader can appear with an old term, which would look like two leaders in one
+ * term. Roles from the simulator or from a log stay as they are, because they are evidence.
+ */
+import type { HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
+import { groupBy } from "./groups.ts";
+
+/** Each event keeps its position. A doubtful role gets term 0, which means unknown. */
+export function withCredibleTerms(history: readonly HistoryEvent[]): readonly HistoryEvent[] {
+  if (history.find((event) => event.type === "meta")?.world !== "real") return history;
+  const roles = history.filter((event) => event.type === "role");
+  const doubtful = new Set(groupBy(roles, ({ member }) => member).flatMap(([, own]) => laggingRoles(own)));
+  const leaders = roles.filter((event) => event.role === "leader" && !doubtful.has(event));
+  for (const [, claims] of groupBy(leaders, ({ term }) => term)) {
+    // A member that lags leads a later term, so it is seen after the true leader.
+    const { member } = claims.find(({ isLogged }) => isLogged) ?? claims[0];
+    for (const claim of claims) if (claim.member !== member) doubtful.add(claim);
+  }
+  return history.map((event) =>
+    event.type === "role" && !event.isLogged && doubtful.has(event) ? { ...event, term: 0 } : event,
+  );
+}
+
+/** The roles of one member that its own other roles contradict. */
+function laggingRoles(roles: readonly RoleEvent[]): RoleEvent[] {
+  const answers = roles.filter(({ role }) => role === "leader" || role === "follower" || role === "down");
+  let highest = 0;
+  let lastLed = 0;
+  let hasSteppedDown = false;
+  return answers.filter(({ role, term }, position) => {
+    const hasFallen = term < highest;
+    highest = Math.max(highest, term);
+    if (role !== "leader") {
+      hasSteppedDown = true;
+      return hasFallen;
+    }
+    const next = answers[position + 1];
+    const leadsLaterTerm = next?.role === "leader" && next.term > term;
+    // No member wins the same term twice.
+    if (hasFallen || leadsLaterTerm || (hasSteppedDown && term === lastLed)) return true;
+    [lastLed, hasSteppedDown] = [term, false];
+    return false;
+  });
+}

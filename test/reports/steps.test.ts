@@ -1,0 +1,124 @@
+/*
+ * The steps and roles that a report shows: only what happened, and each as one plain sentence.
+ */
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { LoggedRole } from "../../chaos/drill/observe/member-logs.ts";
+import { runEventsOf } from "../../reports/diagram/events.ts";
+import { storyOfHistory } from "../../reports/explain/history-story.ts";
+import { memberLanes } from "../../reports/explain/members.ts";
+import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
+import type { FaultEvent, HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
+import { faultText } from "../../scenarios/plan/fault-text.ts";
+import { faultNames, type PlannedFault } from "../../scenarios/plan/faults.ts";
+
+const members = ["n1", "n2", "n3"];
+const historyOf = (world: "sim" | "real", events: readonly HistoryEvent[]): HistoryEvent[] => [
+  { type: "meta", format: 1, scenario: "s", seed: 1, world, target: "etcd", members, startRevision: 1 },
+  ...events.map((event, position) => ({ ...event, atMs: 10 * (position + 1) })),
+];
+const role = (member: string, role: RoleEvent["role"], term: number): RoleEvent => {
+  return { type: "role", atMs: 0, member, role, term };
+};
+const fault = (fault: string, members: readonly string[] = [], detail = ""): FaultEvent => {
+  return { type: "fault", atMs: 0, fault, members, result: "done", detail };
+};
+const stepsOf = (history: readonly HistoryEvent[], planned: readonly PlannedFault[] = []): string[] =>
+  storyOfHistory(history, { rule: "r", text: "", calls: [], watches: [] }, planned).map(({ text }) => text);
+const leadersOf = (history: readonly HistoryEvent[]): string[] =>
+  memberLanes(shownHistoryOf(history), 1_000).flatMap(({ name, spans }) =>
+    spans.filter(({ state, term }) => state === "leader" && term > 0).map(({ term }) => `${name} ${term}`),
+  );
+
+test("a polled status that pairs a new leader with an old term shows no second leader of that term", () => {
+  const history = historyOf("real", [
+    role("n2", "leader", 3),
+    role("n2", "follower", 3),
+    role("n1", "leader", 3),
+    role("n1", "leader", 6),
+    role("n3", "leader", 7),
+    role("n1", "follower", 7),
+    role("n1", "leader", 7),
+    role("n3", "follower", 7),
+    role("n3", "leader", 7),
+  ]);
+  expect(leadersOf(history)).toEqual(["n1 6", "n2 3", "n3 7"]);
+  expect(stepsOf(history)).toEqual(["n1 becomes the leader of term 6", "n3 becomes the leader of term 7"]);
+});
+
+test("two leaders of one term are shown if the simulator or the logs prove them", () => {
+  const roles = [role("n1", "leader", 3), role("n2", "leader", 3)];
+  const logged = roles.map((event): RoleEvent => ({ ...event, isLogged: true }));
+  expect(leadersOf(historyOf("sim", roles))).toEqual(["n1 3", "n2 3"]);
+  expect(leadersOf(historyOf("real", logged))).toEqual(["n1 3", "n2 3"]);
+});
+
+test("a drill reads the role of the running process from the whole lines of its log", () => {
+  const directory = mkdtempSync(join(tmpdir(), "faultline-roles-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "n1.log");
+  const log = new LoggedRole(file);
+  const after = (text: string) => {
+    appendFileSync(file, text);
+    return log.read(0xa1n);
+  };
+  expect(log.read(0xa1n)).toBeUndefined();
+  expect(after('{"msg":"a1 became pre-candidate at term 9"}\n')).toEqual({ role: "preCandidate", term: 9 });
+  expect(after('{"msg":"a1 became leader at term 1')).toEqual({ role: "preCandidate", term: 9 });
+  expect(after('0"}\n{"msg":"b2 became follower at term 11"}\n')).toEqual({ role: "leader", term: 10 });
+  log.forget();
+  expect(after('{"msg":"starting"}\n')).toBeUndefined();
+});
+
+test.each(faultNames)("%s is one sentence, also without its plan", (name) => {
+  expect(faultText(fault(name, ["n1"], "it waits"))).toMatch(/^(?!.*(?:undefined|NaN|: ))\S+( \S+){2,}$/);
+});
+
+test("a step does not repeat itself with the detail of its fault", () => {
+  const events = [
+    fault("defragment", ["n1"], "defragmented"),
+    fault("interrupt", [], "waits until a member acknowledges a snapshot chunk"),
+    fault("interrupt", ["n1"], "it acknowledges a snapshot chunk"),
+    fault("isolate", ["n1"], "links to and from every other member cut"),
+    fault("healNetwork", [], "every link works"),
+    fault("rollBackDisk", ["n2"], 'killed, disk replaced by "old"'),
+    fault("restart", ["n2", "n3"], "started n2, n3"),
+  ];
+  expect(stepsOf(historyOf("real", events))).toEqual([
+    "n1 is defragmented",
+    "n1 triggers a fault as it acknowledges a snapshot chunk",
+    "n1 is cut off from the other members",
+    "all links work again",
+    "n2 is killed and its whole disk is rolled back",
+    "n2 and n3 are started again",
+  ]);
+});
+
+test("a repair that changed nothing is in neither the steps nor the diagram", () => {
+  const history = historyOf("real", [
+    fault("healNetwork"),
+    fault("restart", [], "no member was down"),
+    fault("pause", ["n1"]),
+    fault("mendDisk", ["n1"]),
+    fault("resume", ["n1"]),
+    fault("resume", members),
+    fault("healAll", members),
+    { type: "life", atMs: 0, member: "n2", event: "ended", detail: "exit code 2" },
+    fault("healAll", members),
+  ]);
+  const told = ["n1 is paused", "the pause of n1 ends", "all faults end"];
+  expect(stepsOf(history)).toEqual(told);
+  const drawn = runEventsOf(shownHistoryOf(history)).filter(({ kind }) => kind === "fault");
+  expect(drawn.map(({ text }) => text)).toEqual(told);
+});
+
+test("a fault that an interrupt made does not get the values of a planned one", () => {
+  const planned = [{ atMs: 5, fault: { fault: "slowDisk", target: "n1", byMs: 300 } }] as const;
+  const history = historyOf("sim", [fault("slowDisk", ["n1"]), fault("slowDisk", ["n2"])]);
+  expect(stepsOf(history, planned)).toEqual([
+    "each sync of n1 takes 300 ms longer",
+    "the disk of n2 changes its speed",
+  ]);
+});
