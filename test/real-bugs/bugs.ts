@@ -1,6 +1,7 @@
 /*
  * The released bugs in the track record of etcd's robustness tests (tests/robustness/README.md in etcd-io/etcd), and the
- * cause under which a search reports each. The search itself knows nothing of this list.
+ * cause under which a search reports each. The search does not read this list, but its scenarios were written with
+ * these bugs known.
  */
 
 export interface RealBug {

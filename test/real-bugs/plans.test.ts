@@ -1,5 +1,6 @@
 /*
- * The plans that repeat bugs of other servers. They need those servers, so only their format is tested here.
+ * The plans that repeat findings about other servers: their bugs, and one documented default of kine. They need those
+ * servers, so only their format is tested here.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
