@@ -1,44 +1,37 @@
 /*
- * Tunes V8's garbage collector for a process that runs one member. With V8's defaults, a member with 100,000 keys takes
- * 50 MB more memory. The tuning costs about a fifth of the throughput under full load. A size that the operator gives to
- * Node has priority. A member inside another program leaves V8 as it is.
+ * Sets how far V8's heap grows between two full garbage collections, for a process that runs one member.
+ *
+ * V8 counts only the pauses of the main thread as the cost of a collection. Under full load it therefore marks a heap of
+ * 20 MB about once a second, on cores that the member needs. A large heap it lets grow by up to 300 %. Here a small heap
+ * gets a fixed amount of room, and a large one a small share of its size. The young generation keeps V8's size: a
+ * quarter of it costs a fifth more CPU time for each put.
+ *
+ * A value that the operator gives to Node has priority. A member inside another program leaves V8 as it is.
  */
-import { PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
-import { nodeOptions } from "./backend/heap-limit.ts";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { afterFullCollections, heapLimitBytes, nodeOptions } from "./backend/heap-limit.ts";
 
-const mib = 1024 * 1024;
-
-/** Growth of the old generation between two full collections. V8 chooses up to 300 %. */
-const heapGrowthPercent = 30;
-/** Both halves of the young generation. V8 lets them grow to 32 MiB or more within the first seconds of load. */
-const youngBytesMin = 8 * mib;
-/** With many keys, a larger young generation adds little to the whole. */
-const youngShareOfOld = 1 / 4;
+const roomBytesMax = 64 * 1024 * 1024;
+/** Keeps the room small in a small container. */
+const roomShareOfLimit = 1 / 8;
+const growthPercentMin = 30;
+const growthPercentMax = 300;
 
 /** V8 prints an error for a flag that it does not know, so later releases keep their defaults. */
 const nodeMajorMax = 24;
 
 export function tuneV8(): void {
-  if (Number.parseInt(process.versions.node, 10) > nodeMajorMax) return;
-  if (!/--heap[-_]growing/.test(nodeOptions())) setFlagsFromString(`--heap-growing-percent=${heapGrowthPercent}`);
-  if (!/semi[-_]space/.test(nodeOptions())) limitYoungGeneration();
-}
-
-/**
- * V8 reads the limit of the young generation only at its own start, but the growth factor at each growth. V8 also shrinks
- * the young generation of an idle process, so the factor must follow the size.
- */
-function limitYoungGeneration(): void {
-  let factor = 0;
+  if (Number.parseInt(process.versions.node, 10) > nodeMajorMax || /--heap[-_]growing/.test(nodeOptions())) return;
+  // V8 reads the flag at the end of each full collection.
   const adjust = (): void => {
-    const spaces = getHeapSpaceStatistics();
-    const bytesOf = (name: string): number => spaces.find((space) => space.space_name === name)?.space_size ?? 0;
-    const limitBytes = Math.max(youngBytesMin, youngShareOfOld * bytesOf("old_space"));
-    const wanted = 2 * bytesOf("new_space") <= limitBytes ? 2 : 1;
-    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
-    factor = wanted;
+    const percent = heapGrowthPercent({ usedBytes: getHeapStatistics().used_heap_size, limitBytes: heapLimitBytes() });
+    setFlagsFromString(`--heap-growing-percent=${percent}`);
   };
   adjust();
-  new PerformanceObserver(adjust).observe({ entryTypes: ["gc"] });
+  afterFullCollections(adjust);
+}
+
+export function heapGrowthPercent(heap: { readonly usedBytes: number; readonly limitBytes: number }): number {
+  const roomBytes = Math.min(roomBytesMax, roomShareOfLimit * heap.limitBytes);
+  return Math.min(growthPercentMax, Math.max(growthPercentMin, Math.round((100 * roomBytes) / heap.usedBytes)));
 }

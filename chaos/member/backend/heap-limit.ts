@@ -23,7 +23,7 @@ const freeBelow = 0.5;
 export const nodeOptions = (): string => `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;
 
 /** Limit for long-lived objects. V8's own figure adds 48 MiB or more for new objects, which matters at small limits. */
-function heapLimitBytes(): number {
+export function heapLimitBytes(): number {
   const given = [...nodeOptions().matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   return given === undefined ? getHeapStatistics().heap_size_limit : Number(given) * mib;
 }
@@ -56,13 +56,19 @@ export function watchHeap(
   }),
 ): () => void {
   let isFull = false;
-  const observer = new PerformanceObserver((list) => {
-    if (!list.getEntries().some(isFullCollection)) return;
+  return afterFullCollections(() => {
     const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = statistics();
     const isFullNow = usedBytes > (isFull ? freeBelow : fullAbove) * limitBytes;
     if (isFullNow === isFull) return;
     isFull = isFullNow;
     onChange(isFull);
+  });
+}
+
+/** @returns a function that stops the calls */
+export function afterFullCollections(listener: () => void): () => void {
+  const observer = new PerformanceObserver((list) => {
+    if (list.getEntries().some(isFullCollection)) listener();
   });
   observer.observe({ entryTypes: ["gc"] });
   return () => observer.disconnect();
