@@ -1,5 +1,5 @@
 /*
- * CRC-32C with the processor's own instruction, for snapshots and large messages between members. In JavaScript, their
+ * CRC-32C with the processor's own instruction, for snapshots and batches of entries between members. In JavaScript,
  * checksums take a third of a transfer. The library is loaded at its first use, so it does not delay the start.
  */
 import { createRequire } from "node:module";
