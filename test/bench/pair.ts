@@ -4,10 +4,11 @@
  * with medians over the rounds. CPU time is the sum of all members, divided by the calls.
  *
  *     npx tsc -b && node --import tsx test/bench/pair.ts [--members 1|3] [--rounds 3] [--seconds 3] [--clients 1,64,256]
- *         [--calls put,range] [--dist <other checkout>/dist/faultline.js]
+ *         [--calls put,range] [--dist <other checkout>/dist/faultline.js [--stock]]
  *
- * --dist replaces the stock etcd by another build of Faultline. With three members, connections are distributed over
- * all of them in turn, beginning with the leader.
+ * --dist replaces the stock etcd by another build of Faultline. With --stock as well, all three take turns, and each
+ * reference has its own line. With three members, connections are distributed over all of them in turn, beginning with
+ * the leader.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -23,6 +24,7 @@ const { values } = parseArgs({
     clients: { type: "string", default: "64,256" },
     calls: { type: "string", default: "put,range" },
     dist: { type: "string" },
+    stock: { type: "boolean", default: false },
   },
 });
 
@@ -67,16 +69,17 @@ async function main(): Promise<void> {
   const clusters: Cluster[] = [];
   try {
     clusters.push(await startCluster(ours, members));
-    const other =
-      values.dist === undefined ? stock : { name: "other", command: [process.execPath, values.dist, "etcd"] };
-    clusters.push(await startCluster(other, members));
+    if (values.dist === undefined || values.stock) clusters.push(await startCluster(stock, members));
+    if (values.dist !== undefined) {
+      clusters.push(await startCluster({ name: "other", command: [process.execPath, values.dist, "etcd"] }, members));
+    }
     for (const call of values.calls.split(",")) {
       for (const clients of values.clients.split(",").map(Number)) {
         const rounds = new Map<Cluster, Round[]>(clusters.map((cluster) => [cluster, []]));
         for (let round = 0; round < Number(values.rounds); round++) {
           for (const cluster of clusters) rounds.get(cluster)?.push(await load(cluster, call, clients));
         }
-        const [own, reference] = clusters.map((cluster) => {
+        const [own, ...references] = clusters.map((cluster) => {
           const of = rounds.get(cluster) ?? [];
           return {
             name: cluster.target.name,
@@ -87,9 +90,11 @@ async function main(): Promise<void> {
             failed: of.reduce((sum, round) => sum + round.failed, 0),
           };
         });
-        if (own === undefined || reference === undefined) throw new Error("expected two clusters");
-        const ratio = Number((own.callsPerSecond / reference.callsPerSecond).toFixed(2));
-        process.stdout.write(`${JSON.stringify({ members, call, clients, ours: own, other: reference, ratio })}\n`);
+        if (own === undefined) throw new Error("expected our cluster first");
+        for (const other of references) {
+          const ratio = Number((own.callsPerSecond / other.callsPerSecond).toFixed(2));
+          process.stdout.write(`${JSON.stringify({ members, call, clients, ours: own, other, ratio })}\n`);
+        }
       }
     }
   } finally {
