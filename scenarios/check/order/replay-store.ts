@@ -153,6 +153,11 @@ export class ReplayStore {
     return this.#leases.get(lease)?.keys ?? noKeys;
   }
 
+  /** Returns the leases that exist, sorted by id. */
+  aliveLeases(): string[] {
+    return [...this.#leases.keys()].filter((lease) => this.leaseAlive(lease)).sort(compareText);
+  }
+
   /** Returns the leases that have keys, sorted by id. */
   leasesWithKeys(): string[] {
     const found: string[] = [];

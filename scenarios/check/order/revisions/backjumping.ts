@@ -38,7 +38,7 @@ export function candidateOrder(a: Candidate, b: Candidate): number {
 export interface Choice {
   readonly revision: number;
   /** The candidate before `next` is the current one. */
-  readonly candidates: Candidate[];
+  candidates: Candidate[];
   next: number;
   /** Groups of keys whose failures led back to this choice. */
   readonly reasons: Set<number>;
@@ -68,6 +68,11 @@ export class ChoiceStack {
     this.#choices.push({ next: 1, reasons: new Set(), harmful: false, ...choice });
   }
 
+  /** Replaces the candidates of all choices. `narrow` must keep those that were tried. */
+  narrow(narrow: (candidates: readonly Candidate[], tried: number) => Candidate[]): void {
+    for (const choice of this.#choices) choice.candidates = narrow(choice.candidates, choice.next);
+  }
+
   /**
    * Returns the latest choice that can matter to the failure, or undefined if none is left. The caller must restore the
    * state of that choice.
@@ -76,8 +81,10 @@ export class ChoiceStack {
    * so the choice is skipped. Otherwise only candidates that touch the group can help. The exception is a current
    * candidate that touches the group itself: then any other candidate may help, including one that is used elsewhere,
    * and no earlier choice can be skipped.
+   *
+   * @param onDeadEnd called for each choice whose candidates have all failed, unless earlier choices can be skipped
    */
-  backTo(failure: number): Choice | undefined {
+  backTo(failure: number, onDeadEnd: (choice: Choice) => void): Choice | undefined {
     let everything = failure === anyChoice;
     let reasons = new Set([failure]);
     for (;;) {
@@ -96,6 +103,7 @@ export class ChoiceStack {
         continue;
       }
       if (choice.next < choice.candidates.length) return choice;
+      if (choice.harmful) onDeadEnd(choice);
       everything = choice.harmful;
       reasons = choice.reasons;
       this.#choices.pop();

@@ -30,15 +30,24 @@ export class KeyConstraints {
    * If the last result excluded a put, every other put of the key up to this revision is excluded for the same reason.
    */
   ruledOutUpTo = 0;
-  readonly #keys: readonly KeyFacts[];
+  readonly facts: readonly KeyFacts[];
+  readonly #creations = new Map<number, number>();
 
   constructor(history: CompactHistory) {
-    this.#keys = collectKeyFacts(history);
+    this.facts = collectKeyFacts(history);
+    for (const [key, { observations }] of this.facts.entries()) {
+      for (const { createRevision } of observations) this.#creations.set(createRevision, key);
+    }
+  }
+
+  /** Returns a key that was created at this revision, according to an answer. */
+  createdAt(revision: number): number | undefined {
+    return this.#creations.get(revision);
   }
 
   /** Returns the revision of the last answered write of the key up to `revision`, or 0 if there is none. */
   lastWrite(key: number, revision: number): number {
-    const constraints = this.#keys[key]?.constraints ?? [];
+    const constraints = this.facts[key]?.constraints ?? [];
     let at = firstIndex(constraints, (constraint) => constraint.revision > revision);
     while (at > 0 && constraints[at - 1]?.kind !== "write") at--;
     return constraints[at - 1]?.revision ?? 0;
@@ -49,7 +58,7 @@ export class KeyConstraints {
    * @returns undefined if an answer excludes the change, whatever the other unknown writes did
    */
   priorityOf(key: number, revision: number, after: HistoryKeyValue | undefined): PlacementPriority | undefined {
-    const facts = this.#keys[key];
+    const facts = this.facts[key];
     if (facts === undefined) return open;
     const observation = facts.observations[firstIndex(facts.observations, (other) => other.modRevision >= revision)];
     let counted: PlacementPriority | undefined;
@@ -157,7 +166,8 @@ function priorityOfPut(
   }
   if (after.createRevision !== observation.createRevision) return undefined;
   const known = countBetween(facts.puts, revision + 1, observation.modRevision);
-  return after.version + known > observation.version ? undefined : { priority: 0, due: observation.modRevision };
+  if (after.version + known > observation.version) return undefined;
+  return { priority: 0, due: observation.createRevision === revision ? revision : observation.modRevision };
 }
 
 /**
@@ -176,6 +186,6 @@ function priorityOfDelete(
     : { priority: 0, due: observation.createRevision };
 }
 
-function countBetween(sorted: readonly number[], from: number, upTo: number): number {
+export function countBetween(sorted: readonly number[], from: number, upTo: number): number {
   return firstIndex(sorted, (value) => value > upTo) - firstIndex(sorted, (value) => value >= from);
 }

@@ -25,8 +25,9 @@ export interface KeyValueNumbers {
   readonly version: number;
 }
 
-/** Observed in the answer of an ordered operation. */
+/** Observed in the answer of an ordered operation, in the state right after the revision `at`. */
 interface Observation extends KeyValueNumbers {
+  readonly at: number;
   readonly op: Op;
 }
 
@@ -298,7 +299,7 @@ function addObservation(
   addConstraint(facts, op, revision, "present", kv.modRevision, whole ? kv.value : undefined);
   if (kv.version <= 0 || kv.modRevision <= 0 || kv.createRevision <= 0) return;
   const { modRevision, createRevision, version } = kv;
-  facts.observations.push({ modRevision, createRevision, version, op });
+  facts.observations.push({ modRevision, createRevision, version, at: revision, op });
 }
 
 function overwrite(facts: KeyFacts, op: Op, revision: number, put: boolean): void {

@@ -27,6 +27,7 @@ import {
 import { CertainErrors } from "./certain-errors.ts";
 import { KeyConstraints, openEnd, type PlacementPriority } from "./key-constraints.ts";
 import { gapOrder, gapsOf, lastRevisionsOfLeases, needsKeysOnly, readsOf } from "./operations-by-revision.ts";
+import { Repetitions } from "./repetitions.ts";
 import type { Fact, RevisionClaims, Scope } from "./revision-claims.ts";
 import { UnknownWrites } from "./unknown-writes.ts";
 import type { Agreement } from "./watch-observation.ts";
@@ -67,6 +68,8 @@ interface PlacingOptions {
     readonly compareWatches: (store: ReplayStore, op: Op | undefined) => Agreement;
   };
   readonly stepsMax: number;
+  /** Steps after which a search that meets a failure begins to avoid repetitions. Absent: twice the operations. */
+  readonly plainSteps?: number;
 }
 
 export function orderByRevision(history: CompactHistory, claims: RevisionClaims, options: PlacingOptions): Placement {
@@ -78,6 +81,7 @@ class Placer {
   readonly #claims: RevisionClaims;
   readonly #firmOnly: boolean;
   readonly #stepsMax: number;
+  readonly #plainSteps: number;
   readonly #observed: PlacingOptions["observed"];
   readonly #store: ReplayStore;
   readonly #used: Uint8Array;
@@ -111,12 +115,14 @@ class Placer {
   #ruledOut: { readonly op: Op; readonly by: Op | undefined } | undefined;
   /** Created at the first wrong answer. */
   #certainErrors: CertainErrors | undefined;
+  #repetitions: Repetitions | undefined;
 
   constructor(history: CompactHistory, claims: RevisionClaims, options: PlacingOptions) {
     this.#history = history;
     this.#claims = claims;
     this.#firmOnly = options.firmOnly;
     this.#stepsMax = options.stepsMax;
+    this.#plainSteps = options.plainSteps ?? 2 * history.ops.length;
     const { observed } = options;
     this.#observed = observed;
     this.#store = new ReplayStore(history, { keepPast: history.readsPast || observed !== undefined, keepTrail: true });
@@ -142,9 +148,8 @@ class Placer {
     let failure = this.#placeGap(revision);
     for (;;) {
       if (failure !== noFailure) {
-        const choice = this.#choices.backTo(failure);
+        const choice = this.#goBack(failure);
         if (choice === undefined) return this.#contradicted();
-        this.#setBackTo(choice);
         if (this.#steps > this.#stepsMax) return { type: "exhausted", revision: choice.revision, steps: this.#steps };
         revision = choice.revision;
         const candidate = choice.candidates[choice.next++] as Candidate;
@@ -161,6 +166,10 @@ class Placer {
       if (writer >= 0) {
         failure = this.#place(this.#history.ops[writer] as Op, revision);
         if (failure === noFailure) failure = this.#placeGap(revision);
+        continue;
+      }
+      if (this.#repetitions?.isDeadEnd() === true) {
+        failure = anyChoice;
         continue;
       }
       const candidates = this.#history.otherRevisions.has(revision) ? [otherWrite] : this.#candidates(revision);
@@ -185,6 +194,28 @@ class Placer {
         if (failure === noFailure) failure = this.#placeGap(revision);
       }
     }
+  }
+
+  /** Returns to the state of the choice that must change; undefined if there is none. */
+  #goBack(failure: number): Choice | undefined {
+    if (this.#repetitions === undefined && failure !== noChoice && this.#steps >= this.#plainSteps) {
+      const needsPast = this.#history.readsPast || this.#observed !== undefined;
+      const repetitions = new Repetitions(this.#history, { store: this.#store, used: this.#used, needsPast }, () => ({
+        claims: this.#claims,
+        facts: this.#constraints().facts,
+        reserved: this.#reserved,
+      }));
+      this.#choices.narrow((candidates, tried) => repetitions.distinct(candidates, tried));
+      this.#repetitions = repetitions;
+    }
+    const choice = this.#choices.backTo(failure, (deadEnd) => {
+      if (this.#repetitions === undefined) return;
+      this.#setBackTo(deadEnd);
+      this.#repetitions.noteDeadEnd();
+    });
+    this.#steps += this.#repetitions?.takeSteps() ?? 0;
+    if (choice !== undefined) this.#setBackTo(choice);
+    return choice;
   }
 
   #setBackTo(choice: Choice): void {
@@ -385,7 +416,8 @@ class Placer {
     const found = this.#collect(revision, { facts, scopes }, shown, many);
     if (found.length < 2) return found;
     const weighed = many ? found : this.#collect(revision, { facts, scopes }, shown, true);
-    return weighed.sort(candidateOrder);
+    weighed.sort(candidateOrder);
+    return this.#repetitions?.distinct(weighed, 0) ?? weighed;
   }
 
   #collect(revision: number, hints: Hints, shown: HistoryKeyValue | undefined, weigh: boolean): Candidate[] {
@@ -491,6 +523,8 @@ class Placer {
   }
 
   #priorityOfChange(revision: number): PlacementPriority | undefined {
+    const created = this.#constraints().createdAt(revision);
+    if (created !== undefined && this.#store.record(created)?.createRevision !== revision) return undefined;
     let priority = 0;
     let due = openEnd;
     for (const key of this.#store.changed) {
