@@ -31,6 +31,7 @@ export { type Refusal, type RefusalName, refusals, rpcCodeNumbers } from "./erro
 export * from "./ids.ts";
 export { InflightMap } from "./inflight-map.ts";
 export type { Input } from "./input.ts";
+export { LargeMap } from "./large-map.ts";
 export { decodeLease } from "./lease/lease-record.ts";
 export type { Member } from "./member.ts";
 export type { CompactionHash } from "./mvcc/hash.ts";

@@ -22,6 +22,7 @@ import { type MemberConfig, memberConfigFields } from "../config.ts";
 import { type LeaseCounts, newLeaseCounts, noteGrant } from "../counts.ts";
 import { reached } from "../coverage/reached.ts";
 import { compareIds, type LeaseId, noLease } from "../ids.ts";
+import { LargeMap } from "../large-map.ts";
 import type { Backend } from "../ports.ts";
 import { type Sliced, scanSliced, sortSliced } from "../sliced.ts";
 import { type Expiry, ExpiryQueue } from "./expiry-queue.ts";
@@ -42,7 +43,7 @@ interface Lease extends Expiry {
   /** Checkpointed remaining time; 0 when there is none. Never above ttlSeconds. */
   remainingTtlSeconds: number;
   /** Attached keys, as texts. */
-  readonly keys: Set<string>;
+  readonly keys: LargeMap<string, true>;
   /**
    * In the primary's clock; without meaning on other members. `dueMs` is equal to it or, after the lease was reported
    * as expired, later.
@@ -66,8 +67,8 @@ export interface LeaseCheckpoint {
 export class Lessor {
   readonly #backend: Backend;
   readonly #config: MemberConfig;
-  readonly #leases = new Map<LeaseId, Lease>();
-  readonly #leaseOfKey = new Map<string, LeaseId>();
+  readonly #leases = new LargeMap<LeaseId, Lease>();
+  readonly #leaseOfKey = new LargeMap<string, LeaseId>();
   /** Contains every lease on the primary; empty on other members. */
   readonly #queue = new ExpiryQueue();
   /** When each lease is checkpointed next; empty on other members. */
@@ -86,7 +87,7 @@ export class Lessor {
    *
    * @param attachments the lease of each key, by key text
    */
-  *load(attachments: ReadonlyMap<string, LeaseId>): Sliced<void> {
+  *load(attachments: Pick<LargeMap<string, LeaseId>, "size" | "entries">): Sliced<void> {
     this.demote();
     this.#leases.clear();
     this.#leaseOfKey.clear();
@@ -96,7 +97,7 @@ export class Lessor {
     });
     reached("lease/attachments-loaded", attachments.size > 0);
     let count = 0;
-    for (const [text, leaseId] of attachments) {
+    for (const [text, leaseId] of attachments.entries()) {
       if (this.#leases.has(leaseId)) this.attach(leaseId, text);
       if (++count % loadedPerPiece === 0) yield loadedPerPiece;
     }
@@ -136,7 +137,7 @@ export class Lessor {
 
   /** Keys attached to the lease, as texts. Their order differs between members. */
   keysOf(leaseId: LeaseId): string[] {
-    return [...(this.#leases.get(leaseId)?.keys ?? [])];
+    return [...(this.#leases.get(leaseId)?.keys.keys() ?? [])];
   }
 
   /** The keys that are attached now, in byte order. A revoke deletes them in this order. */
@@ -164,7 +165,7 @@ export class Lessor {
     reached("lease/key-moved", this.#leaseOfKey.has(text));
     this.detach(text);
     this.#leaseOfKey.set(text, leaseId);
-    lease.keys.add(text);
+    lease.keys.set(text, true);
   }
 
   detach(text: string): void {
@@ -363,7 +364,7 @@ function newLease(leaseId: LeaseId, ttlSeconds: number, remainingTtlSeconds: num
     leaseId,
     ttlSeconds,
     remainingTtlSeconds,
-    keys: new Set(),
+    keys: new LargeMap(),
     expiryMs: 0,
     dueMs: 0,
     position: -1,

@@ -4,6 +4,7 @@
  */
 import { assert } from "../assert.ts";
 import { type LeaseId, noLease } from "../ids.ts";
+import { LargeMap } from "../large-map.ts";
 import type { BackendReader } from "../ports.ts";
 import { type Sliced, scanSliced } from "../sliced.ts";
 import { inOrder } from "./key-order.ts";
@@ -15,7 +16,7 @@ import type { TreeIndex } from "./tree-index.ts";
 export interface RestoredKeys {
   readonly liveKeys: number;
   /** The lease of each live key that has one, by key text (see textOfBytes); in no particular order. */
-  readonly leases: ReadonlyMap<string, LeaseId>;
+  readonly leases: LargeMap<string, LeaseId>;
 }
 
 /** Returns the highest stored main revision; 0 when there is none. It bisects, because scans only ascend. */
@@ -39,7 +40,7 @@ export function newestRevision(backend: BackendReader): number {
 export function* restoreKeys(backend: BackendReader, index: TreeIndex, costPerPiece: number): Sliced<RestoredKeys> {
   const table = new KeyTable();
   const fields = new StoredFields();
-  const leases = new Map<string, LeaseId>();
+  const leases = new LargeMap<string, LeaseId>();
   let liveKeys = 0;
   yield* scanSliced(backend, { bucket: "key", costPerPiece }, (revision, value) => {
     fields.read(value);

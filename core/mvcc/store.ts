@@ -17,6 +17,7 @@ import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
 import { type LeaseId, noLease, type Revision, revisionOf } from "../ids.ts";
+import type { LargeMap } from "../large-map.ts";
 import type { Backend } from "../ports.ts";
 import type { KeyRange, KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { costOf, finish, keysPerUnit, type Sliced } from "../sliced.ts";
@@ -106,7 +107,7 @@ export class Store implements HistorySource {
    *
    * @returns the lease of each live key that has one, by key text (see textOfBytes); in no particular order
    */
-  *load(costPerPiece: number): Sliced<ReadonlyMap<string, LeaseId>> {
+  *load(costPerPiece: number): Sliced<LargeMap<string, LeaseId>> {
     this.#reloads += 1;
     this.#isLoading = true;
     this.#holds.clear();

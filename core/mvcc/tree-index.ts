@@ -2,6 +2,7 @@
  * All keys with their revisions: in byte order, as blocks of sorted keys (a two-level B-tree), and by text in a Map for
  * fast look-ups. Keys that are loaded together enter the Map only when they are first looked up, so that a start does
  * not wait for a Map of a million keys. Texts have one character per byte; they compare like the bytes and hash faster.
+ * The Map has a bound, because V8 fails at 8.4 million entries that change; the other keys are found in their blocks.
  * A key remains until a compaction drops its last revision. The quota of the backend bounds the size, because the
  * backend has an entry for every revision here.
  */
@@ -42,6 +43,12 @@ export class TreeIndex {
   readonly #blocks: KeyIndex[][] = [[]];
   /** Number of times that keys were added or removed, so that a scan notices it. */
   readonly #changes = { count: 0 };
+  readonly #mappedKeysMax: number;
+
+  /** The default keeps the Map below 60 MB. */
+  constructor(mappedKeysMax = 2 ** 20) {
+    this.#mappedKeysMax = mappedKeysMax;
+  }
 
   get size(): number {
     return this.#byText.size + this.#notInMap;
@@ -53,8 +60,7 @@ export class TreeIndex {
     const block = this.#blocks[this.#blockFor(text)] as KeyIndex[];
     const key = block[lowerBound(block, text)];
     if (key?.text !== text) return undefined;
-    this.#byText.set(text, key);
-    this.#notInMap -= 1;
+    this.#maybeMap(key);
     return key;
   }
 
@@ -82,7 +88,8 @@ export class TreeIndex {
     const block = this.#blocks[blockNumber] as KeyIndex[];
     const position = lowerBound(block, key.text);
     assert(block[position]?.text !== key.text, "a key is added to the index once");
-    this.#byText.set(key.text, key);
+    this.#notInMap += 1;
+    this.#maybeMap(key);
     if (position === block.length) block.push(key);
     else block.splice(position, 0, key);
     if (block.length > blockKeysMax) {
@@ -124,6 +131,12 @@ export class TreeIndex {
   /** Like {@link scan} for the range of a request. A single key needs only a look-up. */
   scanRange(range: KeyRange): Pick<KeyScan, "next"> {
     return isSingleKey(range) ? new SingleKeyScan(this.get(textOfBytes(range.key))) : this.scan(intervalOf(range));
+  }
+
+  #maybeMap(key: KeyIndex): void {
+    if (this.#byText.size >= this.#mappedKeysMax) return;
+    this.#byText.set(key.text, key);
+    this.#notInMap -= 1;
   }
 
   #blockFor(text: string): number {

@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { KeyIndex } from "../../core/mvcc/key-index.ts";
 import { type KeyInterval, TreeIndex } from "../../core/mvcc/tree-index.ts";
 import { finish } from "../../core/sliced.ts";
+import { largestMap } from "../kit/largest-map.ts";
 
 interface Revision {
   readonly main: number;
@@ -136,6 +137,35 @@ describe("all keys in byte order", () => {
       }),
       { numRuns: 60 },
     );
+  });
+
+  test("keys beyond the bound of the Map are found, counted and removed like the others", () => {
+    fc.assert(
+      fc.property(steps, fc.nat(5), (script, mappedKeysMax) => {
+        const tree = new TreeIndex(mappedKeysMax);
+        const present = new Map<string, KeyIndex>();
+        for (const { add, name } of script) {
+          expect(tree.get(name)).toBe(present.get(name));
+          if (!add && present.delete(name)) tree.remove(name);
+          if (!add || present.has(name)) continue;
+          const key = new KeyIndex(name);
+          present.set(name, key);
+          tree.add(key);
+        }
+        expect(tree.size).toBe(present.size);
+      }),
+      { numRuns: 10 },
+    );
+  });
+
+  test("the Map of the index stays within its bound", () => {
+    const tree = new TreeIndex(3);
+    const texts = [..."abcdefgh"];
+    const largest = largestMap(() => {
+      for (const text of texts) tree.add(new KeyIndex(text));
+      for (const text of texts) tree.get(text);
+    });
+    expect(largest).toBe(3);
   });
 
   test("keys that are loaded together give the same index as keys added one by one", () => {

@@ -102,6 +102,7 @@ const modules: readonly (readonly string[])[] = [
     "counts",
     "coverage",
     "inflight-map",
+    "large-map",
     "ports",
     "sliced",
     "text",

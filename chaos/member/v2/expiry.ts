@@ -6,7 +6,7 @@
  * `--enable-v2`, so a follower also does, but only after it has itself seen the node for the whole TTL and a delay.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Sliced } from "../../../core/index.ts";
+import { LargeMap, type Sliced } from "../../../core/index.ts";
 import { finishInSlices } from "../backend/turn-budget.ts";
 import type { Log } from "../log/log.ts";
 import type { OwnClient } from "../services/client.ts";
@@ -44,7 +44,7 @@ const recursiveDelete = keyRequestOf("DELETE", "", new URLSearchParams({ recursi
 export class Expiry {
   readonly #options: ExpiryOptions;
   /** By path. */
-  readonly #deadlines = new Map<string, Deadline>();
+  readonly #deadlines = new LargeMap<string, Deadline>();
   #isStopped = false;
 
   constructor(options: ExpiryOptions) {

@@ -2,14 +2,14 @@
  * Builds the answer to a read of API v2: a file, or a directory with its content. It works in slices, because a
  * directory may hold the whole store.
  */
-import type { Sliced } from "../../../core/index.ts";
+import { LargeMap, type Sliced } from "../../../core/index.ts";
 import { finishInSlices } from "../backend/turn-budget.ts";
 import type { KeyRequest } from "./key-request.ts";
 import { isHidden, type Node, nodeJson, parentOf } from "./nodes.ts";
 import type { TreeView } from "./tree-view.ts";
 
 /** The nodes of each directory that is not empty, by its path. */
-type Children = ReadonlyMap<string, Node[]>;
+type Children = LargeMap<string, Node[]>;
 
 const pieceLength = 64 * 1024;
 
@@ -17,7 +17,7 @@ const pieceLength = 64 * 1024;
 export async function listing(view: TreeView, { path, recursive }: KeyRequest): Promise<readonly Buffer[]> {
   const top = await view.require(path);
   if (!top.dir) return [Buffer.from(`${JSON.stringify({ action: "get", node: nodeJson(top) })}\n`)];
-  const children = new Map<string, Node[]>();
+  const children = new LargeMap<string, Node[]>();
   await view.visit(path, recursive ? "all" : "children", (node) => {
     if (isHidden(node, path)) return;
     const siblings = children.get(parentOf(node.path)) ?? [];
