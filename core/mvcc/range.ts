@@ -7,6 +7,9 @@ import { type LeaseId, noLease } from "../ids.ts";
 import type { KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { type Sliced, sortSliced } from "../sliced.ts";
 
+const surplusCountMin = 4_096;
+const surplusBytesMin = 16 * 1024 * 1024;
+
 /** Number of key-values, in key order, that the answer needs; Infinity: all. */
 export function fetchLimit(request: RangeRequest): number {
   if (request.countOnly) return 0;
@@ -38,6 +41,29 @@ export function* sortRange(request: RangeRequest, keyValues: KeyValue[]): Sliced
           ? (a: KeyValue, b: KeyValue) => sign * (a.modRevision - b.modRevision)
           : (a: KeyValue, b: KeyValue) => sign * compareBytes(a.value, b.value);
   return yield* sortSliced(keyValues, compare);
+}
+
+/**
+ * Whether {@link withoutSurplus} is worth its cost. A sort or a filter needs all key-values of the interval, but with a
+ * limit it need not keep them.
+ *
+ * @param fetched `bytes`: of those since the last reduction
+ */
+export function hasSurplus(
+  request: RangeRequest,
+  fetched: { readonly count: number; readonly bytes: number },
+): boolean {
+  if (request.limit <= 0 || fetched.count <= 2 * (request.limit + 1)) return false;
+  return fetched.count > surplusCountMin || fetched.bytes > surplusBytesMin;
+}
+
+/**
+ * Keeps the key-values that can still be in the answer, and one more to show that there are more. Further key-values with
+ * higher keys may be added to the result before {@link sortRange}.
+ */
+export function* withoutSurplus(request: RangeRequest, keyValues: KeyValue[]): Sliced<KeyValue[]> {
+  const kept = (yield* sortRange(request, keyValues)).slice(0, request.limit + 1);
+  return request.sortTarget === "key" && request.sortOrder === "descend" ? kept.reverse() : kept;
 }
 
 /**

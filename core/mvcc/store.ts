@@ -27,7 +27,7 @@ import { type CompactionHash, type HashedState, hashOfHistory, hashOfNothing, Ru
 import { changeLocations } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
 import { decodeKeyValue, encodeKeyValue, encodeTombstone } from "./key-value.ts";
-import { answerRange, fetchLimit, selected, sortRange } from "./range.ts";
+import { answerRange, fetchLimit, hasSurplus, selected, sortRange, withoutSurplus } from "./range.ts";
 import { RecentReads } from "./recent-reads.ts";
 import { newestRevision, restoreKeys } from "./restore.ts";
 import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "./revision.ts";
@@ -208,7 +208,7 @@ export class Store implements HistorySource {
   *rangeAt(request: RangeRequest, at: number): Sliced<RangeAnswer> {
     if (isSingleKey(request)) return this.#rangeOfKey(request, at);
     const limit = fetchLimit(request);
-    const fetched: KeyValue[] = [];
+    let fetched: KeyValue[] = [];
     let count = 0;
     let cost = 0;
     let bytes = 0;
@@ -232,6 +232,10 @@ export class Store implements HistorySource {
       if (kept === undefined) continue;
       fetched.push(kept);
       bytes += kept.key.length + kept.value.length;
+      if (hasSurplus(request, { count: fetched.length, bytes })) {
+        fetched = yield* withoutSurplus(request, fetched);
+        bytes = 0;
+      }
     }
     return answerRange(request, yield* sortRange(request, fetched), count);
   }
