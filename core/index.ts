@@ -35,6 +35,7 @@ export { LargeMap } from "./large-map.ts";
 export { decodeLease } from "./lease/lease-record.ts";
 export type { Member } from "./member.ts";
 export type { CompactionHash } from "./mvcc/hash.ts";
+export { type KeyCensus, keyCensus } from "./mvcc/key-census.ts";
 export { decodeKeyValue, StoredFields } from "./mvcc/key-value.ts";
 export { isTombstone, mainRevisionOf, subRevisionOf } from "./mvcc/revision.ts";
 export { hashOfStoredKeys } from "./mvcc/stored-hash.ts";

@@ -1,7 +1,16 @@
 /*
  * Computes what `etcdutl snapshot status` and `etcdutl hashkv` print, from the buckets of a backend.
  */
-import { type BackendReader, compareBytes, crc32c, hashOfStoredKeys, refusals, utf8Encode } from "../../core/index.ts";
+import {
+  type BackendReader,
+  compareBytes,
+  crc32c,
+  hashOfStoredKeys,
+  LargeMap,
+  refusals,
+  utf8Encode,
+} from "../../core/index.ts";
+import { heapProblem } from "../member/backend/heap-need.ts";
 import { type Buckets, SnapshotError } from "./snapshot-file.ts";
 
 export interface SnapshotStatus {
@@ -21,7 +30,7 @@ export function statusOf(database: Buckets): SnapshotStatus {
   let hash = 0;
   let revision = 0;
   let version = "";
-  const live = new Set<string>();
+  const live = new LargeMap<string, true>();
   for (const bucket of database.buckets) {
     hash = crc32c(utf8Encode(bucket), hash);
     database.scan(bucket, (key, value) => {
@@ -30,7 +39,7 @@ export function statusOf(database: Buckets): SnapshotStatus {
         revision = revisionOf(key);
         const name = keyOf(value);
         if (key.length === 18) live.delete(name);
-        else live.add(name);
+        else live.set(name, true);
       } else if (bucket === "meta" && Buffer.from(key).toString() === "storageVersion") {
         version = Buffer.from(value).toString();
       }
@@ -64,6 +73,8 @@ export function hashKvOf(
     });
     return found;
   };
+  const tooSmall = heapProblem({ scanLent: scan }, Number.POSITIVE_INFINITY);
+  if (tooSmall !== undefined) throw new SnapshotError(tooSmall);
   const hashed = hashOfStoredKeys({ get, scan, scanLent: scan }, revision);
   if (!hashed.ok) throw new SnapshotError(refusals[hashed.refusal].text);
   return hashed;

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { defragment } from "./backend/defragment.ts";
 import { heapLimitWarning } from "./backend/heap-limit.ts";
+import { heapProblem } from "./backend/heap-need.ts";
 import type { LmdbBackend } from "./backend.ts";
 import { openDataDirectory } from "./bootstrap/data-directory.ts";
 import { hasIdentity, memberIdFor } from "./bootstrap/identity.ts";
@@ -49,6 +50,8 @@ export async function startMemberProcess(
     join: (cluster, own) => joinRunningCluster(cluster, own, { dialler, timeoutMs: joinTimeoutMs }),
   });
   try {
+    const tooSmall = heapProblem(directory.backend, directory.backend.size().usedBytes);
+    if (tooSmall !== undefined) throw new StartError("cannot start", tooSmall);
     await defragmentAtStart(directory.backend, flags.bootDefragmentBytes, log);
     return await MemberProcess.start({
       flags,

@@ -17,7 +17,7 @@ const otherHeapBytes = 128 * mib;
  * lets the heap grow halfway to its limit before the next full collection, and the table of keys doubles at once.
  */
 const fullAbove = 0.6;
-const freeBelow = 0.5;
+export const freeBelow = 0.5;
 
 /** The options that Node was started with, from both of their sources. */
 export const nodeOptions = (): string => `${process.env["NODE_OPTIONS"] ?? ""} ${process.execArgv.join(" ")}`;

@@ -1,0 +1,56 @@
+/*
+ * A member whose keys do not fit into V8's heap says so, instead of being aborted.
+ */
+import { expect, onTestFinished, test } from "vitest";
+import { EtcdClient } from "../../../chaos/client/client.ts";
+import { leaseIdOf } from "../../../core/ids.ts";
+import { keyCensus } from "../../../core/index.ts";
+import { SimBackend } from "../../../sim/backend/backend.ts";
+import { TestMachine } from "../../kit/member-kit.ts";
+import { RealMember, startCluster } from "../../kit/real-members.ts";
+import { deleteOf, putOf, txnOf } from "../../kit/requests.ts";
+
+test("the census counts each key once, whatever its history", () => {
+  const backend = new SimBackend();
+  const member = new TestMachine({}, backend);
+  const lease = leaseIdOf(7n);
+  member.do({ type: "leaseGrant", leaseId: lease, ttlSeconds: 10 });
+  member.do(putOf("leased", "", { lease }));
+  for (let number = 0; number < 3_000; number++) member.do(putOf(`k${1_000 + (number % 2_000)}`));
+  member.do(deleteOf("k1000"));
+  expect(keyCensus(backend)).toEqual({ keys: 2_001, keyBytes: 10_006, leasedKeys: 1, revisions: 3_002, leases: 1 });
+});
+
+test("a start with too small a heap names the keys and a size with which it works", async () => {
+  const cluster = await startCluster(1);
+  onTestFinished(() => cluster.close());
+  await cluster.ready();
+  const client = new EtcdClient({ endpoint: cluster.endpoints });
+  onTestFinished(() => client.close());
+  for (let batch = 0; batch < 200; batch++) {
+    const success = Array.from({ length: 100 }, (_none, number) => putOf(`${batch}/${number}/`.padEnd(1_500, "k")));
+    const result = await client.call(txnOf({ success }), { timeoutMs: 120_000 }).result;
+    expect(result).toMatchObject({ reply: { ok: true } });
+  }
+  const [first] = cluster.members;
+  if (first === undefined) throw new Error("one member");
+  await first.end("SIGTERM");
+  const startWith = (heapMib: string): RealMember => {
+    const { name, args, logFile } = first;
+    const member = new RealMember({
+      name,
+      args,
+      logFile,
+      environment: { NODE_OPTIONS: `--max-old-space-size=${heapMib}` },
+    });
+    onTestFinished(() => member.close());
+    member.start();
+    return member;
+  };
+
+  const small = startWith("40");
+  expect(await small.ended()).toMatchObject({ exitCode: 1 });
+  const fatal = /"level":"fatal".*"20000 keys, .* need about \d+ MiB .* of 40 MiB .*--max-old-space-size=(\d+)/;
+  expect(small.log).toMatch(fatal);
+  await startWith(fatal.exec(small.log)?.[1] ?? "").logged("ready to serve client requests");
+});
