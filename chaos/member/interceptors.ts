@@ -1,6 +1,7 @@
 /*
  * The interceptors that each call passes between a port and its implementation:
  *
+ *     StartGate            holds calls until the member has published itself
  *     TokenChecker         verifies signed tokens (only if tokens are signed)
  *     AdminAuthorization   restricts maintenance calls to administrators
  *     CallMeter            measures and counts calls
@@ -11,9 +12,10 @@ import type { ClusterId, Member, MemberConfig, MemberId } from "../../core/index
 import type { LmdbBackend } from "./backend.ts";
 import { AdminAuthorization } from "./calls/admin-authorization.ts";
 import { type CallBridge, statusOf } from "./calls/call-bridge.ts";
-import { CallRouter, type CallTarget } from "./calls/call-router.ts";
+import { CallRouter } from "./calls/call-router.ts";
 import { MessageSizeLimit } from "./calls/message-size-limit.ts";
 import { type SignedTokens, TokenChecker } from "./calls/signed-tokens.ts";
+import { StartGate } from "./calls/start-gate.ts";
 import type { MemberFlags } from "./flags/flags.ts";
 import { grpcOverheadBytes } from "./grpc/transport.ts";
 import type { Log } from "./log/log.ts";
@@ -41,7 +43,7 @@ export function interceptorChain(options: {
   readonly tokens: SignedTokens | undefined;
   readonly log: Log;
   readonly nowMs: () => number;
-}): { readonly calls: CallMeter; readonly target: CallTarget } {
+}): { readonly calls: CallMeter; readonly target: StartGate } {
   const { callBridge, member, identity, backend, flags, metrics, tokens, log, nowMs } = options;
   const programs = new Map([
     rangeStreamService(callBridge, member),
@@ -57,5 +59,5 @@ export function interceptorChain(options: {
     const refusal = member.refusalOfOperator(credential, nowMs());
     return refusal === undefined ? undefined : statusOf(refusal);
   });
-  return { calls, target: tokens === undefined ? guarded : new TokenChecker(guarded, tokens) };
+  return { calls, target: new StartGate(tokens === undefined ? guarded : new TokenChecker(guarded, tokens)) };
 }

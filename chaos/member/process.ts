@@ -1,6 +1,7 @@
 /*
  * One running member with everything around it: log disk, backend, peer network, clock, servers. It opens the peer port
- * first, and serves clients only when the member has published itself to the cluster. It stops in the opposite order.
+ * first, and serves clients only when the member has published itself to the cluster. Until then it answers
+ * at most probes and Status. It stops in the opposite order.
  */
 
 import { join } from "node:path";
@@ -22,6 +23,7 @@ import { advanceTicks } from "./bootstrap/tick-advance.ts";
 import { CallBridge } from "./calls/call-bridge.ts";
 import { Passwords } from "./calls/passwords.ts";
 import type { SignedTokens } from "./calls/signed-tokens.ts";
+import type { StartGate } from "./calls/start-gate.ts";
 import type { MemberClock } from "./clock.ts";
 import type { DurableRecord } from "./disk/durable-record.ts";
 import { SyncPolicy } from "./disk/sync-policy.ts";
@@ -86,6 +88,9 @@ export class MemberProcess {
   readonly #grpc: GrpcTransport;
   readonly #listeners: Listeners;
   readonly #routes: OptionalRoutes;
+  readonly #gate: StartGate;
+  /** Time of the first tick. */
+  #startedMs: number | undefined;
   #markRenewal: MarkRenewal | undefined;
   #end: (exitCode: number | "again") => void = () => {};
   #ending = false;
@@ -151,6 +156,7 @@ export class MemberProcess {
       nowMs,
     });
     this.#calls = calls;
+    this.#gate = target;
     const servers = {
       ...parts,
       directory,
@@ -324,6 +330,7 @@ export class MemberProcess {
       onTicked: (atMs, tookMs) => {
         this.#metrics.noteTick(atMs, tookMs);
         this.#eventLog.afterTick(atMs);
+        this.#maybeExplainWait(atMs);
       },
     });
   }
@@ -348,6 +355,7 @@ export class MemberProcess {
   #serveClients(): void {
     // Only the backend shows that the member had a log. With an empty one, a start without its --wal-dir would look new.
     this.#loop.commitNow();
+    this.#gate.release();
     this.#listeners
       .serveClients()
       .then(() => {
@@ -355,7 +363,25 @@ export class MemberProcess {
         this.#start.log.info("ready to serve client requests");
         this.#start.serviceManager.ready();
       })
-      .catch((error: unknown) => this.#loop.fail({ kind: "listener", text: `listener failed: ${messageOf(error)}` }));
+      .catch((error: unknown) => this.#listenerFailed(error));
+  }
+
+  /**
+   * Lets probes and Status reach a member whose start is stuck without a leader. An ordinary start accepts no client
+   * before it serves, so that a client with several endpoints uses the others.
+   */
+  #maybeExplainWait(nowMs: number): void {
+    const { raft } = this.#member;
+    this.#startedMs ??= nowMs;
+    if (this.#isServing || this.#ending || raft.leaderId !== undefined) return;
+    const { electionTimeoutMs, config } = this.#start.flags;
+    const patienceMs = raft.recoveryStatus === "recovering" ? electionTimeoutMs : config.requestTimeoutMs;
+    if (nowMs - this.#startedMs < patienceMs) return;
+    this.#listeners.acceptClients().catch((error: unknown) => this.#listenerFailed(error));
+  }
+
+  #listenerFailed(error: unknown): void {
+    this.#loop.fail({ kind: "listener", text: `listener failed: ${messageOf(error)}` });
   }
 
   #note(event: MemberEvent): void {

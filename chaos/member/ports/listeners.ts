@@ -35,6 +35,7 @@ export class Listeners {
   readonly #clients: Port;
   readonly #http: Port;
   readonly #metrics: Port;
+  #accepting: Promise<void> | undefined;
 
   constructor(options: ListenerOptions) {
     this.#options = options;
@@ -74,21 +75,33 @@ export class Listeners {
   }
 
   /**
-   * Serves clients, those included that are waiting already. Called when the member has published itself to the cluster.
+   * Reads the requests of clients, those included that are waiting already. May be called several times.
    *
    * @throws an error with etcd's text
    */
+  acceptClients(): Promise<void> {
+    this.#accepting ??= this.#acceptClients();
+    return this.#accepting;
+  }
+
+  async #acceptClients(): Promise<void> {
+    const { flags, clientAddresses } = this.#options;
+    for (const address of flags.listenClientHttp) await this.#http.listen(address, clientAddresses.take(address));
+    for (const address of flags.listenClient) await this.#clients.listen(address, clientAddresses.take(address));
+  }
+
+  /** {@link acceptClients} with etcd's log lines. Called when the member has published itself to the cluster. */
   async serveClients(): Promise<void> {
-    const { flags, log, clientAddresses } = this.#options;
+    await this.acceptClients();
+    const { flags, log } = this.#options;
     const isSplit = flags.listenClientHttp.length > 0;
-    const listen = async (port: Port, address: ListenAddress, traffic: string): Promise<void> => {
-      await port.listen(address, clientAddresses.take(address));
+    const announce = (address: ListenAddress, traffic: string): void => {
       const fields = { traffic, address: addressOf(address.url) };
       if (address.secure) log.info("serving client traffic securely", fields);
       else log.info("serving client traffic insecurely; this is strongly discouraged!", fields);
     };
-    for (const address of flags.listenClientHttp) await listen(this.#http, address, "http");
-    for (const address of flags.listenClient) await listen(this.#clients, address, isSplit ? "grpc" : "grpc+http");
+    for (const address of flags.listenClientHttp) announce(address, "http");
+    for (const address of flags.listenClient) announce(address, isSplit ? "grpc" : "grpc+http");
   }
 
   /** Accepts no more clients. Existing connections continue. */
