@@ -171,6 +171,36 @@ test.skipIf(whyNoFuse !== undefined).each(["SIGINT", "SIGKILL"] as const)(
   },
 );
 
+/** The process and all its descendants, parents first. */
+const familyOf = (pid: number): number[] => [
+  pid,
+  ...readdirSync(`/proc/${pid}/task`)
+    .flatMap((task) => readFileSync(`/proc/${pid}/task/${task}/children`, "utf8").match(/\d+/g) ?? [])
+    .flatMap((child) => familyOf(Number(child))),
+];
+
+test.skipIf(whyNoFuse !== undefined)(
+  `the next drill removes what a killed job has left, but nothing of a running drill ${whyNoFuse ?? ""}`,
+  async () => {
+    const out = join(directory, "out");
+    const slow = { fault: "slowFile", target: "n1", call: "rename", file: "any", byMs: 1 } as const;
+    const plan = drillPlanOf([{ atMs: 0, fault: slow }], 240_000, 1);
+    const { child, ended } = begin(drillCommand("--plan", planFile(plan), "--out", out));
+    await waitUntil(() => isRecorded(join(out, "steady-11-faultline"), '"slowFile"'), "the first fault");
+    const names = readdirSync(temporary);
+    expect((await drill("--probe")).code).toBe(0);
+    const family = familyOf(child.pid ?? expect.fail("the drill has no process"));
+    // A stopped drill starts no new exit guard, and the old ones end before they can clean up.
+    child.kill("SIGSTOP");
+    for (const pid of family.toReversed()) process.kill(pid, "SIGKILL");
+    await ended;
+    expect(readdirSync(temporary)).toEqual(names);
+    expect(readFileSync("/proc/mounts", "utf8")).toContain(temporary);
+    expect((await drill("--probe")).code).toBe(0);
+    nothingIsLeft();
+  },
+);
+
 test.skipIf(whyNoStockEtcd !== undefined)(
   "a stock etcd that panics on an old copy of its disk breaks no promise: the run is undecided",
   async () => {

@@ -1,7 +1,7 @@
 /*
  * Mounts an empty directory as a FUSE file system. Root, also of a user namespace, uses mount(8). Other users need
  * fusermount3, which passes the connection back over a socket. The mount and its directory disappear with the drill,
- * even after SIGKILL.
+ * even after SIGKILL. If its exit guard is killed too, the next drill removes them.
  */
 
 import { spawn } from "node:child_process";
@@ -10,8 +10,8 @@ import { text } from "node:stream/consumers";
 import { messageOf, shellWord } from "../../../../core/text.ts";
 import { ExitGuard } from "../../../cluster/exit-guard.ts";
 import { programNamed } from "../../../cluster/programs.ts";
-import { createTemporaryDirectory } from "../../../cluster/temporary-directory.ts";
-import { ToolError } from "../../machine/tools.ts";
+import { abandonedMounts, createTemporaryDirectory } from "../../../cluster/temporary-directory.ts";
+import { problemOf, ToolError } from "../../machine/tools.ts";
 import { receiveDescriptor } from "./receive-descriptor.ts";
 
 export interface Mount {
@@ -25,6 +25,12 @@ export interface Mount {
 export async function mountFuse(isRoot = process.getuid?.() === 0): Promise<Mount> {
   if (process.platform !== "linux") throw new ToolError(`FUSE needs Linux, and this is ${process.platform}`);
   const unmounting = isRoot ? [find("umount", "mount"), "-lc"] : [find("fusermount3", "fuse3"), "-uz"];
+  for (const abandoned of abandonedMounts()) {
+    const problem = await problemOf(() => run([...unmounting, abandoned]));
+    // Another drill may have been faster.
+    if (problem !== undefined && abandonedMounts().includes(abandoned))
+      process.emitWarning(`A killed drill has left the mount ${abandoned}: ${problem}`);
+  }
   const directory = createTemporaryDirectory("faultline-disks-");
   const guard = new ExitGuard();
   // The first attempt fails if the drill is killed while the mount is in progress.
