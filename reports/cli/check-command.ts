@@ -9,7 +9,7 @@ import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
 import { UsageError } from "../exit-code.ts";
-import { linesOfSteps, violationOf } from "../explain/explanation.ts";
+import { linesOfOrigin, linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
@@ -112,7 +112,9 @@ function textOf(verdict: HistoryVerdict, { contents }: History): string {
     ...(verdict.tested === undefined ? [] : [`  tested   ${testedText(verdict.tested)}`]),
     ...(verdict.otherLines ? [`  skipped  ${verdict.otherLines} lines that are not operations were passed over`] : []),
     ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
-    ...(told === undefined ? [] : [`  cause    ${told.name}`, ...linesOfSteps(told.steps)]),
+    ...(told === undefined
+      ? []
+      : [`  cause    ${told.name}`, ...linesOfOrigin(told.origin), ...linesOfSteps(told.steps)]),
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
   if (verdict.verdict === "unknown") {

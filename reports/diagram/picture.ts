@@ -44,12 +44,15 @@ const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
 export const verdictBadge = (verdict: VerdictWord): Markup =>
   element("span", { class: `badge ${verdict}` }, `${verdictMarks[verdict]} ${verdict}`);
 
-/** The verdict, the name of the broken promise and one sentence. */
+/** The verdict and the harm, then the broken rule with one sentence, and the origin of a divergence. */
 export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
-  const { name, sentence } = explanationOf(run) ?? outcomeOf(run);
+  const explanation = explanationOf(run);
+  const { name, sentence } = explanation ?? outcomeOf(run);
+  const rule = explanation && element("span", { class: "quiet" }, ` ${explanation.cause}`);
   return [
-    element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name)),
+    element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name), rule),
     element("p", { class: "sentence" }, sentence),
+    explanation?.origin !== undefined && element("p", { class: "finding" }, explanation.origin),
   ];
 }
 
@@ -76,7 +79,10 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
     {},
     diagram.rows.length === 0
       ? element("p", { class: "quiet" }, "The run has no events to draw.")
-      : [Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx })), legendOf(diagram, explanation)],
+      : [
+          Object.values(widths).map((widthPx) => diagramSvg(diagram, { widthPx, isHidden: widthPx === widths.narrow })),
+          legendOf(diagram, explanation),
+        ],
   );
   const [steps, order] = [stepsOf(explanation), violation?.order];
   const beside = [
@@ -125,7 +131,7 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
   const evidence = isOfProgram(explanation) ? "may explain the error" : "contradiction";
   const states = new Set(rows.flatMap(({ before, after }) => [...before.states.values(), ...after.states.values()]));
   const roles = (["leader", "candidate", "follower", "down", "paused"] as const).filter((role) => states.has(role));
-  const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), text);
+  const swatch = (look: string, text: string) => element("span", {}, element("i", { class: look }), `${text} `);
   const notes = [
     rows.some(({ event }) => /\d\/\d/.test(event.label ?? "")) && "2/5: term 2, index 5",
     rows.some(({ event }) => event.kind === "lose") && "× lost",
@@ -138,7 +144,7 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
     roles.map((role) => swatch(role, role)),
     rows.some(({ after }) => after.impaired.size > 0) && swatch("shade", "fault lasts"),
     rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", evidence),
-    notes.map((note) => note && element("span", {}, note)),
+    notes.map((note) => note && element("span", {}, `${note} `)),
   );
 }
 
@@ -166,7 +172,9 @@ function stepList(steps: readonly StoryStep[]): Child {
           {},
           step.atMs !== undefined && element("span", { class: "quiet" }, `${whenOf(step)} `),
           step.text,
-          step.beliefs !== steps[position - 1]?.beliefs && element("small", {}, step.beliefs),
+          step.beliefs !== steps[position - 1]?.beliefs &&
+            step.beliefs !== undefined &&
+            element("small", {}, ` ${step.beliefs}`),
         ),
       ),
   );
@@ -181,7 +189,7 @@ function stepList(steps: readonly StoryStep[]): Child {
 
 function orderList({ length, last, state, rejected }: LongestOrder, stepCount: number): Child {
   const item = (text: string, note?: Child) => element("li", {}, shortened(text, callLengthMax), note);
-  const reasons = rejected.map(({ text, reason }) => item(text, element("small", {}, shortened(reason))));
+  const reasons = rejected.map(({ text, reason }) => item(text, element("small", {}, ` ${shortened(reason)}`)));
   const [first, further] = [reasons.slice(0, rejectedShownMax), reasons.slice(rejectedShownMax)];
   const rejectedList = (items: Child) => element("ul", { class: "order rejected" }, items);
   const shown = last.slice(-Math.max(orderShownMin, itemsBesideMax - stepCount - 2 * first.length));

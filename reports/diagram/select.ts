@@ -54,8 +54,14 @@ const clientLanesMax = 5;
 
 export function selectEvents(events: readonly RunEvent[], subject: Subject): Selection {
   const { violation, steps, rowsMax } = subject;
-  const evidence = evidenceOf(events, violation);
   const stepNumbers = stepNumbersOf(events, steps);
+  const evidence = evidenceOf(events, violation);
+  // The steps also mark where members began to differ, which the violation does not know.
+  for (const [index, number] of stepNumbers) {
+    const { isEvidence, kind, call } = steps[number - 1] ?? {};
+    if (!isEvidence || (kind !== "call" && kind !== "watch") || events[index]?.atMs === undefined) continue;
+    for (const own of call === undefined ? [index] : eventsOfCalls(events, [call])) evidence.add(own);
+  }
   const last = evidence.size === 0 ? events.length - 1 : Math.max(...evidence, ...stepNumbers.keys());
   const earlier = events.slice(0, last + 1);
   const weighed = weigh(earlier, violation !== undefined);
@@ -132,7 +138,7 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (step.planStep !== undefined) return event.planStep === step.planStep;
   if (step.call !== undefined) return event.call === step.call;
   if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;
-  if (step.watch !== undefined) return event.watch === step.watch;
+  if (step.watch !== undefined) return event.watch === step.watch && event.atMs === step.atMs;
   if (step.kind === "fault") return event.kind === "fault";
   return (event.belief !== undefined || event.kind === "note") && event.lane !== "" && step.text.includes(event.lane);
 }

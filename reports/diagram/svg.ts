@@ -1,6 +1,7 @@
 /*
  * Draws a diagram as SVG. Time runs downwards, one row for each event, so that every arrow has room for its label. The
- * style sheet gives the colours; shapes and words carry the same information without them.
+ * style sheet gives the colours; shapes and words carry the same information without them. Attributes give a plainer look,
+ * for servers that forbid style sheets, as Jenkins does. The style sheet overrides them.
  */
 import { type Child, element, type Markup } from "../markup.ts";
 import type { Diagram, Row, Surroundings } from "./diagram.ts";
@@ -8,6 +9,17 @@ import { Grid, linePx, type TextBlock } from "./grid.ts";
 
 const headPx = 30;
 const gapPx = 5;
+
+const plain = {
+  diagram: { "font-family": "sans-serif", "font-size": 11, "text-anchor": "middle" },
+  lane: { stroke: "#ccc" },
+  arrow: { fill: "none", stroke: "#555" },
+  box: { fill: "#f5f7f9", stroke: "#ccc" },
+  white: { fill: "#fff" },
+  unseen: { fill: "none" },
+  evidence: { fill: "#c74300", opacity: 0.1 },
+  failure: { fill: "#b93c00" },
+} as const;
 
 /** A row with its place: `y` is the height of its arrow or mark. */
 interface PlacedRow {
@@ -21,13 +33,28 @@ interface PlacedRow {
 /** The height of {@link diagramSvg}. */
 export const heightOf = (diagram: Diagram, widthPx: number): number => layoutOf(diagram, widthPx).height;
 
-/** @param current index of the event to mark as the reader's position */
-export function diagramSvg(diagram: Diagram, { widthPx, current }: { widthPx: number; current?: number }): Markup {
+interface SvgOptions {
+  readonly widthPx: number;
+  /** Index of the event to mark as the reader's position. */
+  readonly current?: number;
+  /** Only a style sheet can show it. */
+  readonly isHidden?: boolean;
+}
+
+export function diagramSvg(diagram: Diagram, { widthPx, current, isHidden }: SvgOptions): Markup {
   const { grid, placed, failure, lanesEnd, summaries, height } = layoutOf(diagram, widthPx);
   const look = `diagram ${grid.isNarrow ? "narrow" : "wide"}`;
   return element(
     "svg",
-    { class: look, viewBox: `0 0 ${widthPx} ${height}`, role: "group", "aria-label": "Space-time diagram" },
+    {
+      ...plain.diagram,
+      class: look,
+      width: widthPx,
+      display: isHidden ? "none" : undefined,
+      viewBox: `0 0 ${widthPx} ${height}`,
+      role: "group",
+      "aria-label": "Space-time diagram",
+    },
     diagram.lanes.map(({ name }) => laneLine(name, grid, placed, lanesEnd)),
     diagram.lanes.map(({ name, isMember }) => laneHead(name, isMember, grid)),
     placed.map((one, position) => rowGroup(one, placed.slice(0, position), grid, one.row.index === current)),
@@ -82,7 +109,7 @@ function laneLine(name: string, grid: Grid, placed: readonly PlacedRow[], end: n
   };
   return [
     bands(({ impaired }) => (impaired.has(name) ? "impaired" : undefined)),
-    element("path", { class: "lane", d: `M${x} ${headPx - 2}V${end}` }),
+    element("path", { ...plain.lane, class: "lane", d: `M${x} ${headPx - 2}V${end}` }),
     bands(({ states }) => (states.has(name) ? `band ${states.get(name)}` : undefined)),
   ];
 }
@@ -97,12 +124,19 @@ function rowGroup(placed: PlacedRow, earlier: readonly PlacedRow[], grid: Grid, 
     "g",
     { class: looks.filter(Boolean).join(" "), "data-position": event.position },
     element("title", {}, event.text),
-    element("rect", { class: "back", x: 0, y: top, width: grid.widthPx, height: bottom - top }),
+    element("rect", {
+      ...(isEvidence ? plain.evidence : plain.unseen),
+      class: "back",
+      x: 0,
+      y: top,
+      width: grid.widthPx,
+      height: bottom - top,
+    }),
     row.followsGap && element("path", { class: "gap", d: `M${grid.leftPx} ${top - gapPx / 2}H${grid.widthPx}` }),
-    isNewTime && element("text", { class: "when", x: grid.leftPx - 4, y: middle + 4 }, when),
+    isNewTime && element("text", { class: "when", "text-anchor": "end", x: grid.leftPx - 4, y: middle + 4 }, when),
     stepNumber !== undefined && [
       element("circle", { class: "step", cx: 10, cy: middle, r: 8.5 }),
-      element("text", { class: "step", x: 10, y: middle + 3.5 }, String(stepNumber)),
+      element("text", { ...plain.white, class: "step", x: 10, y: middle + 3.5 }, String(stepNumber)),
     ],
     event.to === undefined ? mark(placed, grid) : arrow(placed, earlier.at(-row.rowsInFlight)?.top, grid),
   );
@@ -117,16 +151,17 @@ function arrow({ row, label, top, y }: PlacedRow, sentY: number | undefined, gri
   const tip = kind === "lose" ? `M${end - 4} ${y - 4}l8 8m0-8l-8 8` : `M${end} ${y}l${-7 * sign} -3.5v7z`;
   const isDelayed = row.rowsInFlight > 0;
   return [
-    isDelayed && element("path", { class: "delay", d: `M${from} ${sentY}h${8 * sign}V${y}` }),
+    isDelayed && element("path", { ...plain.arrow, class: "delay", d: `M${from} ${sentY}h${8 * sign}V${y}` }),
     element("rect", {
+      ...plain.white,
       class: "paper",
       x: label.x - label.widthPx * 0.46,
       y: top + 1,
       width: label.widthPx * 0.92,
       height: y - top - 3,
     }),
-    element("path", { class: "shaft", d: `M${from + (isDelayed ? 8 : 3) * sign} ${y}H${end}` }),
-    element("path", { class: "tip", d: tip }),
+    element("path", { ...plain.arrow, class: "shaft", d: `M${from + (isDelayed ? 8 : 3) * sign} ${y}H${end}` }),
+    element("path", { ...plain.arrow, class: "tip", d: tip }),
     textOf(label, top, "label"),
   ];
 }
@@ -137,7 +172,15 @@ function mark({ row, label, top, bottom }: PlacedRow, grid: Grid): Child {
   const width = isAcross ? grid.widthPx - grid.leftPx - 1 : label.widthPx + 12;
   const x = isAcross ? grid.leftPx : label.x - width / 2;
   return [
-    element("rect", { class: "box", x, y: top + 2, width, height: bottom - top - 4, rx: isAcross ? 2 : 7 }),
+    element("rect", {
+      ...plain.box,
+      class: "box",
+      x,
+      y: top + 2,
+      width,
+      height: bottom - top - 4,
+      rx: isAcross ? 2 : 7,
+    }),
     textOf(label, top + 3.5, "label"),
   ];
 }
@@ -150,9 +193,9 @@ function failureBox(
   const block = grid.block(`✗ ${text}`, lanes, 2);
   const [width, height] = [Math.min(block.widthPx * 1.15 + 16, grid.widthPx), block.lines.length * linePx + 10];
   const x = Math.max(0, Math.min(block.x - width / 2, grid.widthPx - width));
-  const box = element("rect", { x, y: top, width, height, rx: 5 });
+  const box = element("rect", { ...plain.failure, x, y: top, width, height, rx: 5 });
   const label = textOf({ ...block, x: x + width / 2 }, top + 4, "verdict");
-  return { markup: element("g", { class: "failure" }, box, label), bottom: top + height };
+  return { markup: element("g", { ...plain.white, class: "failure" }, box, label), bottom: top + height };
 }
 
 const textOf = ({ lines, x }: TextBlock, top: number, look: string): Child =>

@@ -8,17 +8,20 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
 import type { ClusterTrial } from "./cluster-trial.ts";
+import { type Divergence, divergenceText } from "./divergence.ts";
+import { harmOf } from "./harm.ts";
 import { storyOfHistory } from "./history-story.ts";
 import { repeatLine } from "./repeat-line.ts";
-import { nameOfViolation } from "./rule-names.ts";
 
 export interface Explanation {
   /** The first violated check and its rule, for example `linearizable: real-time`. */
   readonly cause: string;
-  /** The usual name of the broken promise, for example "stale read". */
+  /** What a user suffers, for example "stale read". */
   readonly name: string;
   /** What was observed, with the values. */
   readonly sentence: string;
+  /** If members disagree: the first revision at which they differ, and the calls that can have written it. */
+  readonly origin?: string;
   /** In the order in which they happened. */
   readonly steps: readonly StoryStep[];
   /** The command that repeats exactly this run. */
@@ -63,17 +66,28 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const cause = causeOf(run);
   if (check === undefined || cause === undefined) return undefined;
   const [violation = { rule: check.name, text: check.detail, calls: [], watches: [] }] = check.violations;
-  const steps = lastSteps(run.story ?? storyOf(run, violation));
+  const { name, divergence } = harmOf(violation, run.history ?? [], run.checks);
+  const steps = lastSteps(run.story ?? storyOf(run, violation, divergence));
   return {
     cause,
-    name: nameOfViolation(violation, run.history ?? []),
+    name,
     sentence: shortened(violation.text, sentenceLengthMax),
+    ...(divergence && { origin: shortened(divergenceText(divergence)) }),
     steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
   };
 }
 
-function storyOf({ history = [], plan, lastStep }: CheckedHistory, violation: Violation): readonly StoryStep[] {
-  const steps = storyOfHistory(history, violation, plan !== undefined && "faults" in plan ? plan.faults : []);
+function storyOf(
+  { history = [], plan, lastStep }: CheckedHistory,
+  violation: Violation,
+  divergence: Divergence | undefined,
+): readonly StoryStep[] {
+  const steps = storyOfHistory(
+    history,
+    violation,
+    plan !== undefined && "faults" in plan ? plan.faults : [],
+    divergence,
+  );
   return lastStep === undefined ? steps : [...steps, lastStep];
 }
 
@@ -97,11 +111,14 @@ export function shortened(text: string, lengthMax = sentenceLengthMax): string {
 }
 
 /** The broken promise and the steps, indented for a terminal. */
-export function linesOfExplanation({ name, cause, sentence, steps }: Explanation): string[] {
+export function linesOfExplanation({ name, cause, sentence, origin, steps }: Explanation): string[] {
   const [check, rule = ""] = cause.split(": ");
   const promise = name === rule.replaceAll("-", " ") ? rule : `${name} (${rule})`;
-  return [`  violated ${check}: ${promise}: ${sentence}`, ...linesOfSteps(steps)];
+  return [`  violated ${check}: ${promise}: ${sentence}`, ...linesOfOrigin(origin), ...linesOfSteps(steps)];
 }
+
+export const linesOfOrigin = (origin: string | undefined): string[] =>
+  origin === undefined ? [] : [`  origin   ${origin}`];
 
 /** Steps for a terminal. An arrow marks the evidence. The beliefs of the members follow a step if they have changed. */
 export function linesOfSteps(steps: readonly StoryStep[]): string[] {

@@ -11,6 +11,7 @@ import { faultText } from "../../scenarios/plan/fault-text.ts";
 import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
+import { changeText, type Divergence } from "./divergence.ts";
 import { idleFaultsOf } from "./fault-periods.ts";
 import { groupBy } from "./groups.ts";
 import { type OperationPair, pairOperations } from "./pairs.ts";
@@ -32,11 +33,13 @@ export function storyOfHistory(
   recorded: readonly HistoryEvent[],
   violation: Violation,
   planned: readonly PlannedFault[],
+  divergence?: Divergence,
 ): StoryStep[] {
   const history = withCredibleTerms(recorded);
   const pairs = pairOperations(history);
   const evidence = pairs.filter(({ call }) => violation.calls.includes(call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
+  const origin = divergence === undefined ? [] : originSteps(divergence);
   const timesMs = [
     ...evidence.map(({ call, returned }) => (returned ?? call).atMs),
     ...watches.map(({ atMs }) => atMs),
@@ -44,13 +47,15 @@ export function storyOfHistory(
   const endMs = timesMs.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...timesMs);
   const finalMs = history.find((event) => event.type === "phase" && event.phase === "final");
   const othersEndMs = Math.min(endMs, finalMs?.type === "phase" ? finalMs.atMs - 1 : endMs);
-  const others = pairs.filter((pair) => pair.call.atMs <= othersEndMs && !evidence.includes(pair));
+  const isTold = ({ call }: OperationPair): boolean => origin.some((step) => step.call === call.id);
+  const others = pairs.filter((pair) => pair.call.atMs <= othersEndMs && !evidence.includes(pair) && !isTold(pair));
   const steps: TimedStep[] = [
     ...faultSteps(history, planned, endMs),
     ...electionSteps(history, endMs),
     ...(others.length <= otherCallsMax ? others : compactionBehind(violation, others)).map(callStep),
     ...evidence.map((pair) => ({ ...callStep(pair), isEvidence: true as const })),
     ...watches,
+    ...origin.filter((step) => !evidence.some(({ call }) => call.id === step.call)),
   ];
   return steps
     .sort((a, b) => a.atMs - b.atMs)
@@ -58,6 +63,21 @@ export function storyOfHistory(
       const beliefs = beliefsAt(history, step.atMs);
       return beliefs === undefined ? step : { ...step, beliefs };
     });
+}
+
+/** The calls that can have written the first different revision, and the replies that showed it. */
+function originSteps({ sightings, writers }: Divergence): TimedStep[] {
+  const readers = sightings.flatMap(({ source }) => ("call" in source ? [source] : []));
+  const events = sightings.flatMap((sighting): TimedStep[] => {
+    const { source, member, revision, atMs } = sighting;
+    if (!("watch" in source)) return [];
+    const text = `watch ${source.watch} at ${member} receives ${changeText(sighting)} (revision ${revision})`;
+    return [{ atMs, kind: "watch", text, watch: source.watch }];
+  });
+  return [...[...new Set([...writers, ...readers])].map(callStep), ...events].map((step) => ({
+    ...step,
+    isEvidence: true,
+  }));
 }
 
 /** The last compaction that reached the revision which a watch missed. It is the usual reason for that. */

@@ -1,61 +1,87 @@
 /*
- * The usual name of what a broken rule means, such as "stale read" or "lost write". The names of rules are constants
- * of JSON output and of known failures, and many of them name a test instead of its meaning.
+ * What a user suffers if a rule is broken, such as "stale read". The names of rules are constants of JSON output and of
+ * known failures, and most of them name a test instead of its meaning. A rule about the inside of a member fails before any
+ * client suffers, so its harm says what can follow.
  */
-import type { Violation } from "../../scenarios/check/verdict.ts";
-import type { HistoryEvent } from "../../scenarios/history/history.ts";
 
-const rulesByName: { readonly [name: string]: readonly string[] } = {
-  "stale read": ["stale-read", "set-stale", "read-of-deposed-leader"],
-  "read without a quorum": ["read-not-confirmed", "answer-without-quorum"],
-  "read that goes back in time": ["serializable-back"],
-  "read from the future": ["seen-too-early", "serializable-future"],
-  "read of uncommitted data": ["read-beyond-commit"],
-  "lost write": ["lost-write", "set-lost", "acknowledged-entry-dropped", "leader-incomplete"],
-  "phantom write": ["revision-without-author", "set-unexpected"],
-  "duplicate write": ["set-duplicate", "committed-twice"],
-  "revision used twice": ["revision-claimed-twice"],
-  "revision that goes back in time": ["real-time"],
-  "wrong answer": ["serializable-state"],
-  "wrong revision": ["revision-before-start"],
-  "version used twice": ["version-claimed-twice"],
-  "no linearizable order": ["no-order"],
-  "missed event": ["watch-gap", "watch-incomplete"],
-  "duplicate event": ["watch-repeat"],
-  "events out of order": ["watch-order"],
-  "split revision": ["watch-split"],
-  "phantom event": ["watch-ghost", "watch-future", "watch-range", "watch-after-end", "watch-after-cancel"],
-  "wrong event": ["watch-content", "watch-filter"],
-  "event from before the watch": ["watch-before-start", "watch-before-created"],
-  "wrong progress notification": ["watch-after-progress", "watch-progress-back", "watch-progress-early"],
-  "wrong previous value": ["watch-previous"],
-  "stalled watch": ["watch-behind", "watch-unanswered", "watch-waits"],
-  "early lease expiry": ["lease-early", "lease-ends-early"],
-  "late lease expiry": ["lease-late", "lease-ends-late"],
-  "wrong time to live": ["lease-time-left"],
-  "two lock holders": ["two-holders"],
-  "unauthorized access": ["allowed-without-right", "token-outlives-password"],
-  "authorized call refused": ["refused-with-right"],
-  "diverged replicas": ["replica-hash", "hashes-differ", "revision-differs", "state-differs", "users-differ"],
-  "diverged logs": ["logs-differ", "committed-differs"],
-  "split brain": ["two-leaders"],
-  "double vote": ["voted-twice"],
-  "no progress after healing": ["no-progress", "final-read-missing", "replica-behind"],
-  "crash of a member": ["member-stopped", "member-refused-to-start", "exception"],
-  "failed assertion": ["assertion"],
-  "history compacted too early": ["retention-broken"],
-  nondeterminism: ["runs-differ"],
-  "error of the program": ["program"],
-  "failed assertion of the program": ["AssertionError"],
-  "failed command": ["CommandFailed"],
+const rulesByHarm: { readonly [harm: string]: string } = {
+  "stale read": "stale-read set-stale read-of-deposed-leader",
+  "a read can be stale": `read-not-confirmed answer-without-quorum read-during-recovery read-not-requested read-unasked`,
+  "a member went back to older data": "serializable-back",
+  "a read shows a write that has not happened": "seen-too-early serializable-future read-beyond-commit never-called",
+  "lost write": "lost-write set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
+  "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",
+  "a crash can lose an acknowledged write": `acknowledged-not-durable commit-not-durable stable-not-durable
+    loss-not-durable registration-not-durable log-read-differs`,
+  "an acknowledged write can be lost": `acknowledged-not-compared acknowledged-other-entry commit-beyond-log commit-fell
+    commit-by-previous-voters commit-of-earlier-term committed-not-compared applied-beyond-commit log-commits-too-much
+    log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word`,
+  "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
+    recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
+  "data appeared that no client wrote": "revision-without-author revision-beyond-writes set-unexpected",
+  "a write took effect twice": "set-duplicate committed-twice",
+  "a later call saw an older store": "real-time",
+  "a client got a wrong answer": `wrong-answer serializable-state no-order wrong-validation response-malformed
+    stream-admitted-wrongly`,
+  "a client got a wrong revision": "wrong-revision revision-before-start",
+  "a member stores wrong data":
+    "wrong-state damaged-entry-accepted snapshot-differs snapshot-mislabelled snapshot-misplaced",
+  "missed event": "watch-gap watch-incomplete",
+  "duplicate event": "watch-repeat",
+  "events out of order": "watch-order",
+  "a watcher saw half of a transaction": "watch-split",
+  "a watcher got an event that it must not get": `watch-ghost watch-future watch-range watch-after-end watch-after-cancel
+    watch-filter watch-before-start watch-before-created`,
+  "a watcher got a wrong event": "watch-content watch-previous wrong-event",
+  "a watcher that resumes can miss or repeat events": `watch-after-progress watch-progress-back watch-progress-early
+    watch-header`,
+  "a watch was wrongly ended or answered": `watch-compaction wrong-watch-reply stream-ended-wrongly stream-used-after-end`,
+  "stalled watch": "watch-behind watch-unanswered watch-waits progress-notice-missing stream-outlives-leader",
+  "a lease ended too early": "lease-early lease-ends-early",
+  "a lease can end too early": "renewal-not-replicated",
+  "a lease outlived its time":
+    "lease-late lease-ends-late lease-renewed-after-end checkpoint-missing checkpoint-overdue",
+  "a lease reported a wrong time": "lease-time-left",
+  "two clients held one lock": "two-holders granted-without-lease",
+  "unauthorized access": "allowed-without-right token-outlives-password",
+  "a valid call was refused": "refused-with-right safe-request-refused failed-request",
+  "a call was wrongly allowed or refused": "wrong-permission wrong-identity wrong-quota",
+  "members disagree": `replica-hash hashes-differ revision-differs state-differs users-differ logs-differ
+    committed-differs`,
+  "a corruption alarm is wrong or missing": "corruption-alarm alarm-overdue",
+  "split brain": "two-leaders",
+  "two leaders can accept writes": `voted-twice vote-not-durable term-not-durable term-fell elected-without-quorum
+    candidate-without-vote candidate-with-old-configuration two-changes-at-once leader-without-quorum vote-during-lease
+    sole-voter-interferes snapshot-of-follower snapshot-without-leadership`,
+  "no progress after healing": "no-progress messages-never-end run-ended",
+  "a member does not serve after healing": `final-read-missing final-reads replica-behind learner-behind hello-unanswered
+    member-not-asked loss-imagined`,
+  "a call is never answered": `read-unanswered write-unanswered stream-request-unanswered response-stuck work-never-ends
+    write-sent-to-lost-leader writes-not-forwarded`,
+  "writes pause without need": `leader-disturbed leader-gives-up campaign-late vote-refused voter-ignored transfer-failed
+    successor-is-behind quorum-not-used waits-for-one-disk`,
+  "a change of members can cost the quorum": "unsafe-request-accepted promotion-too-early promotion-unchecked",
+  "a learner is never promoted": "promotion-overdue",
+  "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",
+  "a member can exhaust its memory or its links": `message-bytes window-exceeded uncommitted-bytes-exceeded
+    snapshot-floods-link watch-limit-exceeded`,
+  "a member crashed": "member-stopped members-stay-up correct-member-ended exception assertion",
+  "a member cannot start": "member-refused-to-start log-refused crash-taken-for-damage",
+  "a member did not shut down in order": "shutdown-error shutdown-late",
+  "a member hit an internal error": "survived-panic",
+  "members lose messages without a fault": "peer-frame-rejected connections-break",
+  "history was compacted too early": "retention-broken",
+  "a fault did not reach its node": "faults-take-effect",
+  "a step of the runbook failed": "steps",
+  "a seed does not repeat its run": "runs-differ",
+  "error of the program": "program",
+  "failed assertion of the program": "AssertionError",
+  "failed command": "CommandFailed",
 };
 
-const names = new Map(Object.entries(rulesByName).flatMap(([name, rules]) => rules.map((rule) => [rule, name])));
+const harms = new Map(
+  Object.entries(rulesByHarm).flatMap(([harm, rules]) => rules.split(/\s+/).map((rule) => [rule, harm])),
+);
 
-/** A rule without a usual name is its own words: `vote-not-durable` becomes "vote not durable". */
-export function nameOfViolation({ rule, calls }: Violation, history: readonly HistoryEvent[]): string {
-  const late = history.findLast((event) => event.type === "call" && calls.includes(event.id));
-  const isRead = late?.type === "call" && late.operation.op === "range";
-  if (isRead && (rule === "real-time" || rule === "seen-too-early")) return "stale read";
-  return names.get(rule) ?? rule.replaceAll("-", " ");
-}
+/** A rule that a user defined is its own words: `too-slow` becomes "too slow". */
+export const harmOfRule = (rule: string): string => harms.get(rule) ?? rule.replaceAll("-", " ");

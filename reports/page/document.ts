@@ -18,6 +18,10 @@ export interface PageContent {
   readonly simulator?: string | undefined;
 }
 
+/** The style sheet hides it. */
+const unstyledNote =
+  '<p class="unstyled"><b>This server blocks the styles and the script of the page, as Jenkins does by default. Download the page and open the file to see all of it.</b></p>';
+
 export function documentOf({ title, body, style = "", simulator }: PageContent): string {
   const script = pageScript();
   const hash = createHash("sha256").update(script).digest("base64");
@@ -28,6 +32,7 @@ export function documentOf({ title, body, style = "", simulator }: PageContent):
     `<meta http-equiv="Content-Security-Policy" content="${policy}">`,
     `<title>${escapeHtml(title)}</title>`,
     `<style>${commonStyle}${style}</style></head><body><main>`,
+    unstyledNote,
     body,
     "<footer>Written by Faultline. This page loads nothing from other files or hosts.</footer></main>",
     simulator === undefined ? "" : dataElement("simulator", simulator),

@@ -89,7 +89,7 @@ const sectionNames = { replay: "Time travel", time: "Timeline", operations: "Lat
 
 function navigationOf(sections: string): string {
   const links = Object.entries(sectionNames).filter(([id]) => sections.includes(` id="${id}"`));
-  return `<nav>${links.map(([id, name]) => `<a href="#${id}">${name}</a>`).join("")}</nav>`;
+  return `<nav>${links.map(([id, name]) => `<a href="#${id}">${name}</a>`).join(" ")}</nav>`;
 }
 
 function notesOf(run: PicturedRun, { missing = [], file }: PageExtras): string[] {

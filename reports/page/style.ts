@@ -31,7 +31,7 @@ const swatches =
 
 const text = `
 * { box-sizing: border-box; }
-[hidden] { display: none !important; }
+[hidden], .unstyled { display: none !important; }
 body { margin: 0; background: var(--ground); color: var(--text); font: 14px/1.45 system-ui, -apple-system, "Segoe UI", Roboto, sans-serif; }
 main { max-width: 1400px; margin: 0 auto; padding: 14px 24px 60px; }
 h1 { font-size: 22px; line-height: 1.25; margin: 0; font-weight: 650; overflow-wrap: anywhere; }
