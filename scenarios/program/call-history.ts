@@ -5,7 +5,9 @@ import {
   type KeepAliveReply,
   type Reply,
   rpcCodeNumbers,
+  type StreamRequest,
   type WatchCreateRequest,
+  type WatchEvent,
   type WatchReply,
 } from "../../core/index.ts";
 import type { Operation } from "../history/history.ts";
@@ -71,6 +73,9 @@ interface StreamEnds {
   readonly member: string;
 }
 
+/** The answer to a progress request has this id. It applies to all watches of the stream. */
+const allWatches = -1n;
+
 /** The watches of one stream. A client may put several watches on it; the history records each one by itself. */
 export class WatchStreamHistory {
   readonly #recorder: Recorder;
@@ -80,6 +85,16 @@ export class WatchStreamHistory {
   /** Watches that the member has not confirmed, oldest first. */
   readonly #created: number[] = [];
   readonly #watches = new Map<bigint, number>();
+  /** The events of a response whose last fragment has not arrived. The client's library holds them back too. */
+  readonly #fragments = new Map<number, readonly WatchEvent[]>();
+  /** Ids of the watches that the client has canceled. A progress notification need not cover them. */
+  readonly #canceled = new Set<bigint>();
+  /**
+   * For each unanswered progress request, the newest watch before it. The answer need not cover a later watch. etcd drops
+   * some requests, so an answer belongs to the oldest one or to a later one.
+   */
+  readonly #asked: number[] = [];
+  #newest = 0;
 
   constructor({ recorder, nowMs }: ProgramCluster, ends: StreamEnds) {
     this.#recorder = recorder;
@@ -88,8 +103,15 @@ export class WatchStreamHistory {
     this.#client = recorder.freshClient();
   }
 
-  requested(request: WatchCreateRequest): void {
+  requested(request: StreamRequest): void {
+    if (request.type === "watchCreate") this.#open(request);
+    else if (request.type === "watchCancel") this.#canceled.add(request.watchId);
+    else if (request.type === "watchProgress") this.#asked.push(this.#newest);
+  }
+
+  #open(request: WatchCreateRequest): void {
     const watch = this.#recorder.freshWatch();
+    this.#newest = watch;
     this.#created.push(watch);
     const { prevKv, noPut, noDelete, progressNotify, startRevision } = request;
     this.#recorder.record({
@@ -108,14 +130,28 @@ export class WatchStreamHistory {
   }
 
   replied(reply: WatchReply): void {
+    if (reply.watchId === allWatches && !reply.created && !reply.canceled) {
+      const newest = this.#asked.shift() ?? 0;
+      for (const [id, watch] of this.#watches)
+        if (watch <= newest && !this.#canceled.has(id)) this.#record(watch, reply);
+      return;
+    }
     const watch = reply.created ? this.#created.shift() : this.#watches.get(reply.watchId);
     if (watch === undefined) return;
-    const atMs = this.#nowMs();
     this.#watches.set(reply.watchId, watch);
-    this.#recorder.record(watchReplyEventOf(reply, { watch, atMs }, this.#recorder.keyValues));
+    const earlier = this.#fragments.get(watch);
+    const whole = earlier === undefined || reply.canceled ? reply : { ...reply, events: earlier.concat(reply.events) };
+    this.#fragments.delete(watch);
+    if (reply.fragment) this.#fragments.set(watch, whole.events);
+    else this.#record(watch, whole);
     if (!reply.canceled) return;
     this.#watches.delete(reply.watchId);
-    this.#recorder.record({ type: "watchEnd", watch, atMs, reason: `canceled: ${reply.cancelReason}` });
+    this.#canceled.delete(reply.watchId);
+    this.#recorder.record({ type: "watchEnd", watch, atMs: this.#nowMs(), reason: `canceled: ${reply.cancelReason}` });
+  }
+
+  #record(watch: number, reply: WatchReply): void {
+    this.#recorder.record(watchReplyEventOf(reply, { watch, atMs: this.#nowMs() }, this.#recorder.keyValues));
   }
 
   ended(reason: string): void {

@@ -105,7 +105,7 @@ function watchTap(stream: WatchStreamHistory): Tap {
   return {
     request(bytes) {
       const request = streamCalls.watch.decodeRequest(bytes);
-      if (request?.type === "watchCreate") stream.requested(request);
+      if (request !== undefined) stream.requested(request);
       return bytes;
     },
     reply(bytes) {
