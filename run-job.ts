@@ -15,16 +15,19 @@ import { messageOf, shellWord } from "./core/text.ts";
 import { runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { faultlineLine } from "./reports/command-line.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
-import { faultRows, headlineOf, jsonOfRun } from "./reports/explain/verdict.ts";
+import { exitCodeOfJudgement, faultRows, headlineOf, jsonOfRun, linesOfProblems } from "./reports/explain/verdict.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
 import { explain } from "./reports/files/program-failure.ts";
+import { type JudgedRun, judge } from "./scenarios/findings/judgement.ts";
 import { type ProgramFaultKind, programFaultKinds } from "./scenarios/generate/program-faults.ts";
+import { faultTallyOf } from "./scenarios/history/figures.ts";
 import { testedOf, testedText } from "./scenarios/history/tested.ts";
 import type { RunResult } from "./scenarios/run.ts";
 import type { CommandTrial } from "./sim/program/command-run.ts";
 import { runCommandSeeds } from "./sim/program/command-seeds.ts";
 import { MisuseError } from "./sim/program/errors.ts";
 import { settingsOf } from "./sim/program/options.ts";
+import { asksForFaults } from "./sim/program/plans.ts";
 
 interface Flags {
   readonly seeds: number;
@@ -139,6 +142,8 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
       faultsForMs: flags.faultsS * 1_000,
     });
     const scratch = supervisor.temporaryDirectory("faultline-run-");
+    const passed: JudgedRun[] = [];
+    let faultsMade = 0;
     const failure = await runCommandSeeds({
       settings,
       world: await realWorld(settings),
@@ -148,6 +153,8 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
         // A failed seed names it in its own message.
         if (run.seed === (flags.seed ?? 1)) process.stderr.write(`tested   ${testedText(testedOf(run))}\n`);
         print(run);
+        passed.push({ scenario: name, checks: run.checks, verdict: run.verdict });
+        faultsMade += faultTallyOf(run.history).made;
       },
       onShrinking: ({ run, text }) => {
         const [reason] = text.split("\n");
@@ -155,7 +162,11 @@ async function runJob(words: readonly string[], flags: Flags, argv: readonly str
       },
       discard: ({ memberLogs }) => memberLogs !== undefined && rmSync(memberLogs, { recursive: true, force: true }),
     });
-    if (failure === undefined) return exitCodes.passed;
+    if (failure === undefined) {
+      const judgement = judge({ runs: passed, ...(asksForFaults(settings) ? { faultsMade } : undefined) });
+      for (const line of linesOfProblems(judgement)) (flags.json ? process.stderr : process.stdout).write(`${line}\n`);
+      return exitCodeOfJudgement(judgement);
+    }
     const { message, report } = explain(failure, out, {
       name,
       command: faultlineLine(["run", ...argv]),

@@ -96,3 +96,6 @@ export function planOf(settings: PlanSettings, seed: number, faults: readonly Pr
     checks: [...standardChecks, "locks"],
   };
 }
+
+/** Whether the verdict needs at least one fault in all seeds together. A user's own fault may wait in vain by design. */
+export const asksForFaults = ({ kinds, selected }: PlanSettings): boolean => kinds.length > 0 && selected?.length !== 0;

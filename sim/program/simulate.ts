@@ -3,7 +3,9 @@
  */
 import { assert, type Request } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
+import { judge } from "../../scenarios/findings/judgement.ts";
 import { basicFaultKinds } from "../../scenarios/generate/program-faults.ts";
+import { faultTallyOf } from "../../scenarios/history/figures.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
@@ -14,7 +16,7 @@ import { redirectGrpcChannels } from "./client/channel.ts";
 import { MisuseError, PlanError, SimulationFailure } from "./errors.ts";
 import { type Failure, failureOf } from "./failure.ts";
 import { type Settings, type SimulateOptions, settingsOf } from "./options.ts";
-import { faultsOf, planOf, selectedFaultsOf, selectionOf } from "./plans.ts";
+import { asksForFaults, faultsOf, planOf, selectedFaultsOf, selectionOf } from "./plans.ts";
 import { type RealWorld, runReal } from "./real-run.ts";
 import type { Trial } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
@@ -119,11 +121,13 @@ async function runSeeds<Result>(
     if (await isPlainMisuse(failure, runs.length, real === undefined ? rerun : undefined)) throw failure.cause;
     throw await errorOf(environment, settings, failure, rerun);
   };
+  let faultsMade = 0;
   const startMs = performance.now();
   for (const seed of seeds) {
     if (settings.alsoRunsBasic) await runOrThrow(seed, faultsOf({ ...settings, kinds: basicFaultKinds }, seed));
     const done = await runOrThrow(seed);
     assert("result" in done.outcome, "a run without a failure has a result");
+    faultsMade += faultTallyOf(done.run.history).made;
     const history = runs.length < histories ? done.run.history : [];
     runs.push({ ...done.run, history, result: done.outcome.result, faults: done.faults });
     const elapsedMs = performance.now() - startMs;
@@ -131,6 +135,8 @@ async function runSeeds<Result>(
     settings.progress({ seed, passed: runs.length, total, elapsedMs });
     if (elapsedMs >= budgetMs) break;
   }
+  const [problem] = judge({ runs, ...(asksForFaults(settings) ? { faultsMade } : undefined) }).problems;
+  if (problem !== undefined) throw new MisuseError(`the verdict is unknown: ${problem.text}`);
   return runs;
 }
 

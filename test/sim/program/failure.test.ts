@@ -62,3 +62,8 @@ test("a report that cannot be written does not hide the failure", async () => {
   const { message } = await failureOf({ out: import.meta.filename }, () => Promise.reject(undefined));
   expect(message).toMatch(/^the program threw undefined\n.*without any fault.*report {2}not written: ENOTDIR/s);
 });
+
+test("a simulation whose program ends before its first fault has no verdict", async () => {
+  const faults = ["criticalMoments"] as const;
+  await expect(simulate({ seeds: 2, faults }, ({ sleep }) => sleep(10))).rejects.toThrow("the program must run longer");
+});
