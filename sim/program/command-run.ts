@@ -26,6 +26,8 @@ import type { TrialResult } from "./run-program.ts";
 
 /** A command behind its proxy. It does not run before the first `restart`. */
 export interface CommandProcess extends TargetProcess {
+  /** Whether the command or one of its descendants runs. */
+  readonly hasProcesses: boolean;
   /** Ends the command with this signal, and closes its proxy. */
   close(signal: "SIGTERM" | "SIGKILL"): Promise<void>;
 }
@@ -36,10 +38,12 @@ export interface Launch {
   readonly instance: number;
   readonly transport: Transport;
   readonly members: readonly string[];
+  readonly isServer: boolean;
   readonly onEvent: (kind: ProgramEvent["kind"], text: string) => void;
   /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
   readonly onExit: (failure: string | undefined) => void;
   readonly onStartError: (error: Error) => void;
+  readonly onError: (error: unknown) => void;
 }
 
 export interface CommandTrial {
@@ -60,6 +64,8 @@ export interface CommandTrial {
 /** An instance or the command of --then has failed. Reports name the class as the broken rule. */
 class CommandFailed extends Error {}
 
+/** The end of a descendant causes no event. */
+const pollMs = 200;
 const thenName = "then";
 /** A shell ends with these codes if it cannot find or execute a program. */
 const cannotRun = ["exit code 126", "exit code 127"];
@@ -109,6 +115,7 @@ export class CommandRun {
     for (const network of this.#networks.values()) network.heal();
     const ending = this.#error === undefined ? "SIGTERM" : "SIGKILL";
     await Promise.all([...this.#processes.values()].map((each) => each.close(ending)));
+    this.#output.flush();
     // The cancellations of a paused instance wait in its network.
     for (const network of this.#networks.values()) network.resume();
     for (const timer of this.#timers) clearTimeout(timer);
@@ -127,10 +134,12 @@ export class CommandRun {
     const firstRunning = (): string | undefined => instances.find(([, { state }]) => state !== "exited")?.[0];
     const haveEnded = (): boolean => firstRunning() === undefined;
 
-    await this.#until(() => this.#hasCalled || haveEnded(), waitMs);
+    // A start script may end before the process that it has left in the background makes its first call.
+    const areGone = (): boolean => instances.every(([, { hasProcesses }]) => !hasProcesses);
+    await this.#until(() => this.#hasCalled || areGone(), waitMs);
     if (!this.#hasCalled) {
       const late = `made no call within ${waitMs / 1_000} s (--wait-s)`;
-      throw this.#notConnected(firstRunning() ?? "instance 1", haveEnded() ? "ended without a call" : late);
+      throw this.#notConnected(firstRunning() ?? "instance 1", areGone() ? "ended without a call" : late);
     }
     await this.#until(haveEnded, faultsMs);
     this.#faults.heal();
@@ -178,6 +187,8 @@ export class CommandRun {
       onEvent: (kind, text) => this.#output.record(name, kind, text),
       onExit: (failure) => (failure === undefined ? this.#wake() : this.#fail(this.#errorOfExit(name, failure))),
       onStartError: this.#fail,
+      onError: this.#fail,
+      isServer: this.#trial.areServers && instance > 0,
     });
     this.#processes.set(name, launched);
     return launched;
@@ -208,7 +219,8 @@ export class CommandRun {
   }
 
   #notConnected(name: string, what: string): Error {
-    const remedy = "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments";
+    const remedy =
+      "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments. A command has no standard input; to give it a file, write sh -c '… <file'";
     return new MisuseError(`the command ${what}; ${remedy}${this.#output.quote(name)}`);
   }
 
@@ -222,6 +234,7 @@ export class CommandRun {
     while (this.#error === undefined && !isDone() && !isLate) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
+        this.#later(pollMs, resolve);
       });
     }
     if (this.#error !== undefined) throw this.#error.error;

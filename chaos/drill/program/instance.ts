@@ -1,14 +1,22 @@
 /*
- * One instance of a user's command, as faults see it. Signals go to its whole process group, because commands such as
+ * One instance of a user's command, as faults see it. Signals go to all its descendants, because commands such as
  * `go run`, `npm start` and shell scripts do their work in a child process.
+ *
+ * A command has ended when its own process has exited. After exit code 0, its descendants run on until `close`, so a
+ * start script can leave a service in the background.
  */
-import { spawn } from "node:child_process";
-import { appendFileSync } from "node:fs";
-import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
+import { type ChildProcessByStdio, spawn } from "node:child_process";
+import { appendFileSync, mkdirSync } from "node:fs";
+import { dirname } from "node:path";
+import type { Readable } from "node:stream";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../../core/text.ts";
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
+import { ClusterError } from "../../cluster/cluster-error.ts";
 import { ExitGuard } from "../../cluster/exit-guard.ts";
+import { ProcessTree } from "../../cluster/process-tree.ts";
+import { readLines } from "./output-lines.ts";
 
 export interface InstanceOptions {
   readonly name: string;
@@ -16,124 +24,174 @@ export interface InstanceOptions {
   readonly env: { readonly [variable: string]: string | undefined };
   /** Receives the standard output of all incarnations. */
   readonly outputFile: string;
+  /** True: the instance runs as long as any of its processes does. */
+  readonly isServer: boolean;
   readonly onEvent: (kind: ProgramEvent["kind"], text: string) => void;
   /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
   readonly onExit: (failure: string | undefined) => void;
   readonly onStartError: (error: Error) => void;
+  /** Called when the run cannot go on, for example because the disk is full. */
+  readonly onError: (error: unknown) => void;
   /** Called by `close` when the command is gone. */
   readonly onClose: () => Promise<void>;
 }
 
 interface Incarnation {
-  readonly pid: number | undefined;
-  /** Resolves after the last line of output. */
-  readonly ended: Promise<void>;
+  readonly child: ChildProcessByStdio<null, Readable, Readable>;
+  readonly tree: ProcessTree;
+  /** Resolves when the last line of output was read. */
+  readonly drained: Promise<unknown>;
+  /** Faultline has ended it, so its exit is not reported. */
+  isEnded: boolean;
 }
 
-/** Time between SIGTERM and SIGKILL. */
+/** Time between SIGTERM and SIGKILL, and the longest wait after SIGKILL. */
 const gracefulMs = 5_000;
-/** A daemon that has left the process group can keep the pipes open for ever. */
-const lastOutputMs = 1_000;
+/** A descendant can keep the pipes open after the exit of the command. */
+const lastOutputMs = 100;
+const scanEveryMs = 1_000;
 
 export class Instance implements TargetProcess {
   state: TargetProcess["state"] = "exited";
   readonly clients: ReadonlySet<string>;
   readonly #options: InstanceOptions;
   readonly #guard = new ExitGuard();
-  /** Undefined while no process group exists, so that a reused process id is never signalled. */
   #current: Incarnation | undefined;
-  #endIsExpected = false;
+  /** The starts and the end of the instance happen one after the other. */
+  #changes = Promise.resolve();
 
   constructor(options: InstanceOptions) {
     this.#options = options;
     this.clients = new Set([options.name]);
+    this.#write(Buffer.alloc(0));
   }
 
-  /** Also makes the first start. It waits for the end of a killed incarnation, which may still hold a port or a lock. */
+  /** Whether the command or one of its descendants runs. */
+  get hasProcesses(): boolean {
+    return this.state === "running" || (this.#current?.tree.scan().length ?? 0) > 0;
+  }
+
+  /** Also makes the first start. It waits for the end of the last incarnation, which may still hold a port or a lock. */
   restart(): void {
     this.state = "running";
-    const start = (): void => {
-      if (this.#current !== undefined || (this.state !== "running" && this.state !== "paused")) return;
-      this.#current = this.#spawn();
-      if (this.state === "paused") this.#signal("SIGSTOP");
-    };
-    if (this.#current === undefined) start();
-    else this.#current.ended.then(start, this.#options.onStartError);
+    this.#change(async () => {
+      await this.#remove();
+      if (this.state === "running" || this.state === "paused") this.#spawn();
+      if (this.state === "paused") this.#current?.tree.signal("SIGSTOP");
+    });
   }
 
   kill(): void {
-    this.#change("killed", "SIGKILL");
+    this.state = "killed";
+    this.#end()?.tree.kill();
     this.#options.onEvent("killed", "");
   }
 
   pause(): void {
-    this.#change("paused", "SIGSTOP");
+    this.state = "paused";
+    this.#current?.tree.signal("SIGSTOP");
     this.#options.onEvent("paused", "");
   }
 
   resume(): void {
-    this.#change("running", "SIGCONT");
+    this.state = "running";
+    this.#current?.tree.signal("SIGCONT");
     this.#options.onEvent("resumed", "");
   }
 
-  /** Ends the command, and resolves when it is gone. Its exit code is not reported. */
+  /** Ends all processes, and resolves when they are gone. The exit code is not reported. */
   async close(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
-    this.#change("killed", signal);
-    this.#signal("SIGCONT");
-    const timer = setTimeout(() => this.#signal("SIGKILL"), gracefulMs);
-    await this.#current?.ended;
-    clearTimeout(timer);
+    this.state = "killed";
+    const tree = this.#end()?.tree;
+    this.#change(async () => {
+      if (signal === "SIGTERM") {
+        tree?.signal("SIGTERM");
+        tree?.signal("SIGCONT");
+        await tree?.ended(gracefulMs);
+      }
+      await this.#remove();
+    });
+    await this.#changes;
     await this.#options.onClose();
   }
 
-  #change(state: TargetProcess["state"], signal: NodeJS.Signals): void {
-    this.state = state;
-    if (state === "killed") this.#endIsExpected = true;
-    this.#signal(signal);
+  #change(work: () => Promise<void>): void {
+    this.#changes = this.#changes.then(work).catch(this.#options.onError);
   }
 
-  #spawn(): Incarnation {
-    const { words, env, outputFile, onEvent, onExit, onStartError } = this.#options;
+  #end(): Incarnation | undefined {
+    if (this.#current !== undefined) this.#current.isEnded = true;
+    return this.#current;
+  }
+
+  async #remove(): Promise<void> {
+    const last = this.#end();
+    if (last === undefined) return;
+    last.tree.kill();
+    await last.tree.ended(gracefulMs);
+    await lastOutputOf(last);
+    last.child.stdout.destroy();
+    last.child.stderr.destroy();
+    this.#current = undefined;
+    this.#guard.set("");
+  }
+
+  #spawn(): void {
+    const { words, env, onEvent, onStartError, onError } = this.#options;
     const [command = "", ...args] = words;
-    const child = spawn(command, args, { env, stdio: ["ignore", "pipe", "pipe"], detached: true });
+    const tree = new ProcessTree();
+    const child = spawn(command, args, {
+      env: { ...env, ...tree.variables },
+      stdio: ["ignore", "pipe", "pipe"],
+      detached: true,
+    });
     child.once("error", onStartError);
-    if (child.pid === undefined) return { pid: undefined, ended: Promise.resolve() };
-    this.#guard.set(`kill -9 -${child.pid}`);
-    this.#endIsExpected = false;
+    if (child.pid === undefined) return;
+    tree.adopt(child.pid);
+    this.#guard.set(tree.killScript);
     onEvent("started", "");
-    child.stdout.on("data", (bytes: Buffer) => appendFileSync(outputFile, bytes));
-    for (const input of [child.stdout, child.stderr])
-      createInterface({ input }).on("line", (line) => onEvent("output", line));
-    const closed = new Promise((resolve) => child.once("close", resolve));
-    const exited = new Promise<string>((resolve) =>
+    child.stdout.on("data", this.#write);
+    for (const stream of [child.stdout, child.stderr]) readLines(stream, (line) => onEvent("output", line));
+    this.#current = { child, tree, drained: new Promise((resolve) => child.once("close", resolve)), isEnded: false };
+    this.#reportExit(this.#current).catch(onError);
+  }
+
+  async #reportExit(incarnation: Incarnation): Promise<void> {
+    const { child, tree } = incarnation;
+    const { isServer, onEvent, onExit } = this.#options;
+    // The tree remembers the descendants that it has seen.
+    const scanning = setInterval(() => tree.scan(), scanEveryMs);
+    const how = await new Promise<string>((resolve) =>
       child.once("exit", (code, signal) => resolve(signal ?? `exit code ${code}`)),
     );
-    const ended = exited.then(async (how) => {
-      const isOwnEnd = !this.#endIsExpected;
-      // The children of the command end with it.
-      this.#signal("SIGKILL");
-      await Promise.race([closed, sleep(lastOutputMs, undefined, { ref: false })]);
-      child.stdout.destroy();
-      child.stderr.destroy();
-      this.#current = undefined;
-      this.#guard.set("");
-      if (!isOwnEnd) return;
-      this.state = "exited";
-      onEvent("exited", how);
-      onExit(how === "exit code 0" ? undefined : how);
-    });
-    return { pid: child.pid, ended };
+    clearInterval(scanning);
+    const failure = how === "exit code 0" ? undefined : how;
+    while (isServer && failure === undefined && !incarnation.isEnded && tree.scan().length > 0)
+      await sleep(lastOutputMs);
+    await lastOutputOf(incarnation);
+    if (incarnation.isEnded) return;
+    // A scan that finds no process makes the tree forget its process group, whose id the system may use again.
+    if (tree.scan().length === 0) this.#guard.set("");
+    this.state = "exited";
+    onEvent("exited", how);
+    onExit(failure);
   }
 
-  #signal(signal: NodeJS.Signals): void {
-    const pid = this.#current?.pid;
-    if (pid === undefined) return;
+  /** A command may remove the directory. A file that lacks output would mislead the command of --then. */
+  readonly #write = (bytes: Buffer): void => {
+    const { name, outputFile, onError } = this.#options;
     try {
-      process.kill(-pid, signal);
+      mkdirSync(dirname(outputFile), { recursive: true });
+      appendFileSync(outputFile, bytes);
     } catch (error) {
-      // The group has ended. macOS reports EPERM for a group of zombies.
-      if (!(error instanceof Error && "code" in error && (error.code === "ESRCH" || error.code === "EPERM")))
-        throw error;
+      const remedy = "let it print less, or set TMPDIR to a directory with more space";
+      onError(new ClusterError(`the output of ${name} cannot be written (${messageOf(error)}); ${remedy}`));
     }
-  }
+  };
+}
+
+async function lastOutputOf({ drained }: Incarnation): Promise<void> {
+  await Promise.race([drained, sleep(lastOutputMs)]);
+  // On a busy machine, the timer can run before the pipes were read.
+  await setImmediate();
 }

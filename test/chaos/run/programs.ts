@@ -24,6 +24,12 @@ export const programs = {
     await write(old + 1);
     console.log("added 1 to", old);`,
   "once.mjs": `${client} await write(1);`,
+  /** Ends at once. It leaves a process with its own session, one without variables, and one that makes the first call. */
+  "daemons.sh": `
+    setsid sleep 600 & echo $! >>pids
+    env -i sleep 600 & echo $! >>pids
+    (trap 'sleep 0.2; touch shut-down; exit' TERM; until [ "$(wc -l <pids)" = 3 ]; do sleep 0.1; done
+     "$1" once.mjs; while true; do sleep 1; done) & echo $! >>pids`,
   "expect-two.mjs": `${client}
     const stored = await read();
     console.error("the counter is", stored);

@@ -2,9 +2,11 @@
  * `faultline run` as a process, with small programs and a stock etcdctl.
  */
 import { execFile } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import events from "node:events";
+import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { builtProgram } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -12,15 +14,15 @@ import { programs } from "./programs.ts";
 
 const node = process.execPath;
 
-function start(options: readonly string[], command: readonly string[]) {
+function start(options: readonly string[], command: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const cwd = temporaryFolder(programs);
   const args = [builtProgram, "run", "--out", "out", "--wait-s", "200", ...options, "--", ...command];
   let finish: (ended: { code: unknown; stdout: string; stderr: string }) => void;
   const ended = new Promise<Parameters<typeof finish>[0]>((resolve) => {
     finish = resolve;
   });
-  const child = execFile(node, args, { cwd }, (error, stdout, stderr) =>
-    finish({ code: error?.code ?? 0, stdout, stderr }),
+  const child = execFile(node, args, { cwd, env: { ...process.env, ...env } }, (error, stdout, stderr) =>
+    finish({ code: error?.code ?? 0, stdout, stderr: stderr.replace(/^tested .*\n/m, "") }),
   );
   const pids = (): number[] =>
     existsSync(join(cwd, "pids")) ? readFileSync(join(cwd, "pids"), "utf8").trim().split("\n").map(Number) : [];
@@ -28,6 +30,8 @@ function start(options: readonly string[], command: readonly string[]) {
 }
 
 const oneMember = ["--members", "1", "--faults", "none"];
+const oneSeed = [...oneMember, "--seed", "1"];
+const once = `'${node}' once.mjs`;
 const isAlive = (pid: number): boolean =>
   existsSync(`/proc/${pid}`) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
 
@@ -84,6 +88,62 @@ test("etcdctl can take its endpoints from the flag, which it refuses together wi
   expect(await start([...oneMember, "--seed", "1"], command).ended).toMatchObject({ code: 0, stderr: "" });
 });
 
+test("--then finds the output of the instances in a directory whose path has a blank", async () => {
+  const TMPDIR = join(temporaryFolder({}), "my job");
+  mkdirSync(TMPDIR);
+  const options = [...oneSeed, "--then", `test "$(cat {dir}/instance-*.out '{dir}/mark')" = "$(printf 'a\\nb')"`];
+  const { ended } = start(options, ["sh", "-c", `${once}; echo a; echo b >{dir}/mark`], { TMPDIR });
+  expect(await ended).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("no call goes to the company's proxy, and a command keeps its own exceptions", async () => {
+  const proxy = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  onTestFinished(() => void proxy.close());
+  await events.once(proxy, "listening");
+  const env = {
+    http_proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    no_proxy: "",
+    NO_PROXY: "own",
+  };
+  const script = `${once} && test "$no_proxy $NO_PROXY" = "own,127.0.0.1 own,127.0.0.1"`;
+  expect(await start(oneSeed, ["sh", "-c", script], env).ended).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("a command that ends before its first fault has no verdict", async () => {
+  // These faults wait for calls on keys and leases.
+  const options = ["--members", "1", "--seed", "1", "--faults", "criticalMoments"];
+  const { code, stdout } = await start(options, [node, "-e", "fetch('{endpoint}/version')"]).ended;
+  expect(stdout).toMatch(/^unknown +faults were requested, but no seed made one; the program must run longer$/m);
+  expect(code).toBe(1);
+});
+
+test("a run survives a line longer than any string, and the removal of its directory", async () => {
+  const script = `${once}; head -c 600000000 /dev/zero >&2; rm -r {dir}; echo later`;
+  const { ended } = start([...oneSeed, "--then", "grep later {dir}/instance-1.out"], ["sh", "-c", script]);
+  expect(await ended).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("a noisy instance keeps its last line in the report, and displaces no other output", async () => {
+  const options = [...oneSeed, "--json", "--then", "echo checked; false"];
+  const { stdout } = await start(options, ["sh", "-c", `${once}; seq 100000`]).ended;
+  const history = readFileSync(join(JSON.parse(stdout).run, "history.jsonl"), "utf8");
+  expect(history).toMatch(/lines are not recorded.*"text":"100000".*"text":"checked"/s);
+});
+
+test.each([
+  ["a command", []],
+  ["a server", ["--server", "--faults-s", "1"]],
+])("the background processes of %s outlive it, get time after SIGTERM, and end with the seed", async (_name, more) => {
+  const { ended, pids, cwd } = start(
+    [...oneSeed, ...more, "--then", "kill -0 $(cat pids)"],
+    ["sh", "daemons.sh", node],
+  );
+  expect(await ended).toMatchObject({ code: 0, stderr: "" });
+  expect(pids()).toHaveLength(3);
+  expect(pids().filter(isAlive)).toEqual([]);
+  expect(existsSync(join(cwd, "shut-down"))).toBe(true);
+});
+
 test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async (signal) => {
   const { child, ended, pids } = start(
     [...oneMember, "--server", "--faults-s", "200"],
@@ -112,6 +172,7 @@ test.each([
     2,
     /made no call within 1 s \(--wait-s\); let it read \$ETCD_ENDPOINTS/,
   ],
+  ["expects standard input", [], ["sh", "-c", "read line"], 2, /has no standard input; .* sh -c '… <file'/],
   ["is one quoted word", [], ["python worker.py"], 2, /write its arguments as separate words/],
   ["has a --then that does not exist", ["--then", "no-such-program"], [node, "once.mjs"], 2, /--then cannot be run/],
   ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is unknown; give all, none, or a list of/],

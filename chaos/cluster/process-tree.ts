@@ -1,0 +1,128 @@
+/*
+ * A command with all its descendants, so that signals treat a wrapper and its children as one process. A descendant can
+ * leave the process group (`setsid`), lose its parent, or clear its environment. It is found in /proc as long as it has
+ * not done all three between two scans. Without /proc, as on macOS, the tree is the process group.
+ */
+import { randomUUID } from "node:crypto";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+
+interface ProcessEntry {
+  readonly pid: number;
+  readonly parent: number;
+  readonly session: number;
+  /** Clock ticks since the boot. With `pid` it identifies the process, because ids are used again. */
+  readonly startTicks: number;
+}
+
+const pollMs = 20;
+const hasProc = existsSync("/proc/self/stat");
+
+export class ProcessTree {
+  /** Add these variables to the environment of the command. Its descendants inherit them. */
+  readonly variables = { FAULTLINE_TREE_ID: randomUUID() };
+  /** Undefined before the start and after the end of all processes. */
+  #root: number | undefined;
+  #rootStartTicks = 0;
+  /** The start of each process that the last scan found. */
+  #known = new Map<number, number>();
+
+  /** @param pid of the command, which was started with `detached` and so leads a session and a process group */
+  adopt(pid: number): void {
+    this.#root = pid;
+    this.#rootStartTicks = entryOf(pid)?.startTicks ?? 0;
+  }
+
+  /** A shell command that kills the tree, for the case that this process is killed. */
+  get killScript(): string {
+    const marked = `$(grep -ls ${this.variables.FAULTLINE_TREE_ID} /proc/[0-9]*/environ | cut -d/ -f3)`;
+    return `kill -9 ${this.#root === undefined ? "" : `-${this.#root} `}${marked}`;
+  }
+
+  /** Scans for the processes of the tree, and returns the targets for `process.kill`. Zombies do not count. */
+  scan(): readonly number[] {
+    const root = this.#root;
+    if (root === undefined) return [];
+    const found = hasProc ? this.#scanProc(root) : [-root].filter((group) => send(group, 0));
+    if (found.length === 0) this.#root = undefined;
+    return found;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    // A process can start a child between the scan and its signal. After these two signals it cannot start another.
+    const repeats = signal === "SIGSTOP" || signal === "SIGKILL";
+    const reached = new Set<number>();
+    for (
+      let next = this.scan();
+      next.length > 0;
+      next = repeats ? this.scan().filter((pid) => !reached.has(pid)) : []
+    ) {
+      for (const pid of next) {
+        reached.add(pid);
+        send(pid, signal);
+      }
+    }
+  }
+
+  /** Sends SIGKILL. The processes are stopped first, so that none sees the end of another or loses its parent unseen. */
+  kill(): void {
+    this.signal("SIGSTOP");
+    this.signal("SIGKILL");
+  }
+
+  /** Resolves to true when no process is left, or to false after that time. */
+  async ended(withinMs: number): Promise<boolean> {
+    const endMs = performance.now() + withinMs;
+    while (this.scan().length > 0) {
+      if (performance.now() > endMs) return false;
+      await sleep(pollMs);
+    }
+    return true;
+  }
+
+  #scanProc(root: number): readonly number[] {
+    const candidates = readdirSync("/proc")
+      .flatMap((name) => (/^\d+$/.test(name) && entryOf(Number(name))) || [])
+      .filter(({ startTicks }) => startTicks >= this.#rootStartTicks);
+    const isMember = ({ pid, session, startTicks }: ProcessEntry): boolean =>
+      session === root ||
+      this.#known.get(pid) === startTicks ||
+      readProc(pid, "environ")?.includes(this.variables.FAULTLINE_TREE_ID) === true;
+    const members = new Set(candidates.filter(isMember));
+    // The loop also visits the members that it adds.
+    for (const { pid } of members) for (const child of candidates) if (child.parent === pid) members.add(child);
+    this.#known = new Map([...members].map(({ pid, startTicks }) => [pid, startTicks]));
+    return [...this.#known.keys()];
+  }
+}
+
+/** Returns undefined for a process that has ended. Source: proc_pid_stat(5). */
+function entryOf(pid: number): ProcessEntry | undefined {
+  const stat = readProc(pid, "stat");
+  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ");
+  // A process whose first thread has ended is shown as a zombie while its other threads hold its files.
+  if (fields === undefined || (/[ZX]/.test(fields[0] ?? "") && Number(fields[17]) <= 1)) return undefined;
+  return { pid, parent: Number(fields[1]), session: Number(fields[3]), startTicks: Number(fields[19]) };
+}
+
+function readProc(pid: number, file: string): string | undefined {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, "latin1");
+  } catch (error) {
+    if (isGoneOrForeign(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Returns false if the process has ended or belongs to another user. */
+function send(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch (error) {
+    if (isGoneOrForeign(error)) return false;
+    throw error;
+  }
+}
+
+const isGoneOrForeign = (error: unknown): boolean =>
+  error instanceof Error && "code" in error && ["ENOENT", "ESRCH", "EACCES", "EPERM"].includes(String(error.code));
