@@ -3,8 +3,14 @@
  */
 import type { Random } from "../core/index.ts";
 
+/** Includes both ends. */
+export interface Range {
+  readonly min: number;
+  readonly max: number;
+}
+
 /** Returns a uniform integer in min..max inclusive, or min if max is smaller. */
-export function between(random: Random, { min, max }: { readonly min: number; readonly max: number }): number {
+export function between(random: Random, { min, max }: Range): number {
   return max <= min ? min : min + random.below(max - min + 1);
 }
 
@@ -29,4 +35,12 @@ export function someOf<Item>(random: Random, items: readonly Item[], count: numb
     }
   }
   return chosen;
+}
+
+/** Returns an integer in min..max for which each power of two is about equally likely. `min` is at least 1. */
+export function anyMagnitude(random: Random, { min, max }: Range): number {
+  const lows: [number, ...number[]] = [min];
+  for (let low = 2 * min; low < max; low *= 2) lows.push(low);
+  const low = oneOf(random, lows);
+  return between(random, { min: low, max: Math.min(max, 2 * low) });
 }

@@ -18,6 +18,8 @@ export interface Shape<Value = unknown> {
   (value: unknown, place: string): ValidationIssue | undefined;
   /** Never set: it only carries the type. */
   readonly valid?: Value;
+  /** Valid values, from which a generator may choose. */
+  readonly choices?: readonly Value[];
 }
 
 /** The type of the values that a shape accepts. */
@@ -54,10 +56,15 @@ export const wholeNumber =
           remedy: "write an integer in this range",
         };
 
-export const trueOrFalse: Shape<boolean> = (value, place) =>
+/** Adds the values from which a generator may choose. */
+export const withChoices = <Value>(choices: readonly Value[], shape: Shape<Value>): Shape<Value> =>
+  Object.assign(shape, { choices });
+
+export const trueOrFalse = withChoices([true, false], (value, place) =>
   typeof value === "boolean"
     ? undefined
-    : { place, problem: `${describeValue(value)} is neither true nor false`, remedy: "write true or false" };
+    : { place, problem: `${describeValue(value)} is neither true nor false`, remedy: "write true or false" },
+);
 
 export const aFunction: Shape = (value, place) =>
   typeof value === "function"
@@ -92,12 +99,12 @@ export const bytes: Shape<string> = (value, place) => {
   return undefined;
 };
 
-export const oneOfTexts =
-  <const Text extends string>(texts: readonly Text[]): Shape<Text> =>
-  (value, place) =>
+export const oneOfTexts = <const Text extends string>(texts: readonly Text[]): Shape<Text> =>
+  withChoices(texts, (value, place) =>
     typeof value === "string" && texts.some((text) => text === value)
       ? undefined
-      : { place, problem: `${describeValue(value)} is not one of ${texts.join(", ")}`, remedy: "write one of these" };
+      : { place, problem: `${describeValue(value)} is not one of ${texts.join(", ")}`, remedy: "write one of these" },
+  );
 
 export const listOf =
   <Item>(item: Shape<Item>): Shape<readonly Item[]> =>

@@ -35,6 +35,7 @@ import { addingMemberFlags, type MemberOptions, withMemberOptions } from "./memb
 import { planOnNodes } from "./nodes/node-plan.ts";
 import { probeMachine } from "./probe-machine.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "./search/choose-search.ts";
+import { profileOf } from "./search/drill-profile.ts";
 import { runSearch } from "./search/search-command.ts";
 import { apiLines, plansOnServer, probeServer, searchOnServer } from "./server-command.ts";
 import { overTls, parseTarget, type Target, targetName } from "./target.ts";
@@ -122,8 +123,8 @@ Networks:
   changes nothing outside. A fault that the machine or the target does not support is skipped; the report says why.
 
 Search:
-  Without scenario names, --search-s takes scenarios of its own with heavy load and rapid faults, such as slow-watchers
-  and crashes-in-compaction. chaos/drill/search/README.md lists them.
+  Without scenario names, --search-s combines loads, faults and settings in each run, and prefers what reached a
+  rare situation. chaos/drill/search/README.md lists them.
 
 Examples:
   faultline drill --search-s 600 --target etcd --known known-failures
@@ -168,9 +169,12 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
     const fitted = flags.probe === true ? [] : fittedPlans(plans, target).map(withFlags);
     work = (options) => reportDrills(plansOnServer(fitted, options.target, runsAll), options, json);
   } else {
-    const planOf = (run: number) => withFlags(search.planOf(run));
     const how = { json, flags: flagsOfShards(flags) };
-    work = (options) => runSearch({ ...search, planOf: searchOnServer(planOf, options.target) }, options, how);
+    work = (options) => {
+      const begun = search(profileOf(options));
+      const planOf = searchOnServer((run) => withFlags(begun.planOf(run)), options.target);
+      return runSearch({ ...begun, planOf }, options, how);
+    };
   }
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;

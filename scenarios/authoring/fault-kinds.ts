@@ -2,6 +2,7 @@
  * The kinds of random faults that users select by name.
  */
 
+import { type FaultClass, repeatFault } from "../generate/sequence.ts";
 import * as swarm from "../generate/swarm.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
@@ -27,7 +28,7 @@ export type FaultKind = keyof typeof faultKinds;
 export type FaultGenerator = (context: GenerationContext) => readonly PlannedFault[];
 
 /** @throws TypeError for an unknown kind or an empty list */
-function classesOfKinds(kinds: readonly FaultKind[]): readonly swarm.FaultClass[] {
+function classesOfKinds(kinds: readonly FaultKind[]): readonly FaultClass[] {
   const known = Object.keys(faultKinds);
   requireShape(listOf(oneOfTexts(known)), kinds, "faults");
   if (kinds.length === 0) throw new TypeError(`faults: the list is empty; name some of ${known.join(", ")}`);
@@ -49,5 +50,5 @@ export function faults(
   const classes = classesOfKinds(kinds);
   if (timing === undefined) return (context) => swarm.swarmOf(classes, context);
   requireShape(objectOf({ quietMs: meanMs, lengthMs: meanMs }), timing, "faults");
-  return (context) => classes.flatMap((faultClass) => swarm.repeatFault(faultClass, context, timing));
+  return (context) => classes.flatMap((faultClass) => repeatFault(faultClass, context, timing));
 }

@@ -4,8 +4,8 @@
  */
 import { scenario } from "../plan/scenario.ts";
 import { oneOf } from "../random-values.ts";
-import { searchTopics } from "./search/index.ts";
 import { unvaried, variantOf } from "./search/search-scenario.ts";
+import { searchTopics } from "./search/topics.ts";
 
 export default scenario({
   ...unvaried,
@@ -14,5 +14,6 @@ export default scenario({
   reaches: ["snapshot/installed", "watch/caught-up"],
   worlds: ["sim"],
   worldsWhy: "faultline drill --search-s runs its topics at full pace",
-  variant: (random, world) => variantOf(oneOf(random.fork("topic"), searchTopics), random, world),
+  variant: (random, { pace }) =>
+    variantOf(oneOf(random.fork("topic"), searchTopics).generate(random, pace), random, pace),
 });

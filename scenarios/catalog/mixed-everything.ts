@@ -10,6 +10,7 @@
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
 import { withOneStateLoss } from "../generate/one-state-loss.ts";
 import { membershipChanges } from "../generate/random-changes.ts";
+import { repeatFault } from "../generate/sequence.ts";
 import { generateShortRun } from "../generate/short-run.ts";
 import {
   clockDrifts,
@@ -17,7 +18,6 @@ import {
   defragments,
   optionalClasses,
   plainClasses,
-  repeatFault,
   swarmOf,
   transfers,
 } from "../generate/swarm.ts";

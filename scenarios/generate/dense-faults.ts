@@ -3,13 +3,15 @@
  * election timeout. Episodes follow one another, so the cluster still commits entries between them. In half of the
  * runs a second, sparser sequence overlaps the first.
  */
+
 import { defaultMemberConfig, type Random, withFields } from "../../core/index.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
-import { type FaultClass, optionalClasses, plainClasses, transfers } from "./swarm.ts";
+import { type FaultClass, sequence } from "./sequence.ts";
+import { optionalClasses, plainClasses, transfers } from "./swarm.ts";
 
 /** The shortest election timeout of the cluster. */
 export const electionMsOf = ({ config }: Pick<GenerationContext, "config">): number =>
@@ -34,18 +36,21 @@ export function denseFaults(context: GenerationContext, options: DenseOptions): 
   ];
   const electionMs = electionMsOf(context);
   const episodeContext = withFields(context, { random, members: [...context.members, ...context.spares] });
-  const faults: PlannedFault[] = [];
-  const addSequence = (firstMs: number, quietMsMax: number): void => {
-    for (let fromMs = firstMs; fromMs < context.safetyMs; ) {
-      const untilMs = fromMs + lengthOf(random, electionMs);
-      const episode = oneOf(random, classes).generate({ fromMs, untilMs }, episodeContext);
-      const isTaken = episode.length > 0 && episode.every(options.isAllowed);
-      if (isTaken) faults.push(...episode);
-      fromMs = 1 + (isTaken ? untilMs + random.below(quietMsMax) : fromMs);
-    }
-  };
-  addSequence(options.fromMs, oneOf(random, [1, 2, 4]) * electionMs);
-  if (withProbability(random, 50)) addSequence(options.fromMs + random.below(3 * electionMs), 6 * electionMs);
+  const sequenceFrom = (firstMs: number, quietMsMax: number): PlannedFault[] =>
+    sequence({
+      firstMs,
+      endMs: context.safetyMs,
+      lengthMs: () => lengthOf(random, electionMs),
+      fill: (episode) => {
+        const items = oneOf(random, classes).generate(episode, episodeContext);
+        return items.length > 0 && items.every(options.isAllowed)
+          ? { items, nextMs: 1 + episode.untilMs + random.below(quietMsMax) }
+          : { items: [], nextMs: 1 + episode.fromMs };
+      },
+    });
+  const faults = sequenceFrom(options.fromMs, oneOf(random, [1, 2, 4]) * electionMs);
+  if (withProbability(random, 50))
+    faults.push(...sequenceFrom(options.fromMs + random.below(3 * electionMs), 6 * electionMs));
   return withWorkingQuorum(faults, context);
 }
 
@@ -84,7 +89,7 @@ export const interruptsAfter = (moments: Moments): FaultClass => ({
       "pause",
       "slowDisk",
     ]);
-    // The time of this pause is unknown, so a clock jump could hide it: see clock/visible-pauses.ts.
+    // The time of this pause is unknown, so a clock jump could hide it: see visible-pauses.ts.
     if (by === "pause" && config.leaseReads) return [];
     return [
       at(fromMs).interrupt({

@@ -5,7 +5,7 @@
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf } from "../random-values.ts";
 import { electionMsOf, snapshotMoments } from "./dense-faults.ts";
-import type { FaultClass } from "./swarm.ts";
+import type { FaultClass } from "./sequence.ts";
 
 /** Each process ends after a few requests, so that answers for it reach its successor. */
 export const crashLoops: FaultClass = {

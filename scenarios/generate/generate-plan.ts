@@ -7,7 +7,8 @@ import { defaultMemberConfig, type MemberConfig, type Random, withFields } from 
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
-import type { GenerationContext, Scenario, World } from "../plan/scenario.ts";
+import { profiles, type WorldProfile } from "../plan/profile.ts";
+import type { GenerationContext, Scenario, Variant, World } from "../plan/scenario.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import { generateTuning } from "./tuning.ts";
 
@@ -18,23 +19,27 @@ import { generateTuning } from "./tuning.ts";
  */
 export function generatePlan(
   definition: Scenario,
-  options: { readonly seed: number; readonly random: Random; readonly world: World },
+  options: { readonly seed: number; readonly random: Random; readonly world: World | WorldProfile },
 ): Plan {
-  const { seed, world } = options;
-  const root = options.random.fork(`plan/${definition.name}`);
+  const { seed } = options;
+  const profile = typeof options.world === "string" ? profiles[options.world] : options.world;
+  const { world, pace } = profile;
+  const root = rootStreamOf(definition, options.random);
   const short = world === "sim" ? definition.shortRun?.(root.fork("short")) : undefined;
-  const scenario = withFields(definition, short ?? definition.variant?.(root.fork("variant"), world) ?? {});
+  const variant: Variant = short ?? definition.variant?.(variantStreamOf(definition, options.random), profile) ?? {};
+  const scenario = withFields<Scenario>(definition, variant);
   const voters = countOf(scenario.cluster.voters, root.fork("voters"), world);
   const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), world));
   const members = names.slice(0, voters);
   const spares = names.slice(voters);
   const config = generateConfig(scenario, root.fork("config"), world);
-  const link = scenario.link ?? generateLink(root.fork("link"), world);
+  const link = scenario.link ?? (pace.plansDelays ? generateLink(root.fork("link")) : plainLink);
   const safetyMs = short?.safetyMs ?? lengthOf(scenario, root.fork("duration"), world);
   const callsUntilMs = safetyMs + progressBoundMs;
   const isShort = short !== undefined;
   const contextOf = (random: Random): GenerationContext => ({
     world,
+    pace,
     members,
     spares,
     config,
@@ -58,23 +63,31 @@ export function generatePlan(
       return spares.includes(name) ? withFields(member, { joins: true }) : member;
     }),
     link,
-    syncMs: generateSync(root.fork("sync"), world),
+    syncMs: pace.plansDelays ? generateSync(root.fork("sync")) : { min: 0, max: 0 },
     faults,
     clients: workload.clients,
     watches: workload.watches,
     ...(workload.contenders === undefined ? undefined : { contenders: workload.contenders }),
+    ...(variant.exercises === undefined ? undefined : { exercises: variant.exercises }),
+    ...(variant.features === undefined ? undefined : { features: variant.features }),
     phases: {
       safetyMs,
       ...(core === undefined ? undefined : { core }),
       progressBoundMs,
-      settleMs: scenario.settleMs ?? settleMs[world],
-      ...(scenario.awaitsRestarts === true && world === "real" ? { awaitsRestarts: true } : undefined),
+      settleMs: scenario.settleMs ?? pace.settleMs,
+      ...(scenario.awaitsRestarts === true && pace.awaitsRestarts ? { awaitsRestarts: true } : undefined),
     },
     checks: scenario.checks,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
     ...(scenario.meets === undefined || world === "sim" ? undefined : { meets: scenario.meets }),
   };
 }
+
+const rootStreamOf = ({ name }: Scenario, ofSeed: Random): Random => ofSeed.fork(`plan/${name}`);
+
+/** The stream that a scenario's `variant` gets for a seed. */
+export const variantStreamOf = (scenario: Scenario, ofSeed: Random): Random =>
+  rootStreamOf(scenario, ofSeed).fork("variant");
 
 function countOf(counts: number | readonly [number, ...number[]], random: Random, world: World): number {
   if (typeof counts === "number") return counts;
@@ -94,9 +107,6 @@ export function memberNames(count: number): string[] {
 
 /** Enough for several failed elections with the slowest timers, and for clients to reconnect. */
 const progressBoundMs = 20_000;
-
-/** Time for watchers and followers to catch up before the final reads. */
-const settleMs: { readonly [Name in World]: number } = { sim: 4_000, real: 3_000 };
 
 function generateConfig(scenario: Scenario, random: Random, world: World): MemberConfig {
   const generated = scenario.cluster.swarm === false ? {} : generateTuning(random, world);
@@ -137,11 +147,8 @@ function overridesOf(config: MemberConfig): PlannedMember["config"] {
 }
 const defaults: ReadonlyMap<string, unknown> = new Map(Object.entries(defaultMemberConfig));
 
-/**
- * Real links stay as they are. Simulated links delay messages, and in some seeds also lose, repeat and reorder them.
- */
-function generateLink(random: Random, world: World): LinkParameters {
-  if (world === "real") return plainLink;
+/** The links delay messages, and in some seeds also lose, repeat and reorder them. */
+function generateLink(random: Random): LinkParameters {
   const minDelayMs = oneOf(random, [0, 1, 1, 2]);
   return {
     minDelayMs,
@@ -153,8 +160,7 @@ function generateLink(random: Random, world: World): LinkParameters {
 }
 const plainLink: LinkParameters = { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
 
-function generateSync(random: Random, world: World): Plan["syncMs"] {
-  if (world === "real") return { min: 0, max: 0 };
+function generateSync(random: Random): Plan["syncMs"] {
   return { min: oneOf(random, [0, 1]), max: oneOf(random, [1, 3, 10, 20]) };
 }
 

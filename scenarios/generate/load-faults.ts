@@ -7,27 +7,8 @@ import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
-import { anyMember, type FaultClass } from "./swarm.ts";
-
-interface Range {
-  readonly min: number;
-  readonly max: number;
-}
-
-/** Episodes of these classes, one after the other, for the whole fault phase. */
-export const inSuccession =
-  (classes: readonly [FaultClass, ...FaultClass[]], times: { readonly quietMs: Range; readonly lengthMs: Range }) =>
-  (context: GenerationContext): PlannedFault[] => {
-    const { random } = context;
-    const faults: PlannedFault[] = [];
-    for (let fromMs = between(random, times.quietMs); fromMs < context.safetyMs; ) {
-      const untilMs = fromMs + between(random, times.lengthMs);
-      const episode = oneOf(random, classes).generate({ fromMs, untilMs }, context);
-      faults.push(...episode);
-      fromMs = Math.max(fromMs, ...episode.map(({ atMs }) => atMs)) + between(random, times.quietMs);
-    }
-    return faults;
-  };
+import type { FaultClass } from "./sequence.ts";
+import { anyMember } from "./swarm.ts";
 
 /** Kills a member, and sometimes all of them. */
 export const crashes = ({ powerLoss }: { readonly powerLoss: boolean }): FaultClass => ({

@@ -15,7 +15,7 @@ import { mayStopMember, type PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
-import { type EpisodeOptions, episodes } from "./swarm.ts";
+import { type EpisodeOptions, episodes } from "./sequence.ts";
 
 /** Time to elect a leader, and for the leader to tell all members what each of them holds. */
 const quietMs = 6_000;

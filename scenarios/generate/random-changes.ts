@@ -14,7 +14,7 @@ import type { PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at, type Moment } from "../plan/timeline.ts";
 import { oneOf, someOf, withProbability } from "../random-values.ts";
-import { type EpisodeOptions, episodes } from "./swarm.ts";
+import { type EpisodeOptions, episodes } from "./sequence.ts";
 
 /** The members by role, if every change so far succeeded. */
 interface MembersByRole {

@@ -5,7 +5,8 @@ import type { Random } from "../../core/index.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import { at } from "../plan/timeline.ts";
 import { oneOf, withProbability } from "../random-values.ts";
-import { anyMember, type FaultClass } from "./swarm.ts";
+import type { FaultClass } from "./sequence.ts";
+import { anyMember } from "./swarm.ts";
 
 /** A power loss often follows a failed call, because only that shows whether the member ignored the error. */
 const repairAt = (ms: number, target: string, random: Random): PlannedFault[] => [

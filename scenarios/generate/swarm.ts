@@ -1,77 +1,16 @@
 /*
- * Fault classes and the times at which they occur. In each episode something breaks, stays broken for a while and is
- * repaired. A scenario selects classes, or lets each seed select some of them at random.
+ * The common fault classes. A scenario selects classes, or lets each seed select some of them at random.
  *
  * Every episode leaves the cluster as it found it, so classes can be combined and any one can be removed.
  *
  * Source: Groce et al., Swarm Testing (ISSTA 2012): runs that leave features out find more than runs that use them all.
  */
-import type { Random } from "../../core/index.ts";
+
 import type { PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../random-values.ts";
-
-/** The time during which something is broken. */
-export interface Episode {
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
-
-/** One way to break a cluster for the length of an episode, and its repair. */
-export interface FaultClass {
-  readonly name: string;
-  generate(episode: Episode, context: GenerationContext): readonly PlannedFault[];
-}
-
-// ---- episodes --------------------------------------------------------------------------------------------------
-
-export interface EpisodeOptions {
-  /**
-   * Mean quiet time before each episode, and mean length of an episode. Each value is generated between half and one
-   * and a half times this.
-   */
-  readonly quietMs: number;
-  readonly lengthMs: number;
-  /** Start of the first quiet time. Until then the cluster elects its first leader. */
-  readonly firstMs?: number;
-}
-
-/** Quiet times of a short run are shorter by this factor. */
-const shortQuietFactor = 3;
-
-/** Returns episodes that do not overlap and end within the safety phase. */
-export function episodes(random: Random, context: GenerationContext, options: EpisodeOptions): Episode[] {
-  const found: Episode[] = [];
-  const isShort = context.isShort === true;
-  const quietMs = isShort ? Math.ceil(options.quietMs / shortQuietFactor) : options.quietMs;
-  const electedMs = 2 * context.config.tickMs * context.config.electionTicks;
-  let nowMs = options.firstMs ?? (isShort ? electedMs : Math.min(3_000, Math.floor(context.safetyMs / 10)));
-  for (;;) {
-    const fromMs = nowMs + around(random, quietMs);
-    const untilMs = fromMs + around(random, options.lengthMs);
-    // A short run cuts its last episode short: it may be the only one.
-    if ((isShort ? fromMs + 1 : untilMs) >= context.safetyMs) return found;
-    found.push({ fromMs, untilMs: Math.min(untilMs, context.safetyMs - 1) });
-    nowMs = untilMs;
-  }
-}
-
-function around(random: Random, ms: number): number {
-  return between(random, { min: Math.ceil(ms / 2), max: Math.floor(ms * 1.5) });
-}
-
-/** Returns the faults of one class for all of its episodes. Each episode has a random stream of its own. */
-export function repeatFault(
-  faultClass: FaultClass,
-  context: GenerationContext,
-  options: EpisodeOptions,
-): PlannedFault[] {
-  const random = context.random.fork(faultClass.name);
-  return episodes(random.fork("times"), context, options).flatMap((episode, number) =>
-    faultClass.generate(episode, { ...context, random: random.fork(`episode/${number}`) }),
-  );
-}
+import { type FaultClass, repeatFault } from "./sequence.ts";
 
 /**
  * Selects about half of the classes at random, and how often each one occurs. At least one of `classes` is selected;
@@ -93,13 +32,11 @@ export function swarmOf(
   });
 }
 
-// ---- classes ---------------------------------------------------------------------------------------------------
-
 export const anyMember = (context: GenerationContext): string =>
   context.members[context.random.below(context.members.length)] ?? "";
 
 /** Usually the leader, because its failure has the greatest effect. */
-const anyTarget = (context: GenerationContext): string =>
+export const anyTarget = (context: GenerationContext): string =>
   withProbability(context.random, 60)
     ? "leader"
     : withProbability(context.random, 50)

@@ -1,13 +1,13 @@
 /*
- * The topics of short runs. A feature shows its bugs only if settings, operations and faults fit together: a snapshot
- * needs a short log, writes, and a follower that is away. Independent random choices rarely give all three in a short
- * run, so a topic selects them together.
+ * The topics of short runs in the simulator.
  *
  * No topic flips a stored value: a compaction or a snapshot may hide it, and no check of client results would apply.
  */
-import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
-import type { LinkParameters, PlannedFault } from "../plan/faults.ts";
-import type { GenerationContext, Scenario } from "../plan/scenario.ts";
+
+import { defaultMemberConfig, type Random } from "../../core/index.ts";
+import type { PlannedFault } from "../plan/faults.ts";
+import type { Pace } from "../plan/profile.ts";
+import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
@@ -26,7 +26,6 @@ import {
   clockJumps,
   clogs,
   defragments,
-  type FaultClass,
   fullDisks,
   isolation,
   kills,
@@ -35,30 +34,11 @@ import {
   slowDisks,
   transfers,
 } from "./swarm.ts";
+import type { Topic, TopicOf } from "./topic.ts";
 import { leases } from "./workload/lease.ts";
 import { compactions, rangeDeletes, ranges } from "./workload/range.ts";
 import { gets, puts } from "./workload/register.ts";
-import type { OperationSource } from "./workload/source.ts";
 import { readOnlyTxns, wideTxns } from "./workload/txn.ts";
-
-/** What a topic adds to a short run. */
-export interface Topic {
-  readonly config?: Partial<MemberConfig>;
-  readonly cluster?: Partial<Pick<Scenario["cluster"], "voters" | "spares" | "memberConfig">>;
-  readonly link?: LinkParameters;
-  readonly sources?: readonly OperationSource[];
-  /** True: users with rights replace the mix of all operations. */
-  readonly hasUsers?: boolean;
-  /** True: most clients stay with their member when it fails. Otherwise they do so in half of the runs. */
-  readonly keepsClients?: boolean;
-  /** Absent: up to two. */
-  readonly watchers?: number;
-  readonly classes?: readonly FaultClass[];
-  /** Adds or removes faults that depend on each other. */
-  readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
-  readonly safetyMsMin?: number;
-}
-type TopicOf = (random: Random) => Topic;
 
 const kib = 1_024;
 
@@ -83,7 +63,7 @@ const crashes: TopicOf = () => ({
 
 /** Members restart while their writes are in flight, and clients write to them again at once. */
 const restarts: TopicOf = () => ({
-  cluster: { voters: 3 },
+  voters: 3,
   sources: [puts(300)],
   keepsClients: true,
   classes: [crashLoops, slowCrashLoops, restartsDuringCommits, restartsDuringCommits, restartsDuringCommits],
@@ -102,7 +82,7 @@ const snapshots: TopicOf = (random) => ({
   // Only faults lose messages. Each lost chunk costs half an election timeout, and a snapshot may have a hundred.
   link: { minDelayMs: 1, maxDelayMs: oneOf(random, [2, 10]), lossPpm: 0, duplicatePpm: 10_000, reorderPpm: 10_000 },
   // Five voters still commit while one is away and the disk of another is slow.
-  cluster: { voters: [3, 3, 5] },
+  voters: [3, 3, 5],
   classes: [
     oneOf(random, [isolation, kills, clogs, badLinks]),
     returnsToSlowLeader,
@@ -124,9 +104,7 @@ const leaseTimes: TopicOf = (random) => ({
     leaseCheckMs: 100,
     keysPerStepMax: oneOf(random, [1, 1_000]),
   },
-  cluster: {
-    memberConfig: (own, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) && withProbability(own, 80) }),
-  },
+  memberConfig: (own, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) && withProbability(own, 80) }),
   sources: [
     leases({
       weight: 150,
@@ -150,21 +128,23 @@ const members: TopicOf = (random) => {
   const strictReconfig = withProbability(random, 20);
   return {
     config: { ...withoutLimits, strictReconfig, learnersMax: oneOf(random, [1, 3]) },
-    cluster: { voters: [3, 3, 3, 4, 2, 1], spares: [1, 2] },
+    voters: [3, 3, 3, 4, 2, 1],
+    spares: [1, 2],
     classes: [interruptsAfter(["membersChanged"])],
     editFaults: (faults, context) => [
       ...faults,
       ...membershipChanges(context, { quietMs: electionMsOf(context), lengthMs: electionMsOf(context) }),
     ],
     // The strict checks refuse changes until members have been connected for 5 s.
-    safetyMsMin: strictReconfig ? 12_000 : 0,
+    durationMs: strictReconfig ? 12_000 : 0,
   };
 };
 
 /** A learner joins. The operator asks for its promotion while the learner, the leader or both are cut off. */
 const learners: TopicOf = (random) => ({
   config: { ...withoutLimits, strictReconfig: false, promoteLearners: withProbability(random, 30) },
-  cluster: { voters: [3, 3, 1], spares: 1 },
+  voters: [3, 3, 1],
+  spares: 1,
   sources: [puts(60)],
   editFaults: (faults, context) => {
     const [learner = ""] = context.spares;
@@ -185,7 +165,7 @@ const learners: TopicOf = (random) => ({
     ];
   },
   // Ten of the longest election timeouts: the links are healed within the safety phase.
-  safetyMsMin: 10_000,
+  durationMs: 10_000,
 });
 
 /** A rolling upgrade or downgrade. Each step is planned twice, because other faults may prevent it. */
@@ -210,7 +190,7 @@ function releaseChanges(
 const releases: TopicOf = () => ({
   config: { ...withoutLimits, versionCheckMs: 200 },
   editFaults: (faults, context) => [...faults, ...releaseChanges(context, { upgrade: 40, unfinished: 20 })],
-  safetyMsMin: 8_000,
+  durationMs: 8_000,
 });
 
 /**
@@ -219,13 +199,13 @@ const releases: TopicOf = () => ({
  */
 const releasesWithLearner: TopicOf = () => ({
   config: { ...withoutLimits, versionCheckMs: 200, strictReconfig: false, promoteLearners: false },
-  cluster: { voters: 4 },
+  voters: 4,
   editFaults: (faults, context) => [
     ...faults,
     at(2 * electionMsOf(context)).changeMembers({ demote: context.members.slice(-1) }),
     ...releaseChanges(context, { upgrade: 80, unfinished: 80 }),
   ],
-  safetyMsMin: 8_000,
+  durationMs: 8_000,
 });
 
 const space: TopicOf = (random) => ({
@@ -257,12 +237,12 @@ const maintenance: TopicOf = (random) => ({
   },
 });
 
-const users: TopicOf = () => ({ hasUsers: true, safetyMsMin: 8_000 });
+const users: TopicOf = () => ({ hasUsers: true, durationMs: 8_000 });
 
 const stateLoss: TopicOf = () => ({
   sources: [puts(40)],
   editFaults: withOneStateLoss,
-  safetyMsMin: 12_000,
+  durationMs: 12_000,
 });
 
 /** Members give up on requests before their clients do. */
@@ -286,13 +266,14 @@ const streams: TopicOf = (random) => ({
     const target = oneOf(context.random.fork("isolated"), ["leader", "follower"]);
     return [at(3 * electionMs).isolate(target), ...faults.filter(({ atMs }) => atMs > 9 * electionMs)];
   },
-  safetyMsMin: 10_000,
+  durationMs: 10_000,
 });
 
 /** The operator asks for changes of a cluster in which half of the voters are down, or just fewer. */
 const riskyChanges: TopicOf = () => ({
   config: { ...withoutLimits, strictReconfig: true },
-  cluster: { voters: [3, 3, 4, 5], spares: 1 },
+  voters: [3, 3, 4, 5],
+  spares: 1,
   editFaults: (_faults, { members: voters, spares: [spare = ""], random }) => {
     const own = random.fork("risky");
     // The strict checks refuse changes until members have been connected for 5 s.
@@ -306,7 +287,7 @@ const riskyChanges: TopicOf = () => ({
     ] as const;
     return [...someOf(own, voters, voters.length >> 1).map((name) => at(5_500).kill(name)), oneOf(own, requests)];
   },
-  safetyMsMin: 7_000,
+  durationMs: 7_000,
 });
 
 /** These topics leave the assumptions of all others intact. */
@@ -339,7 +320,7 @@ const exclusive = [
 ] as const;
 
 /** Selects one or two topics. The settings of the second override those of the first. */
-export function generateTopics(random: Random): readonly Topic[] {
-  const main = oneOf(random, [...combinable, ...exclusive])(random);
-  return withProbability(random, 80) ? [oneOf(random, combinable)(random), main] : [main];
+export function generateTopics(random: Random, pace: Pace): readonly Topic[] {
+  const main = oneOf(random, [...combinable, ...exclusive])(random, pace);
+  return withProbability(random, 80) ? [oneOf(random, combinable)(random, pace), main] : [main];
 }

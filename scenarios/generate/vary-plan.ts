@@ -2,9 +2,11 @@
  * Varies a plan for a guided search: the run repeats up to an interesting moment and then meets other faults. Only the
  * faults change. The new ones keep the assumptions under which the checks hold, so the result can be varied again.
  */
+
 import { assert, defaultMemberConfig, type Random } from "../../core/index.ts";
 import { type Fault, type FaultName, isRepair, mayStopMember, type PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { profiles } from "../plan/profile.ts";
 import type { GenerationContext, Scenario } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { oneOf } from "../random-values.ts";
@@ -45,6 +47,7 @@ function contextOf({ members, link, phases }: Plan, random: Random): GenerationC
   return {
     random,
     world: "sim",
+    pace: profiles.sim.pace,
     members: members.filter(({ joins }) => joins !== true).map(({ name }) => name),
     spares: members.filter(({ joins }) => joins === true).map(({ name }) => name),
     config: { ...defaultMemberConfig, ...members[0]?.config },
@@ -79,9 +82,9 @@ function keptFaults(faults: readonly PlannedFault[], atMs: number): readonly Pla
 
 function fitsAfter(kept: readonly PlannedFault[], plan: Plan, { config }: GenerationContext) {
   const has = (isMatch: (fault: Fault) => boolean): boolean => kept.some(({ fault }) => isMatch(fault));
-  // See disk/one-state-loss.ts.
+  // See one-state-loss.ts.
   const mayStop = !has(({ fault }) => fault === "wipeDisk" || fault === "restoreDisk" || fault === "rollBackDisk");
-  // See clock/visible-pauses.ts.
+  // See visible-pauses.ts.
   const mayPause = !config.leaseReads || !has((fault) => fault.fault === "clockJump" && fault.byMs < 0);
   const hasOperator = needsOperator(plan);
   return (planned: PlannedFault): boolean =>

@@ -1,7 +1,17 @@
 /*
  * The shapes of the fields that faults have. The types of faults follow from them.
  */
-import { describeValue, listOf, name, objectOf, oneOfTexts, type Shape, type ValueOf, wholeNumber } from "../shape.ts";
+import {
+  describeValue,
+  listOf,
+  name,
+  objectOf,
+  oneOfTexts,
+  type Shape,
+  type ValueOf,
+  wholeNumber,
+  withChoices,
+} from "../shape.ts";
 
 /** At most one day; a longer run is a mistake. */
 export const milliseconds = wholeNumber({ min: 0, max: 86_400_000 });
@@ -43,7 +53,7 @@ export const naming = (accepts: AcceptedNames): FaultField<string> =>
 
 /** A field with a list of such fields. */
 export const several = <Value>(item: FaultField<Value>): FaultField<readonly Value[]> =>
-  Object.assign(listOf(item), item);
+  Object.assign(listOf(item), item.accepts === undefined ? {} : { accepts: item.accepts });
 
 export const interruptKinds = [
   "kill",
@@ -74,7 +84,8 @@ export const fileCalls = {
 export const bytesPerSecond: Shape<number> = (value, place) =>
   value === 0 ? undefined : wholeNumber({ min: 10_000, max: 10_000_000_000 })(value, place);
 
-export const failpointName: Shape<string> = (value, place) =>
+export const failpointName = withChoices(["*"], (value, place) =>
   typeof value === "string" && /^[\w*]+$/.test(value)
     ? undefined
-    : { place, problem: `${describeValue(value)} is not a failpoint`, remedy: "write its name; * stands for any text" };
+    : { place, problem: `${describeValue(value)} is not a failpoint`, remedy: "write its name; * stands for any text" },
+);

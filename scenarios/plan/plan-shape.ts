@@ -1,6 +1,7 @@
 /*
  * Validates the fields of a plan file. It follows the types in plan.ts.
  */
+
 import { memberConfigFields } from "../../core/index.ts";
 import { statusTopics } from "../history/history.ts";
 import {
@@ -19,6 +20,7 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
+import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
 import { planFormat, planVersion } from "./plan.ts";
@@ -245,6 +247,8 @@ export const planShape = objectOf(
   {
     meant: objectOf({ violated: name, withinSeeds: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }) }),
     contenders: objectOf({ service: oneOfTexts(["lock", "election"]), clients: wholeNumber({ min: 1, max: 1_000 }) }),
+    exercises: plannedExercises,
+    features: listOf(name),
     meets: listOf(oneOfTexts(Object.keys(situations))),
   },
 );

@@ -10,6 +10,7 @@ import type {
   PutOperation,
   RangeOperation,
 } from "../history/history.ts";
+import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { Situation } from "./situations.ts";
 
@@ -144,6 +145,10 @@ export interface Plan {
    * Absent: none.
    */
   readonly contenders?: PlannedContenders;
+  /** Only drills run them. Absent: none. */
+  readonly exercises?: PlannedExercises;
+  /** The names of the features that the run combines. They describe the plan, and have no effect. */
+  readonly features?: readonly string[];
   readonly phases: {
     /** Length of the phase with faults. */
     readonly safetyMs: number;

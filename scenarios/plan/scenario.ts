@@ -2,19 +2,21 @@
  * The format of a scenario file: plain data and pure functions, independent of both worlds. A scenario and a seed give
  * a plan (generate-plan.ts), and a world runs the plan.
  */
+
 import type { CoveragePoint, MemberConfig, Random } from "../../core/index.ts";
 import { withProbability } from "../random-values.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
-import type { ExpectedViolation, PlannedClient, PlannedContenders, PlannedWatch } from "./plan.ts";
+import type { ExpectedViolation, Plan, PlannedClient, PlannedContenders, PlannedWatch } from "./plan.ts";
+import type { Pace, World, WorldProfile } from "./profile.ts";
 import type { Situation } from "./situations.ts";
 
-/** Where a scenario can run: "sim" is the simulator, "real" a drill with real processes. */
-export type World = "sim" | "real";
+export type { World };
 
 /** The input of a scenario's functions. All random decisions use `random`, which is a stream of its own. */
 export interface GenerationContext {
   readonly random: Random;
   readonly world: World;
+  readonly pace: Pace;
   /** Names in plan order. */
   readonly members: readonly string[];
   /** Names of members that faults may add. */
@@ -37,7 +39,7 @@ export interface GenerationContext {
 export interface WorkloadParts {
   readonly clients: readonly PlannedClient[];
   readonly watches: readonly PlannedWatch[];
-  readonly contenders?: PlannedContenders;
+  readonly contenders?: PlannedContenders | undefined;
 }
 /** Plans the calls and watches of one seed. */
 export type Workload = (context: GenerationContext) => WorkloadParts;
@@ -89,7 +91,7 @@ export interface Scenario {
    * Replaces parts of the scenario for one seed, in both worlds. It lets settings, workload and faults depend on the same
    * random choices.
    */
-  readonly variant?: (random: Random, world: World) => Variant;
+  readonly variant?: (random: Random, profile: WorldProfile) => Variant;
   /** Time without calls before the final reads. Absent: some seconds. */
   readonly settleMs?: number;
   /** As `phases.awaitsRestarts` of a plan: a slow machine then gets fewer faults, instead of members that never serve. */
@@ -114,7 +116,8 @@ export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "w
 }
 
 /** The parts of a scenario that one seed replaces. */
-export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs">>;
+export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs" | "checks">> &
+  Pick<Plan, "features" | "exercises">;
 
 /** Short runs of this length in 19 of 20 seeds. */
 export const inMostSeeds =

@@ -1,15 +1,25 @@
 /*
  * Generated membership changes stay within what a cluster survives: see scenarios/regression/README.md.
  */
+
 import { expect, test } from "vitest";
 import { defaultMemberConfig as config } from "../../core/index.ts";
 import { membershipChanges } from "../../scenarios/generate/random-changes.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
+import { profiles } from "../../scenarios/plan/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 const members = ["n1", "n2", "n3", "n4"];
 const link = { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
-const cluster = { members, spares: ["n5", "n6"], config, link, safetyMs: 12_000, callsUntilMs: 0 };
+const cluster = {
+  pace: profiles.sim.pace,
+  members,
+  spares: ["n5", "n6"],
+  config,
+  link,
+  safetyMs: 12_000,
+  callsUntilMs: 0,
+};
 
 function effectOf(fault: Fault): { readonly removals: number; readonly fewer: number } {
   if (fault.fault === "removeMember") return { removals: 1, fewer: 1 };

@@ -7,10 +7,16 @@ import { UsageError } from "../../../reports/exit-code.ts";
 import { KnownFailures } from "../../../reports/files/known-failures.ts";
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
-import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
+import { reachedIn } from "../../../scenarios/search/reached.ts";
+import { seededRandom } from "../../member/random.ts";
 import { generateDrill } from "../drill-plan-command.ts";
+import { situationsMetIn } from "../observe/situations.ts";
 
 export interface SearchFlags {
   readonly searchS?: number;
@@ -25,14 +31,19 @@ export interface SearchFlags {
 
 export interface Search {
   readonly scenarios: readonly string[];
-  /** The plan of the run with this number, from 0. */
+  /** The plan of the run with this number, from 0. Call it once for each run. */
   readonly planOf: (run: number) => Plan;
+  /** Lets the result of a run guide the next plans. */
+  readonly learn: (run: RunResult) => void;
   readonly searchMs: number;
   readonly shrinkMs: number;
   readonly jobs: number;
   readonly known: KnownFailures | undefined;
   readonly shard: Shard | undefined;
 }
+
+/** A search before the machine is probed. Its plans depend on what the machine and the target can do. */
+export type ChosenSearch = (profile: WorldProfile) => Search;
 
 export const shrinkSDefault = 120;
 /** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
@@ -47,7 +58,7 @@ export async function chooseSearch(
   names: readonly string[],
   flags: SearchFlags & { readonly seed: number },
   whyNotDrilled: (scenario: Scenario) => string | undefined,
-): Promise<Search | undefined> {
+): Promise<ChosenSearch | undefined> {
   const { searchS, known, shrinkS, jobs } = flags;
   if (searchS === undefined) {
     const ofSearch = { "--known": known, "--shrink-s": shrinkS, "--shard": flags.shard, "--jobs": jobs };
@@ -60,7 +71,7 @@ export async function chooseSearch(
     throw new UsageError(`--network ${flags.network} has room for one cluster; leave --jobs out`);
   }
   const files = await loadScenarioFiles(flags.from ?? [], names);
-  const builtIn = names.length + files.length === 0 ? searchScenarios : names.map(builtInScenario);
+  const builtIn = names.length + files.length === 0 ? [combined] : names.map(builtInScenario);
   const scenarios = [...builtIn, ...files.map(({ scenario }) => scenario)];
   for (const scenario of scenarios) {
     const why = whyNotDrilled(scenario);
@@ -69,22 +80,33 @@ export async function chooseSearch(
   const shard = shardOfFlag(flags.shard);
   const { index, count } = shard ?? { index: 1, count: 1 };
   const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
-  const planOf = (run: number): Plan => {
+  const knownFailures = known === undefined ? undefined : new KnownFailures(known);
+  const planOf = (run: number, guided: PlanSearch): Plan => {
     const seed = firstSeed + run * count;
-    // Every shard takes all scenarios in turn, and each starts with another one.
-    const position = (run + index - 1) % scenarios.length;
+    // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.
+    const position = (run + firstSeed) % scenarios.length;
     const file = files[position - builtIn.length];
-    return file === undefined
-      ? generateDrill(scenarios[position] as Scenario, seed)
-      : verifiedPlanOfFile(file.compiled, seed, generateDrill);
+    if (file !== undefined) return verifiedPlanOfFile(file.compiled, seed, generateDrill);
+    const scenario = scenarios[position] as Scenario;
+    return scenario === combined ? guided.next() : generateDrill(scenario, seed);
   };
-  return {
-    scenarios: scenarios.map(({ name }) => name),
-    planOf,
-    searchMs: searchS * 1_000,
-    shrinkMs: (shrinkS ?? shrinkSDefault) * 1_000,
-    jobs: jobs ?? (flags.network === "proxy" ? Math.min(jobsDefaultMax, availableParallelism()) : 1),
-    known: known === undefined ? undefined : new KnownFailures(known),
-    shard,
+  return (profile) => {
+    const guided = new PlanSearch({
+      profile,
+      firstSeed,
+      seedStep: count,
+      randomOf: (seed) => seededRandom(String(seed)),
+    });
+    return {
+      scenarios: scenarios.map(({ name }) => name),
+      planOf: (run) => planOf(run, guided),
+      learn: (run) =>
+        guided.learn(run.plan, new Set([...reachedIn(run.history), ...situationsMetIn(run.situations ?? {})])),
+      searchMs: searchS * 1_000,
+      shrinkMs: (shrinkS ?? shrinkSDefault) * 1_000,
+      jobs: jobs ?? (flags.network === "proxy" ? Math.min(jobsDefaultMax, availableParallelism()) : 1),
+      known: knownFailures,
+      shard,
+    };
   };
 }

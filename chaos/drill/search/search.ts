@@ -51,7 +51,7 @@ const failedStartsMax = 3;
  * @throws ClusterError when the first cluster does not start, or several in a row
  */
 export async function search(
-  { planOf, searchMs, jobs }: Search,
+  { planOf, learn, searchMs, jobs }: Search,
   options: Omit<DrillOptions, "onRun">,
   events: SearchEvents,
 ): Promise<void> {
@@ -82,6 +82,7 @@ export async function search(
     if (signal.aborted && findings.length === 0) return undefined;
     failedStarts = failure === undefined ? 0 : failedStarts + 1;
     if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
+    learn(run);
     const searched = searchedRunOf(run, { directory: isKept ? directory : undefined, findings });
     events.onRun(searched);
     for (const first of findings) {

@@ -6,7 +6,8 @@
  * explained by the clocks: a lease that ends earlier than that, or that is alive after its expiry was seen.
  */
 
-import { episodes, kills, repeatFault } from "../../generate/swarm.ts";
+import { episodes, repeatFault } from "../../generate/sequence.ts";
+import { kills } from "../../generate/swarm.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";

@@ -6,7 +6,7 @@
  * Two scenarios use this: lease reads must become stale, reads confirmed by a quorum must not.
  */
 
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
 import { compareAndSets } from "../../generate/workload/txn.ts";

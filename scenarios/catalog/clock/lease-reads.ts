@@ -7,7 +7,8 @@
  * that is unreachable.
  */
 
-import { episodes, isolation, kills, oneWayCuts, pauses, repeatFault } from "../../generate/swarm.ts";
+import { episodes, repeatFault } from "../../generate/sequence.ts";
+import { isolation, kills, oneWayCuts, pauses } from "../../generate/swarm.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

@@ -6,7 +6,7 @@
  * those that lost most may elect a leader among themselves.
  */
 
-import { type Episode, episodes } from "../../generate/swarm.ts";
+import { type Episode, episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import type { PlannedFault } from "../../plan/faults.ts";

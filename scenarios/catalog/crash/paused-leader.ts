@@ -2,7 +2,7 @@
  * Pauses the leader for longer than an election takes. When it continues, it still believes that it leads.
  */
 
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

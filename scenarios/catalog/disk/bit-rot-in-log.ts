@@ -8,7 +8,8 @@
  * member that counts. The others may crash and lose power, which loses nothing acknowledged.
  */
 
-import { episodes, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
+import { episodes, repeatFault } from "../../generate/sequence.ts";
+import { kills, powerLosses } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

@@ -7,7 +7,8 @@
  * member ends. It restarts with everything it acknowledged.
  */
 
-import { fullDisks, isolation, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { fullDisks, isolation, kills, powerLosses } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

@@ -6,7 +6,8 @@
  * Recovery is always possible, because only unsynced data is lost and none of it was acknowledged.
  */
 
-import { failedSyncs, kills, powerLosses, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { failedSyncs, kills, powerLosses } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

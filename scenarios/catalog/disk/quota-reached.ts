@@ -7,7 +7,8 @@
  * from then on.
  */
 
-import { defragments, isolation, kills, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { defragments, isolation, kills } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { puts } from "../../generate/workload/register.ts";
 import { standardChecks } from "../../plan/checks.ts";

@@ -2,7 +2,8 @@
  * Slows the syncs of one member after another. Acknowledgements must wait for them.
  */
 
-import { kills, powerLosses, repeatFault, slowDisks } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { kills, powerLosses, slowDisks } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

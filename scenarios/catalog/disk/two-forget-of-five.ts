@@ -15,10 +15,10 @@
  *   between.
  */
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import type { FaultClass } from "../../generate/sequence.ts";
 import {
   badLinks,
   clogs,
-  type FaultClass,
   isolation,
   oneWayCuts,
   partitions,

@@ -3,7 +3,8 @@
  * Slow watchers, reads of past revisions and members that catch up all meet a compact revision that moves.
  */
 
-import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

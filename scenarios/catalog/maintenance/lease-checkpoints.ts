@@ -4,7 +4,7 @@
  * lease that is not renewed must expire although no leader stays for its whole time to live.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";

@@ -3,7 +3,8 @@
  * received snapshots and crashes come between two slices of a read, as they do with hundreds of thousands of keys.
  */
 
-import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { compactions, rangeDeletes, ranges } from "../../generate/workload/range.ts";
 import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";

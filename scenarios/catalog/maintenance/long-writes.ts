@@ -3,7 +3,8 @@
  * Reads, watches, snapshots, backend commits and crashes come between two slices of a write.
  */
 
-import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { rangeDeletes } from "../../generate/workload/range.ts";
 import { comparisons, wideTxns } from "../../generate/workload/txn.ts";

@@ -6,7 +6,8 @@
  * Logs are never compacted here, because a snapshot would copy the flipped bit to another member.
  */
 
-import { kills, partitions, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";

@@ -2,7 +2,7 @@
  * Transfers leadership repeatedly, sometimes to a member that cannot take it.
  */
 
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

@@ -4,7 +4,7 @@
  * entry of the log must have the same effect on each member, whatever its own settings are.
  */
 
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";

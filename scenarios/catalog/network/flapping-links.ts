@@ -2,7 +2,8 @@
  * Links fail and recover faster than an election takes, at changing places, and also lose and reorder messages.
  */
 
-import { badLinks, isolation, oneWayCuts, partitions, repeatFault } from "../../generate/swarm.ts";
+import { repeatFault } from "../../generate/sequence.ts";
+import { badLinks, isolation, oneWayCuts, partitions } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

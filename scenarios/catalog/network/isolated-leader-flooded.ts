@@ -3,7 +3,7 @@
  * refuses the rest. A refusal guarantees that the write never happens.
  */
 
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
 import { standardChecks } from "../../plan/checks.ts";

@@ -3,7 +3,7 @@
  * returns; then service must continue.
  */
 
-import { episodes } from "../../generate/swarm.ts";
+import { episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import { inMostSeeds, scenario } from "../../plan/scenario.ts";

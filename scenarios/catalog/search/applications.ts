@@ -1,21 +1,22 @@
 /*
  * Search topics with the traffic of applications, under faults of every common kind.
  */
+
 import type { Random } from "../../../core/index.ts";
-import { absences, crashes, inSuccession, shutdowns, undisturbed } from "../../generate/load-faults.ts";
+import { absences, crashes, shutdowns, undisturbed } from "../../generate/load-faults.ts";
+import { inSuccession } from "../../generate/sequence.ts";
 import { badLinks, clogs, defragments, isolation, oneWayCuts, pauses, transfers } from "../../generate/swarm.ts";
 import { closeCompactions, pastTxns } from "../../generate/workload/costly.ts";
-import { grouped } from "../../generate/workload/groups.ts";
 import { kubernetesCache, kubernetesEvents, kubernetesObjects } from "../../generate/workload/kubernetes.ts";
 import { locks } from "../../generate/workload/lock.ts";
 import { standardSources } from "../../generate/workload/mix.ts";
 import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
 import { fromThePast } from "../../generate/workload/watch-kinds.ts";
-import type { Scenario } from "../../plan/scenario.ts";
+import { exerciseNames } from "../../plan/exercises.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import { flood, floodTimes, smallLog } from "./replication.ts";
-import { type SearchTopic, searchScenario } from "./search-scenario.ts";
+import { checksWithoutOrder, type NamedTopic } from "./search-scenario.ts";
 
 /** Crashes, and about half of the other classes. */
 function commonFaults(random: Random) {
@@ -26,44 +27,45 @@ function commonFaults(random: Random) {
   });
 }
 
-export const kubernetesTraffic: SearchTopic = {
+export const kubernetesTraffic: NamedTopic = {
   name: "kubernetes-traffic",
   why: "The transactions, lists and watches of a Kubernetes API server must stay consistent under faults.",
   generate: (random) => ({
     voters: oneOf(random, [1, 3, 3]),
     config: { watchProgressMs: 500 },
-    workload: grouped({
+    load: {
       keys: oneOf(random, [5, 30]),
       groups: [
         { clients: 8, callsPerSecond: 500, sources: [kubernetesObjects(19), kubernetesEvents(1)] },
         { clients: 1, callsPerSecond: 2, sources: [closeCompactions(1, { backMax: 100 })] },
       ],
       watchers: [kubernetesCache, kubernetesCache, fromThePast],
-    }),
+    },
     faults: commonFaults(random),
   }),
 };
 
-export const usersAndSnapshots: SearchTopic = {
+export const usersAndSnapshots: NamedTopic = {
   name: "users-and-snapshots",
   why: "A member that learns of changed rights from a snapshot must apply them like the other members.",
+  needs: ["users"],
   generate: (random) => ({
     voters: 3,
     config: { ...smallLog, snapshotEntries: 500 },
-    workload: grouped({
+    load: {
       keys: 10,
       groups: [flood],
       beside: {
         workload: usersAndRights({ operationsPerSecond: 300, changeMs: oneOf(random, [300, 800]) }),
         user: "root",
       },
-    }),
+    },
     faults: inSuccession([absences(undisturbed)], { ...floodTimes, quietMs: { min: 1_000, max: 1_400 } }),
     durationMs: 9_000,
   }),
 };
 
-export const everyOperation: SearchTopic = {
+export const everyOperation: NamedTopic = {
   name: "every-operation",
   why: "Transactions of every form, leases and locks must stay consistent under faults.",
   generate: (random) => {
@@ -71,7 +73,7 @@ export const everyOperation: SearchTopic = {
     const past = withProbability(random, 50) ? [pastTxns(5)] : [];
     return {
       voters: oneOf(random, [1, 3, 3, 3, 5]),
-      workload: grouped({
+      load: {
         keys: oneOf(random, [3, 10]),
         groups: [
           { clients: 6, callsPerSecond: 300, sources: [...standardSources, ...rare, ...past] },
@@ -79,27 +81,40 @@ export const everyOperation: SearchTopic = {
           { clients: 1, callsPerSecond: 2, sources: [closeCompactions(1, { backMax: 20 })] },
         ],
         watchers: [fromThePast],
-      }),
+      },
       faults: commonFaults(random),
     };
   },
 };
 
 /** The server writes keys that the history lacks, so most checks do not apply. The drill checks the turns. */
-export const lockServices: Scenario = {
-  ...searchScenario({
-    name: "lock-services",
-    why: "The server's Lock and Election services must never grant two clients their turn at once.",
-    generate: (random) => {
-      const contenders = { service: oneOf(random, ["lock", "election"]), clients: 6 };
-      return {
-        voters: oneOf(random, [1, 3, 3]),
-        workload: (context) => ({ ...grouped({ keys: 1, groups: [] })(context), watches: [], contenders }),
-        faults: commonFaults(random),
-        durationMs: 6_000,
-      };
-    },
+export const lockServices: NamedTopic = {
+  name: "lock-services",
+  why: "The server's Lock and Election services must never grant two clients their turn at once.",
+  needs: ["exercises"],
+  alone: { worldsWhy: "the simulated cluster has no Lock or Election service", checks: checksWithoutOrder },
+  generate: (random) => ({
+    contenders: { service: oneOf(random, ["lock", "election"]), clients: 6 },
+    voters: oneOf(random, [1, 3, 3]),
+    load: { keys: 1, isWatched: false },
+    faults: commonFaults(random),
+    durationMs: 6_000,
   }),
-  worldsWhy: "the simulated cluster has no Lock or Election service",
-  checks: ["replicas", "progress"],
+};
+
+export const otherInterfaces: NamedTopic = {
+  name: "other-interfaces",
+  why: "Locks, elections, API v2 and unusual writes must keep their promises under faults.",
+  needs: ["exercises"],
+  isOnlyCombined: true,
+  hasAnyFaults: true,
+  share: 6,
+  generate: (random) => ({
+    voters: oneOf(random, [1, 3, 3]),
+    // A quiet cluster: a rare kind of write is then often the only one that a member has not committed yet.
+    load: { isWatched: false },
+    exercises: ["keys", ...exerciseNames.filter(() => withProbability(random, 60))],
+    faults: commonFaults(random),
+    durationMs: 6_000,
+  }),
 };

@@ -1,53 +1,12 @@
 /*
- * The scenarios that `faultline drill --search-s` runs in turn.
+ * The scenarios of `faultline drill --search-s`: the one that combines everything, and each main topic alone.
  */
 import type { Scenario } from "../../plan/scenario.ts";
-import { everyOperation, kubernetesTraffic, lockServices, usersAndSnapshots } from "./applications.ts";
-import {
-  crashesAtEvents,
-  crashesAtFileSteps,
-  crashesInApply,
-  crashesInCompaction,
-  crashesInDefragment,
-  crashesInLongCompaction,
-  crashesInSync,
-} from "./crashes.ts";
-import { changingMembers, failingDisks, gracefulStops } from "./operations.ts";
-import {
-  largestRequests,
-  lateMessages,
-  longSnapshots,
-  manySnapshots,
-  snapshotsUnderFlood,
-  stalledPeers,
-} from "./replication.ts";
-import { type SearchTopic, searchScenario } from "./search-scenario.ts";
-import { lastingStreams, longResponses, slowWatchers, watchEdges } from "./watches.ts";
+import { combined } from "./combined.ts";
+import { searchScenario } from "./search-scenario.ts";
+import { mainTopics } from "./topics.ts";
 
-export const searchTopics: readonly [SearchTopic, ...SearchTopic[]] = [
-  everyOperation,
-  watchEdges,
-  crashesInCompaction,
-  manySnapshots,
-  crashesInSync,
-  longResponses,
-  crashesAtFileSteps,
-  slowWatchers,
-  gracefulStops,
-  crashesInApply,
-  snapshotsUnderFlood,
-  crashesInDefragment,
-  changingMembers,
-  lastingStreams,
-  stalledPeers,
-  longSnapshots,
-  crashesInLongCompaction,
-  failingDisks,
-  crashesAtEvents,
-  lateMessages,
-  kubernetesTraffic,
-  largestRequests,
-  usersAndSnapshots,
+export const searchScenarios: readonly Scenario[] = [
+  combined,
+  ...mainTopics.filter(({ isOnlyCombined }) => isOnlyCombined !== true).map(searchScenario),
 ];
-
-export const searchScenarios: readonly Scenario[] = [...searchTopics.map(searchScenario), lockServices];

@@ -1,10 +1,12 @@
 /*
  * Search topics for the work of operators: shutdowns, changes of the membership, and disks that fail.
  */
-import { inSuccession, isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
+
+import { isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
 import { failingDefragments, failingFiles } from "../../generate/resource-faults.ts";
+import { inSuccession } from "../../generate/sequence.ts";
+import { anyMember } from "../../generate/swarm.ts";
 import { closeCompactions } from "../../generate/workload/costly.ts";
-import { grouped } from "../../generate/workload/groups.ts";
 import { lastingLeases } from "../../generate/workload/lease.ts";
 import { deletes, gets, puts } from "../../generate/workload/register.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
@@ -12,17 +14,17 @@ import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { smallLog } from "./replication.ts";
-import type { SearchTopic } from "./search-scenario.ts";
+import type { NamedTopic } from "./search-scenario.ts";
 
-const everydayLoad = grouped({
+const everydayLoad = {
   keys: 10,
   groups: [
     { clients: 6, callsPerSecond: 250, sources: [puts(6), deletes(1), gets(2), lastingLeases(2)] },
     { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 50 })] },
   ],
-});
+};
 
-export const gracefulStops: SearchTopic = {
+export const gracefulStops: NamedTopic = {
   name: "graceful-stops",
   why: "A member that is shut down must end in time, and tell the truth about its calls in progress.",
   generate: (random) => {
@@ -33,20 +35,21 @@ export const gracefulStops: SearchTopic = {
     });
     return {
       voters,
-      workload: grouped({ keys: 10, groups: [{ clients: 12, callsPerSecond: 600, sources: [puts(8), gets(1)] }] }),
+      load: { keys: 10, groups: [{ clients: 12, callsPerSecond: 600, sources: [puts(8), gets(1)] }] },
       faults: (context) => [...slowDisksThroughout(context), ...stops(context)],
+      excludesFaults: true,
       durationMs: 4_000,
     };
   },
 };
 
-export const failingDisks: SearchTopic = {
+export const failingDisks: NamedTopic = {
   name: "failing-disks",
   why: "A member must never acknowledge or keep what its disk refused to store.",
   generate: (random) => ({
     voters: oneOf(random, [1, 1, 3]),
     config: { ...smallLog, segmentBytesMax: 4_096 },
-    workload: everydayLoad,
+    load: everydayLoad,
     faults: inSuccession([failingFiles, failingDefragments], {
       quietMs: { min: 150, max: 400 },
       lengthMs: { min: 150, max: 400 },
@@ -54,7 +57,7 @@ export const failingDisks: SearchTopic = {
   }),
 };
 
-export const changingMembers: SearchTopic = {
+export const changingMembers: NamedTopic = {
   name: "changing-members",
   why: "New members must catch up and serve, and every member must remember the changes after a restart or a snapshot.",
   generate: (random) => ({
@@ -62,8 +65,9 @@ export const changingMembers: SearchTopic = {
     spares: 2,
     // With the strict check, the cluster accepts a change only after five seconds without a fault.
     config: { strictReconfig: false, ...(withProbability(random, 50) ? smallLog : undefined) },
-    workload: everydayLoad,
+    load: everydayLoad,
     faults: replacements,
+    excludesFaults: true,
   }),
 };
 
@@ -98,3 +102,70 @@ function replacements(context: GenerationContext): PlannedFault[] {
     return withProbability(random, 60) ? [...missJoin(spare), leave()] : [...join(spare), leave(), ...fail()];
   });
 }
+
+export const anyFaults: NamedTopic = {
+  name: "any-faults",
+  why: "A cluster must survive every row of the table of faults, with any values.",
+  isOnlyCombined: true,
+  takesFaultRows: true,
+  share: 2,
+  generate: (random) => ({ voters: oneOf(random, [1, 2, 3, 3, 3, 5]), load: everydayLoad, durationMs: 6_000 }),
+};
+
+export const leavingMembers: NamedTopic = {
+  name: "leaving-members",
+  why: "A learner must stay one, and a removed leader must stay away, also after restarts and snapshots.",
+  generate: (random) => ({
+    voters: 4,
+    spares: 1,
+    config: { strictReconfig: false, ...smallLog },
+    load: everydayLoad,
+    faults: ({ spares: [learner = ""] }) => {
+      const absent = oneOf(random, [learner, "follower"]);
+      const removed = oneOf(random, ["leader", "leader", "follower"]);
+      return [
+        ...(withProbability(random, 50) ? [at(200).isolate("follower")] : []),
+        at(400).addLearner(learner),
+        at(1_200).healNetwork(),
+        oneOf(random, [at(1_800).isolate(absent), at(1_800).kill(absent)]),
+        at(2_000).removeMember(removed),
+        ...someOf(
+          random,
+          [at(2_500).promoteMember(learner), at(2_500).changeMembers({ promote: [learner], demote: ["follower"] })],
+          random.below(2),
+        ),
+        at(3_000).healNetwork(),
+        at(3_000).restart("all"),
+        oneOf(random, [at(4_000).killAll(), at(4_000).powerLossOfAll(), at(4_000).defragment(learner)]),
+        at(4_020).restart("all"),
+      ];
+    },
+    excludesFaults: true,
+    durationMs: 6_000,
+  }),
+};
+
+/** generate/one-state-loss.ts explains why the other members must stay up. */
+export const lostDisks: NamedTopic = {
+  name: "lost-disks",
+  why: "A member whose disk is old, empty or damaged must recover without harm to the others.",
+  needs: ["ownMember"],
+  alone: { ownMembersWhy: "etcd does not promise to survive the loss of its data" },
+  generate: (random) => ({
+    voters: 3,
+    config: withProbability(random, 50) ? smallLog : {},
+    load: everydayLoad,
+    faults: (context) => {
+      const victim = anyMember(context);
+      const lose = (ms: number) => {
+        const now = at(ms);
+        const loss = oneOf(random, [now.restoreDisk("early"), now.rollBackDisk("early"), now.damageLog(victim)]);
+        return [loss, at(ms + 20).restart("all")];
+      };
+      const last = withProbability(random, 50) ? [at(4_000).wipeDisk(victim), at(4_020).restart("all")] : lose(4_000);
+      return [at(between(random, { min: 300, max: 1_000 })).copyDisk(victim, "early"), ...lose(2_000), ...last];
+    },
+    excludesFaults: true,
+    durationMs: 7_000,
+  }),
+};

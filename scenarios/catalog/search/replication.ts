@@ -7,22 +7,22 @@ import {
   crashWhileCatchingUp,
   defragmentsWhileCatchingUp,
   faultsInTransfer,
-  inSuccession,
   lateLeaders,
   longDelays,
   slowWhileCatchingUp,
   undisturbed,
 } from "../../generate/load-faults.ts";
 import { stalledFollowers } from "../../generate/resource-faults.ts";
+import { inSuccession } from "../../generate/sequence.ts";
 import { transfers } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
-import { type ClientGroup, grouped } from "../../generate/workload/groups.ts";
+import type { ClientGroup } from "../../generate/workload/groups.ts";
 import { lastingLeases } from "../../generate/workload/lease.ts";
 import { deletes, gets, puts, serializableGets } from "../../generate/workload/register.ts";
 import { fromTheFarFuture } from "../../generate/workload/watch-kinds.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
-import { type SearchTopic, times } from "./search-scenario.ts";
+import { type NamedTopic, times, valueBytes } from "./search-scenario.ts";
 
 /**
  * Releases before 3.5.13 always keep 5,000 entries for a slow follower, so only this many writes cause a snapshot. Most
@@ -32,26 +32,26 @@ export const flood: ClientGroup = { clients: 200, callsPerSecond: 4_000, sources
 export const floodTimes = { quietMs: { min: 500, max: 900 }, lengthMs: { min: 2_500, max: 7_000 } } as const;
 export const smallLog = { snapshotEntries: 50, snapshotCatchUpEntries: 10 } as const;
 
-export const snapshotsUnderFlood: SearchTopic = {
+export const snapshotsUnderFlood: NamedTopic = {
   name: "snapshots-under-flood",
   why: "A follower that falls behind the highest rate of writes must catch up without disturbing its watches.",
   generate: (random) => ({
     voters: 3,
     config: { ...smallLog, snapshotEntries: 500 },
-    workload: grouped({ keys: 10, groups: [flood], watchers: times(3, () => fromTheFarFuture) }),
+    load: { keys: 10, groups: [flood], watchers: times(3, () => fromTheFarFuture) },
     faults: inSuccession([absences(oneOf(random, [undisturbed, undisturbed, defragmentsWhileCatchingUp]))], floodTimes),
   }),
 };
 
-export const manySnapshots: SearchTopic = {
+export const manySnapshots: NamedTopic = {
   name: "many-snapshots",
   why: "Snapshots that follow each other, or meet a defragmentation or a crash, must leave the member intact.",
-  generate: (random, world) => {
-    const bytesMax = world === "sim" ? 4_000 : oneOf(random, [50_000, 500_000, 500_000]);
+  generate: (random, pace) => {
+    const bytesMax = valueBytes(random, pace, [50_000, 500_000, 500_000]);
     return {
       voters: 3,
       config: { snapshotEntries: oneOf(random, [5, 20, 20]), snapshotCatchUpEntries: oneOf(random, [1, 10, 10]) },
-      workload: grouped({
+      load: {
         keys: 20,
         groups: [
           {
@@ -62,7 +62,7 @@ export const manySnapshots: SearchTopic = {
           { clients: 1, callsPerSecond: 5, sources: [largePuts(4, { min: 1, max: bytesMax })] },
         ],
         watchers: times(3, () => fromTheFarFuture),
-      }),
+      },
       faults: inSuccession(
         [
           absences(undisturbed),
@@ -80,24 +80,26 @@ export const manySnapshots: SearchTopic = {
   },
 };
 
-export const longSnapshots: SearchTopic = {
+export const longSnapshots: NamedTopic = {
   name: "long-snapshots",
   why: "A snapshot that is on its way for a second must survive whatever happens to its sender and its receiver.",
-  generate: (random, world) => ({
+  generate: (random, pace) => ({
     voters: 3,
     config: { tickMs: 50, snapshotEntries: 20, snapshotCatchUpEntries: oneOf(random, [1, 10]) },
-    workload: grouped({
+    load: {
       keys: 20,
       groups: [
         { clients: 4, callsPerSecond: 200, sources: [puts(6), deletes(1), gets(1), lastingLeases(1)] },
         {
           clients: 2,
           callsPerSecond: 10,
-          sources: [largePuts(1, world === "sim" ? { min: 1, max: 4_000 } : { min: 200_000, max: 700_000 })],
+          sources: [
+            largePuts(1, pace.valueBytesMax < 700_000 ? { min: 1, max: 4_000 } : { min: 200_000, max: 700_000 }),
+          ],
         },
       ],
       isWatched: false,
-    }),
+    },
     faults: inSuccession([absences(faultsInTransfer)], {
       quietMs: { min: 700, max: 1_100 },
       lengthMs: { min: 300, max: 500 },
@@ -106,7 +108,7 @@ export const longSnapshots: SearchTopic = {
   }),
 };
 
-export const lateMessages: SearchTopic = {
+export const lateMessages: NamedTopic = {
   name: "late-messages",
   why: "A deposed leader must not answer a read, whatever old messages reach it.",
   generate: (random) => ({
@@ -114,14 +116,14 @@ export const lateMessages: SearchTopic = {
     config: { tickMs: 50, electionTicks: oneOf(random, [10, 16]) },
     // With a longer timeout, a leader without a quorum still leads when the others have elected a new one.
     memberConfig: (own, _world, name) => (name === "n1" && withProbability(own, 80) ? { electionTicks: 100 } : {}),
-    workload: grouped({
+    load: {
       keys: 2,
       groups: [
         { clients: 6, callsPerSecond: 60, sources: [puts(1)], stays: true },
         // A member requests one read index at a time, so only rare reads start new requests during a fault.
         { clients: 6, callsPerSecond: oneOf(random, [2, 2, 3, 200]), sources: [gets(1)], stays: true },
       ],
-    }),
+    },
     faults: inSuccession([lateLeaders, lateLeaders, lateLeaders, longDelays], {
       quietMs: { min: 200, max: 400 },
       lengthMs: { min: 3_000, max: 4_200 },
@@ -130,24 +132,24 @@ export const lateMessages: SearchTopic = {
   }),
 };
 
-export const stalledPeers: SearchTopic = {
+export const stalledPeers: NamedTopic = {
   name: "stalled-peers",
   why: "A follower whose connections were full must catch up as soon as it reads again.",
-  generate: (random, world) => ({
+  generate: (random, pace) => ({
     voters: 3,
     config: { tickMs: 50 },
-    workload: grouped({
+    load: {
       keys: 4,
       groups: [
         {
           clients: 4,
           callsPerSecond: 20,
-          sources: [largePuts(1, { min: 1, max: world === "sim" ? 20_000 : oneOf(random, [800_000, 1_400_000]) })],
+          sources: [largePuts(1, { min: 1, max: valueBytes(random, pace, [800_000, 1_400_000], 20_000) })],
         },
         { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 10 })] },
       ],
       isWatched: false,
-    }),
+    },
     faults: (context) => [
       at(0).transferLeader(context.members[0] ?? "follower"),
       ...inSuccession([stalledFollowers], { quietMs: { min: 200, max: 400 }, lengthMs: { min: 1_000, max: 2_000 } })(
@@ -159,17 +161,17 @@ export const stalledPeers: SearchTopic = {
   }),
 };
 
-export const largestRequests: SearchTopic = {
+export const largestRequests: NamedTopic = {
   name: "largest-requests",
   why: "Bursts, and values up to the request limit, must break no connection between members.",
-  generate: (random, world) => {
-    const bytesMax = world === "sim" ? 20_000 : defaultMemberConfig.requestBytesMax;
+  generate: (random, pace) => {
+    const bytesMax = Math.min(pace.valueBytesMax, defaultMemberConfig.requestBytesMax);
     const nearLimit = { min: bytesMax - 200, max: bytesMax };
     return {
       voters: 3,
       // Calm runs need timeouts that a large message does not exceed.
       config: { tickMs: 50 },
-      workload: grouped({
+      load: {
         keys: 4,
         groups: [
           {
@@ -180,10 +182,10 @@ export const largestRequests: SearchTopic = {
           { clients: 32, callsPerSecond: 800, burstEveryMs: 1_000, sources: [puts(1)] },
           { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 100 })] },
         ],
-      }),
+      },
       // Only a run without faults shows connections that break by themselves.
       faults: withProbability(random, 50)
-        ? []
+        ? () => []
         : inSuccession([absences(undisturbed), transfers], {
             quietMs: { min: 400, max: 900 },
             lengthMs: { min: 200, max: 900 },

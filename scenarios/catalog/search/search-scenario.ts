@@ -4,31 +4,34 @@
  * the runs that would show a rare bug in another.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
+import type { Topic, TopicOf } from "../../generate/topic.ts";
+import { grouped } from "../../generate/workload/groups.ts";
+import type { Ability } from "../../plan/abilities.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import type { Scenario, Workload, World } from "../../plan/scenario.ts";
+import type { Facility, Pace } from "../../plan/profile.ts";
+import type { Scenario, Variant } from "../../plan/scenario.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 
-/** The generated parts of one run. */
-export interface SearchRun {
-  readonly voters: number;
-  readonly spares?: number;
-  readonly config?: Partial<MemberConfig>;
-  readonly memberConfig?: NonNullable<Scenario["cluster"]["memberConfig"]>;
-  readonly flags?: readonly string[];
-  readonly workload: Workload;
-  readonly faults: Scenario["faults"];
-  /** Of a drill. Absent: 8 s. */
-  readonly durationMs?: number;
-}
-
-/** One part of a server that a search on real processes stresses. */
-export interface SearchTopic {
-  readonly name: string;
-  readonly why: string;
-  readonly generate: (random: Random, world: World) => SearchRun;
+/** A topic that can be the main part of a combined run. */
+export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
+  readonly generate: TopicOf;
+  readonly needs?: readonly (Ability | Facility)[];
+  /** Its runs in each round of a search. Absent: 1. */
+  readonly share?: number;
+  /** True: it is no scenario by itself, because it relies on the features of a combined run. */
+  readonly isOnlyCombined?: true;
+  /** True: its load suits all faults, so it mostly takes those of another topic. */
+  readonly hasAnyFaults?: true;
+  /** True: its faults come from the rows of the table of faults. */
+  readonly takesFaultRows?: true;
+  /** Replaces fields of its scenario. */
+  readonly alone?: Partial<Scenario>;
 }
 
 const checks = [...standardChecks, "locks", "rights"];
+/** For runs in which the server or an exercise writes keys that the history lacks. */
+export const checksWithoutOrder = ["replicas", "progress"];
+export const topicMsDefault = 8_000;
 
 /** Short timeouts let a run see many elections. A busy machine causes further ones, which no check objects to. */
 const commonConfig = (random: Random): Partial<MemberConfig> => ({
@@ -42,18 +45,27 @@ const commonConfig = (random: Random): Partial<MemberConfig> => ({
 /** A timer commits the backend ten times a second, and so soon repairs whatever a member forgot to commit itself. */
 export const rareCommits: readonly string[] = ["--backend-batch-interval=3s"];
 
-export function variantOf(topic: SearchTopic, random: Random, world: World) {
-  const { voters, spares = 0, config, memberConfig, flags, workload, faults, ...run } = topic.generate(random, world);
-  const { durationMs = 8_000 } = run;
-  const cluster: Scenario["cluster"] = {
-    voters,
-    spares,
-    swarm: false,
-    config: { ...commonConfig(random.fork("config")), ...config },
-    ...(memberConfig === undefined ? undefined : { memberConfig }),
-    ...(flags === undefined ? undefined : { flags }),
+/** Returns the one of these sizes that is generated, or `small` if the world cannot afford them. */
+export const valueBytes = (random: Random, pace: Pace, sizes: readonly [number, ...number[]], small = 4_000): number =>
+  Math.max(...sizes) > pace.valueBytesMax ? small : oneOf(random, sizes);
+
+/** @param lengthFactor stretches or shortens the fault phase */
+export function variantOf(topic: Topic, random: Random, pace: Pace, lengthFactor = 1): Variant {
+  const { voters = 3, spares = 0, memberConfig, flags = [], load, contenders, faults = [] } = topic;
+  const ms = Math.round(lengthFactor * Math.min(topic.durationMs ?? topicMsDefault, pace.topicMsMax));
+  return {
+    cluster: {
+      voters,
+      spares,
+      swarm: false,
+      config: { ...commonConfig(random.fork("config")), ...topic.config },
+      ...(memberConfig === undefined ? undefined : { memberConfig }),
+      ...(flags.length === 0 ? undefined : { flags }),
+    },
+    workload: (context) => ({ ...grouped({ keys: 10, groups: [], ...load })(context), contenders }),
+    faults,
+    durationMs: { sim: ms, real: ms },
   };
-  return { cluster, workload, faults, durationMs: { sim: 2_500, real: durationMs } };
 }
 
 /** The fields that every variant replaces, and the checks. */
@@ -66,15 +78,16 @@ export const unvaried = {
   checks,
 } as const satisfies Partial<Scenario>;
 
-export const searchScenario = (topic: SearchTopic): Scenario => ({
+export const searchScenario = (topic: NamedTopic): Scenario => ({
   ...unvaried,
   name: topic.name,
   why: topic.why,
   worlds: ["real"],
-  worldsWhy: "the scenario heavy-load runs its load and faults there",
-  variant: (random, world) => variantOf(topic, random, world),
+  worldsWhy: "the scenario combined runs its load and faults there",
+  variant: (random, { pace }) => variantOf(topic.generate(random, pace), random, pace),
   settleMs: 100,
   awaitsRestarts: true,
+  ...topic.alone,
 });
 
 /** `count` results of `make`. */

@@ -1,8 +1,7 @@
 /*
  * The three drills of `faultline all`: scenarios of the catalog, shortened, with more load and a fault every two seconds.
  */
-import { inSuccession } from "../../generate/load-faults.ts";
-import type { FaultClass } from "../../generate/swarm.ts";
+import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
 import { grouped } from "../../generate/workload/groups.ts";
 import { standardSources } from "../../generate/workload/mix.ts";

@@ -4,7 +4,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { PlannedCall, PlannedClient } from "../../plan/plan.ts";
-import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import type { Workload } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 import { positionOf } from "./mix.ts";
 import { puts } from "./register.ts";
@@ -20,6 +20,8 @@ export interface ClientGroup {
   readonly burstEveryMs?: number;
   /** True: each client stays at its member and waits long, so that it sees what an isolated member answers. */
   readonly stays?: boolean;
+  /** The clients cancel a call after this time. Absent: after 0.4 to 2 s. */
+  readonly timeoutMs?: number;
 }
 
 export interface GroupOptions {
@@ -34,15 +36,11 @@ export interface GroupOptions {
   readonly beside?: { readonly workload: Workload; readonly user: string };
 }
 
-/** A simulated call costs more than a real one, and the simulator has settings that reach its limits with few. */
-const simulatedCallsPerSecondMax = 120;
-const simulatedClientsMax = 6;
-
 export const grouped =
   ({ keys: keyCount, groups, watchers = [], isWatched = true, beside }: GroupOptions): Workload =>
   (context) => {
     const keys = keyNames(keyCount);
-    const { members, safetyMs, callsUntilMs } = context;
+    const { members, safetyMs, callsUntilMs, pace } = context;
     const other = beside?.workload(context) ?? { clients: [], watches: [] };
     const clients: PlannedClient[] = [...other.clients];
     let nextClient = 1 + other.clients.length + other.watches.length;
@@ -56,16 +54,23 @@ export const grouped =
         clients.push({
           client,
           home: (client - 1) % members.length,
-          timeoutMs: group.stays === true ? 5_000 : oneOf(random, [400, 1_000, 2_000]),
+          timeoutMs: group.timeoutMs ?? (group.stays === true ? 5_000 : oneOf(random, [400, 1_000, 2_000])),
           failover: group.stays !== true,
           ...(beside === undefined ? undefined : { user: beside.user }),
           calls,
         });
       }
     };
-    for (const group of groups) addGroup(scaled(group, context), { fromMs: 0, untilMs: safetyMs });
+    const rateMax = Math.min(pace.callsPerSecondMax, (1_000 * pace.callsMax) / safetyMs / groups.length);
+    for (const group of groups) {
+      const limits = {
+        clients: Math.min(group.clients, pace.clientsMax),
+        callsPerSecond: Math.min(group.callsPerSecond, rateMax),
+      };
+      addGroup({ ...group, ...limits }, { fromMs: 0, untilMs: safetyMs });
+    }
     // These writes prove progress after the faults.
-    const probes = { clients: 2, callsPerSecond: context.world === "sim" ? 4 : 40 };
+    const probes = { clients: 2, callsPerSecond: pace.probesPerSecond };
     addGroup({ ...probes, sources: [puts(1)] }, { fromMs: safetyMs, untilMs: callsUntilMs });
     if (beside !== undefined) return { clients, watches: other.watches };
     const kinds: readonly WatchKind[] = [...(isWatched ? members : []).map(() => () => ({})), ...watchers];
@@ -77,15 +82,6 @@ export const grouped =
     }));
     return { clients, watches };
   };
-
-const scaled = (group: ClientGroup, { world }: GenerationContext): ClientGroup =>
-  world === "real"
-    ? group
-    : {
-        ...group,
-        clients: Math.min(group.clients, simulatedClientsMax),
-        callsPerSecond: Math.min(group.callsPerSecond, simulatedCallsPerSecondMax),
-      };
 
 interface Period {
   readonly fromMs: number;

@@ -60,12 +60,11 @@ function generateClient(
 ): PlannedClient {
   const { client } = options.source;
   const random = context.random.fork(`client/${client}`);
-  const slowestInSim = context.isShort === true ? 2_000 : 4_000;
-  const slowest = context.world === "sim" ? slowestInSim : 8_000;
+  const { min, max } = context.pace.timeoutMs;
   return {
     client,
     home: (client - 1) % context.members.length,
-    timeoutMs: between(random, { min: context.world === "sim" ? 500 : 2_000, max: slowest }),
+    timeoutMs: between(random, { min, max: context.isShort === true ? max / 2 : max }),
     // One client in five never changes its member, so that the answers of an isolated member are checked too.
     failover: client % 5 !== 0,
     calls: generateCalls(context, options, random),

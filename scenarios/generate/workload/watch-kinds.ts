@@ -75,3 +75,10 @@ export const stalledReader: WatchKind = (random, { safetyMs }) => ({
 export const askingForProgress =
   (kind: WatchKind): WatchKind =>
   (random, context) => ({ ...kind(random, context), progressRequestMs: oneOf(random, [30, 100, 300]) });
+
+/** Gets only puts or only deletes, with previous values and periodic progress notifications. */
+export const filtered: WatchKind = (random) => ({
+  ...oneOf(random, [{ noPut: true }, { noDelete: true }]),
+  prevKv: withProbability(random, 50),
+  progressNotify: withProbability(random, 50),
+});

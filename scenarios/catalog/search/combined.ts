@@ -1,0 +1,151 @@
+/*
+ * The scenario of the search. Its seed selects a recipe: the load of one topic, the faults of the same or another topic,
+ * and a random part of all features. A recipe is cheap, so a search can compare many seeds before it runs one.
+ * Source: Groce et al., Swarm Testing (ISSTA 2012).
+ */
+import type { Random } from "../../../core/index.ts";
+import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
+import { joinTopics, type Topic } from "../../generate/topic.ts";
+import { withVisiblePauses } from "../../generate/visible-pauses.ts";
+import { type ExerciseName, exerciseNames, type PlannedExercises, procedureNames } from "../../plan/exercises.ts";
+import { allAbilitiesOf } from "../../plan/interrupt-faults.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
+import type { GenerationContext, Scenario, Variant } from "../../plan/scenario.ts";
+import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { type Feature, featureKinds, hasUnrecordedWrites } from "./features.ts";
+import { checksWithoutOrder, type NamedTopic, topicMsDefault, unvaried, variantOf } from "./search-scenario.ts";
+import { mainTopics } from "./topics.ts";
+
+export interface Recipe {
+  readonly load: NamedTopic;
+  readonly faults: NamedTopic;
+  /** By `kind/name`. */
+  readonly features: ReadonlyMap<string, Feature>;
+}
+
+/** @param variant the stream that the scenario's `variant` gets */
+export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
+  // One stream for all choices: a search compares hundreds of recipes for each run.
+  const random = variant.fork("recipe");
+  const isPossible = ({ needs = [] }: Pick<Feature, "needs">): boolean => needs.every((need) => abilities.has(need));
+  const [first, ...others] = mainTopics;
+  const topics = [first, ...others.filter(isPossible)] as const;
+  const load = oneOf(random, topics);
+  const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
+  const features = new Map<string, Feature>();
+  for (const [kind, { features: rows, percents }] of Object.entries(featureKinds)) {
+    const percent =
+      kind === "fault" && faults.takesFaultRows === true ? oneOf(random, [20, 50]) : oneOf(random, percents);
+    for (const [name, feature] of Object.entries(rows)) {
+      const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
+      if (isChosen && isPossible(feature)) features.set(`${kind}/${name}`, feature);
+    }
+  }
+  return { load, faults, features };
+}
+
+/** The two topics, and then the features. */
+export const namesOf = ({ load, faults, features }: Recipe): string[] => [
+  `load-of/${load.name}`,
+  `faults-of/${faults.name}`,
+  ...features.keys(),
+];
+
+export const combined: Scenario = {
+  ...unvaried,
+  name: "combined",
+  why: "Any load must stay consistent under any faults and settings.",
+  worlds: ["sim", "real"],
+  variant: combine,
+  settleMs: 100,
+  awaitsRestarts: true,
+};
+
+function combine(random: Random, profile: WorldProfile): Variant {
+  const { pace } = profile;
+  const recipe = recipeOf(random, profile);
+  const main = mainTopicOf(recipe, random, profile);
+  const features = [...recipe.features].filter(([, { fits }]) => fits?.(main) ?? true);
+  // The main topic comes last, because it needs its settings.
+  const topic = joinTopics([...features.map(([name, { generate }]) => generate(random.fork(name), pace)), main]);
+  const exercises = profile.abilities.has("exercises")
+    ? exercisesOf(topic, random.fork("exercises"), profile)
+    : undefined;
+  const complete: Topic = {
+    ...topic,
+    durationMs: main.durationMs ?? topicMsDefault,
+    flags: [...(topic.flags ?? []), ...flagsFor(exercises)],
+    faults: (context) => faultsOf(topic, context, profile),
+  };
+  // A topic is tuned to its length, so it is only shortened when it meets another one.
+  const factor = Math.max(oneOf(random.fork("length"), pace.lengthFactors), recipe.load === recipe.faults ? 1 : 0);
+  return {
+    ...variantOf(complete, random, pace, factor),
+    ...(hasUnrecordedWrites(topic) ? { checks: checksWithoutOrder } : undefined),
+    ...(exercises === undefined ? undefined : { exercises }),
+    features: namesOf({ ...recipe, features: new Map(features) }),
+  };
+}
+
+/** The topic of the faults decides the members and the length of the run. */
+function mainTopicOf(recipe: Recipe, random: Random, { pace }: WorldProfile): Topic {
+  const ofLoad = recipe.load.generate(random.fork("load"), pace);
+  if (recipe.load === recipe.faults) return ofLoad;
+  const {
+    load: _load,
+    contenders: _contenders,
+    exercises: _exercises,
+    ...ofFaults
+  } = recipe.faults.generate(random.fork("faults"), pace);
+  const { load = {}, contenders, exercises = [], flags = [], config } = ofLoad;
+  return {
+    ...ofFaults,
+    config: { ...config, ...ofFaults.config },
+    flags: [...flags, ...(ofFaults.flags ?? [])],
+    load,
+    exercises,
+    ...(contenders === undefined ? undefined : { contenders }),
+  };
+}
+
+/** The faults of the main topic, overlapped by a sequence of the further classes. */
+function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, { abilities }: WorldProfile) {
+  const own = faults?.(context) ?? [];
+  const [first, ...others] = classes.map(
+    ({ name, generate }): FaultClass => ({
+      name,
+      generate: (episode, given) => {
+        const planned = generate(episode, given);
+        return planned.every(({ fault }) => allAbilitiesOf(fault).every((need) => abilities.has(need))) ? planned : [];
+      },
+    }),
+  );
+  if (first === undefined) return own;
+  const random = context.random.fork("further");
+  const quietMs = anyMagnitude(random, own.length === 0 ? { min: 100, max: 800 } : { min: 600, max: 3_000 });
+  const lengthMs = anyMagnitude(random, { min: 10, max: 1_500 });
+  const times = { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs: { min: 1, max: lengthMs } };
+  const all = [...own, ...inSuccession([first, ...others], times)({ ...context, random })];
+  return context.config.leaseReads ? withVisiblePauses(all) : all;
+}
+
+function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile): PlannedExercises {
+  // Users of the load authenticate with certificates, which the HTTP interfaces do not accept in all releases.
+  const hasUsers = topic.load?.beside !== undefined;
+  const isOwn = abilities.has("ownMember");
+  const fits = (name: ExerciseName): boolean => (name === "v2" ? isOwn && !hasUsers : name !== "rights" || !hasUsers);
+  const possible = procedureNames.filter((name) => isOwn || name !== "restore");
+  return {
+    during: [...new Set(topic.exercises)].filter(fits),
+    after: exerciseNames.filter((name) => withProbability(random, 60) && fits(name)),
+    pauseMs: anyMagnitude(random, { min: 10, max: 320 }),
+    gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
+    procedures: possible.filter(() => withProbability(random, 20)),
+  };
+}
+
+function flagsFor(exercises: PlannedExercises | undefined): readonly string[] {
+  if (exercises === undefined) return [];
+  // At the default cost, hashing passwords would take most of the time.
+  return ["--bcrypt-cost=4", ...([...exercises.during, ...exercises.after].includes("v2") ? ["--enable-v2=true"] : [])];
+}

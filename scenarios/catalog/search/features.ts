@@ -1,0 +1,232 @@
+/*
+ * The features that a combined run can add to its main topic: kinds of calls, watchers, faults, settings and exercises.
+ * Each is a small topic. A new row takes part in the search without further code.
+ */
+import type { MemberConfig, Random } from "../../../core/index.ts";
+import { classesOfRows } from "../../generate/row-faults.ts";
+import type { Topic, TopicOf } from "../../generate/topic.ts";
+import { mayCheckpoint } from "../../generate/topics.ts";
+import { bulkPuts, closeCompactions, largePuts, pastTxns } from "../../generate/workload/costly.ts";
+import type { ClientGroup } from "../../generate/workload/groups.ts";
+import { lastingLeases, leases } from "../../generate/workload/lease.ts";
+import { locks } from "../../generate/workload/lock.ts";
+import { rangeDeletes, ranges } from "../../generate/workload/range.ts";
+import { deletes, gets, keepingPuts, oldGets, puts, serializableGets } from "../../generate/workload/register.ts";
+import type { OperationSource } from "../../generate/workload/source.ts";
+import { compareAndSets, comparisons, readOnlyTxns, wideTxns } from "../../generate/workload/txn.ts";
+import { usersAndRights } from "../../generate/workload/users.ts";
+import * as watch from "../../generate/workload/watch-kinds.ts";
+import type { Ability } from "../../plan/abilities.ts";
+import { exerciseNames, exercises } from "../../plan/exercises.ts";
+import { faultTable } from "../../plan/faults.ts";
+import type { Facility, Pace } from "../../plan/profile.ts";
+import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { times } from "./search-scenario.ts";
+
+export interface Feature {
+  readonly generate: TopicOf;
+  readonly needs?: readonly (Ability | Facility)[];
+  /** True: it is chosen a quarter as often, because it is costly, or hides other bugs. */
+  readonly isRare?: true;
+  /** Whether the checks still hold with the main topic. Absent: always. */
+  readonly fits?: (main: Topic) => boolean;
+}
+type Features = { readonly [name: string]: Feature };
+
+const upTo = (random: Random, max: number, min = 1): number => anyMagnitude(random, { min, max });
+
+/** Whether the server or an exercise writes keys that the history lacks. */
+export const hasUnrecordedWrites = ({ contenders, exercises: names = [] }: Topic): boolean =>
+  contenders !== undefined || names.some((name) => exercises[name].writesKeys);
+
+/** A group of clients with this source. Its size and rate vary over orders of magnitude. */
+const calls = (
+  sourceOf: (random: Random, pace: Pace) => OperationSource,
+  callsPerSecondMax = 128,
+  more: (random: Random) => Partial<ClientGroup> = () => ({}),
+): Feature => ({
+  generate: (random, pace) => {
+    const group = {
+      clients: upTo(random, 4),
+      callsPerSecond: upTo(random, callsPerSecondMax, Math.ceil(callsPerSecondMax / 32)),
+      sources: [sourceOf(random, pace)],
+      burstEveryMs: oneOf(random, [1, 1, 100, 1_000]),
+    };
+    return { load: { groups: [{ ...group, ...more(random) }] } };
+  },
+});
+
+const loads: Features = {
+  puts: calls(() => puts(1)),
+  deletes: calls(() => deletes(1)),
+  keepingPuts: calls(() => keepingPuts(1)),
+  gets: calls(() => gets(1)),
+  stayingGets: calls(
+    () => gets(1),
+    32,
+    () => ({ stays: true }),
+  ),
+  serializableGets: calls(() => serializableGets(1)),
+  oldGets: calls(() => oldGets(1)),
+  ranges: calls(() => ranges(1), 16),
+  rangeDeletes: calls(() => rangeDeletes(1), 16),
+  compareAndSets: calls(() => compareAndSets(1)),
+  comparisons: calls(() => comparisons(1), 64),
+  wideTxns: calls(() => wideTxns(1), 16),
+  readOnlyTxns: calls(() => readOnlyTxns(1), 16),
+  bulkPuts: calls(() => bulkPuts(1), 16),
+  pastTxns: { ...calls(() => pastTxns(1), 32), isRare: true },
+  largePuts: calls(
+    (random, pace) => largePuts(1, { min: 1, max: Math.min(pace.valueBytesMax, upTo(random, 1e6, 2e3)) }),
+    4,
+  ),
+  compactions: calls(
+    (random) => closeCompactions(1, { backMax: upTo(random, 256) - 1, physical: withProbability(random, 30) }),
+    4,
+  ),
+  shortLeases: calls(
+    (random) =>
+      leases({
+        weight: 1,
+        ttlSeconds: { min: 1, max: 4 },
+        keysUnordered: true,
+        firstId: oneOf(random, [2n ** 40n, 2n ** 62n, -(2n ** 63n)]),
+      }),
+    32,
+  ),
+  lastingLeases: calls(() => lastingLeases(1), 64),
+  locks: calls(() => locks({ weight: 1, ttlSeconds: 2 }), 32),
+  /** These clients cancel many calls while the member works on them. */
+  cancelledWrites: calls(
+    (random) => oneOf(random, [puts(1), compareAndSets(1)]),
+    8,
+    (random) => ({ timeoutMs: upTo(random, 8) }),
+  ),
+  cancelledReads: calls(
+    () => ranges(1),
+    64,
+    (random) => ({ timeoutMs: upTo(random, 4) }),
+  ),
+  users: {
+    needs: ["users"],
+    isRare: true,
+    generate: (random) => {
+      const workload = usersAndRights({ operationsPerSecond: upTo(random, 128, 16), changeMs: upTo(random, 800, 50) });
+      return { load: { beside: { workload, user: "root" } } };
+    },
+  },
+};
+
+const watchers = (kind: watch.WatchKind): Feature => ({
+  generate: (random) => {
+    const asking = withProbability(random, 25) ? watch.askingForProgress(kind) : kind;
+    return { load: { watchers: times(upTo(random, 3), () => asking) } };
+  },
+  // Each watcher copies every large value.
+  fits: ({ load }) => load?.isWatched !== false,
+});
+
+const watcherKinds: Features = {
+  fromThePast: watchers(watch.fromThePast),
+  fromTheCompaction: watchers(watch.fromTheCompaction),
+  fromTheNearFuture: watchers(watch.fromTheNearFuture),
+  fromTheFarFuture: watchers(watch.fromTheFarFuture),
+  ofFewKeys: watchers(watch.ofFewKeys(0)),
+  filtered: watchers(watch.filtered),
+  slowReader: { ...watchers(watch.slowReader), isRare: true },
+  stalledReader: { ...watchers(watch.stalledReader), isRare: true },
+};
+
+const faults: Features = Object.fromEntries(
+  [...classesOfRows].map(([name, faultClass]): [string, Feature] => [
+    name,
+    {
+      needs: [faultTable[name].needs],
+      fits: ({ excludesFaults }) => excludesFaults !== true,
+      // An interrupt has hundreds of forms.
+      generate: () => ({ classes: times(name === "interrupt" ? 4 : 1, () => faultClass) }),
+    },
+  ]),
+);
+
+const setting = (configOf: (random: Random) => Partial<MemberConfig>): Feature => ({
+  generate: (random) => ({ config: configOf(random) }),
+});
+const flags = (flagsOf: (random: Random) => readonly string[]): Feature => ({
+  needs: ["flags"],
+  generate: (random) => ({ flags: flagsOf(random) }),
+});
+const own = (feature: Feature): Feature => ({ ...feature, needs: [...(feature.needs ?? []), "ownMember"] });
+
+const settings: Features = {
+  shortLog: setting((random) => ({ snapshotEntries: upTo(random, 512, 4), snapshotCatchUpEntries: upTo(random, 64) })),
+  smallSegments: own(setting((random) => ({ segmentBytesMax: upTo(random, 262_144, 4_096) }))),
+  commitInterval: flags((random) => [`--backend-batch-interval=${oneOf(random, [2, 20, 1_000, 10_000, 10_000])}ms`]),
+  commitLimit: flags((random) => [`--backend-batch-limit=${upTo(random, 256, 2)}`]),
+  compactionSteps: setting((random) => ({
+    compactionEntriesPerTickMax: upTo(random, 512, 16),
+    compactionPauseMs: upTo(random, 50),
+  })),
+  // Only the simulator reports these compactions, and the checks need to know them.
+  periodicCompaction: {
+    ...setting((random) => ({ autoCompactionPeriodMs: upTo(random, 4_000, 1_000) })),
+    fits: hasUnrecordedWrites,
+  },
+  watchProgress: setting((random) => ({ watchProgressMs: upTo(random, 2_000, 100) })),
+  leaseCheckpoints: {
+    generate: (random) => ({
+      config: { leaseCheckpointMs: upTo(random, 1_000, 100) },
+      memberConfig: (_random, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) }),
+    }),
+  },
+  leaseGates: own(flags(() => ["--feature-gates=FastLeaseKeepAlive=false,PriorityRequest=true"])),
+  corruptionChecks: setting((random) => ({ corruptCheckMs: upTo(random, 2_000, 200) })),
+  compactionHashes: setting((random) => ({ compactHashCheckMs: upTo(random, 2_000, 200) })),
+  initialHashes: setting(() => ({ initialCorruptCheck: true })),
+  versionChecks: setting(() => ({ versionCheckMs: 200 })),
+  shortTokens: setting((random) => ({ tokenTtlSeconds: upTo(random, 8, 2) })),
+  fewTxnOperations: { ...setting((random) => ({ txnOperationsMax: upTo(random, 64, 8) })), isRare: true },
+  smallRequests: { ...setting((random) => ({ requestBytesMax: upTo(random, 1e6, 65_536) })), isRare: true },
+  // The lease of a leader assumes that all members have the same election timeout.
+  leaseReads: own({ ...setting(() => ({ leaseReads: true })), fits: ({ memberConfig }) => memberConfig === undefined }),
+  // Such a member waits for others that a membership change may have stopped.
+  distrustDisk: own({
+    ...setting(() => ({ distrustDisk: true })),
+    isRare: true,
+    fits: ({ excludesFaults }) => excludesFaults !== true,
+  }),
+  promoteLearners: own(setting(() => ({ promoteLearners: true, learnersMax: 2 }))),
+  defragmentAtStart: flags(() => ["--bootstrap-defrag-threshold-megabytes=1"]),
+  noTickAdvance: { ...flags(() => ["--initial-election-tick-advance=false"]), isRare: true },
+  keepAlivePings: flags(() => ["--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=30s"]),
+  extensiveMetrics: flags(() => ["--metrics=extensive", "--enable-pprof=true"]),
+  verboseLog: own({
+    ...flags(() => ["--log-level=debug", "--warning-apply-duration=1ms", "--warning-unary-request-duration=20ms"]),
+    isRare: true,
+  }),
+};
+
+const exercisesBeside: Features = Object.fromEntries(
+  exerciseNames.map((name): [string, Feature] => [
+    name,
+    {
+      needs: ["exercises"],
+      fits: (main) => !exercises[name].writesKeys || hasUnrecordedWrites(main),
+      generate: () => ({ exercises: [name] }),
+    },
+  ]),
+);
+
+interface FeatureKind {
+  readonly features: Features;
+  /** A run takes one of these as the share of the features that it has, and leaves the others out. */
+  readonly percents: readonly [number, ...number[]];
+}
+
+export const featureKinds: { readonly [kind: string]: FeatureKind } = {
+  load: { features: loads, percents: [0, 10, 25, 50] },
+  watch: { features: watcherKinds, percents: [0, 15, 40] },
+  fault: { features: faults, percents: [0, 0, 10, 40] },
+  setting: { features: settings, percents: [10, 30, 60] },
+  exercise: { features: exercisesBeside, percents: [20, 50, 90] },
+};

@@ -1,0 +1,94 @@
+/*
+ * What generators need to know about a world: how much work it affords, and what it can do. A new world describes itself
+ * with a profile, and then gets plans from the same scenarios and the same search.
+ */
+import { type Ability, abilities, abilityNames } from "./abilities.ts";
+
+/** The kind of members: "sim" is the pure core in the simulator, "real" a program that takes etcd's flags. */
+export type World = "sim" | "real";
+
+/** How much load and time a run in a world can afford. */
+export interface Pace {
+  /** Limits for each group of clients. */
+  readonly clientsMax: number;
+  readonly callsPerSecondMax: number;
+  /** Limit for all groups together, during the faults of one run. */
+  readonly callsMax: number;
+  /** Writes that measure progress after the faults. */
+  readonly probesPerSecond: number;
+  /** A topic replaces larger values by small ones. */
+  readonly valueBytesMax: number;
+  /** False: transactions with dozens of compares or a hundred puts are too slow. */
+  readonly hasWideTxns: boolean;
+  /** Time limit of a call in the standard workload. */
+  readonly timeoutMs: { readonly min: number; readonly max: number };
+  /** Limit for the fault phase of a topic. */
+  readonly topicMsMax: number;
+  /** A combined run multiplies its length by one of these. Large factors suit a world in which idle time is cheap. */
+  readonly lengthFactors: readonly [number, ...number[]];
+  /** Time for watchers and followers to catch up before the final reads. */
+  readonly settleMs: number;
+  /** True: the plan decides how long messages and syncs take. False: the machine does. */
+  readonly plansDelays: boolean;
+  /** True: a process needs an unknown time to start, so a scenario may let its faults wait for that. */
+  readonly awaitsRestarts: boolean;
+}
+
+/** What a world offers apart from faults. */
+export const facilities = {
+  flags: "its members take flags, and a setting without a flag has no effect",
+  ownMember: "its members are Faultline's, which have further settings and survive the loss of their disks",
+  users: "its clients can act as users",
+  exercises: "it runs the exercises and the contenders of a plan",
+} as const;
+export type Facility = keyof typeof facilities;
+
+export interface WorldProfile {
+  readonly world: World;
+  readonly pace: Pace;
+  readonly abilities: ReadonlySet<Ability | Facility>;
+}
+
+const unlimited = Number.POSITIVE_INFINITY;
+const onlyInDrills: readonly Ability[] = ["slowLinks", "fileCalls", "failpoints"];
+
+/** The simulator, and a drill with what every program offers. A search replaces the latter by what its target offers. */
+export const profiles: { readonly [Name in World]: WorldProfile } = {
+  sim: {
+    world: "sim",
+    // A simulated call costs more than a real one, and the simulator has settings that reach its limits with few.
+    pace: {
+      clientsMax: 6,
+      callsPerSecondMax: 120,
+      callsMax: unlimited,
+      probesPerSecond: 4,
+      valueBytesMax: 20_000,
+      hasWideTxns: false,
+      timeoutMs: { min: 500, max: 4_000 },
+      topicMsMax: 2_500,
+      lengthFactors: [1, 1, 2],
+      settleMs: 4_000,
+      plansDelays: true,
+      awaitsRestarts: false,
+    },
+    abilities: new Set([...abilityNames.filter((name) => !onlyInDrills.includes(name)), "ownMember", "users"]),
+  },
+  real: {
+    world: "real",
+    pace: {
+      clientsMax: unlimited,
+      callsPerSecondMax: unlimited,
+      callsMax: unlimited,
+      probesPerSecond: 40,
+      valueBytesMax: unlimited,
+      hasWideTxns: true,
+      timeoutMs: { min: 2_000, max: 8_000 },
+      topicMsMax: unlimited,
+      lengthFactors: [0.5, 0.75, 1],
+      settleMs: 3_000,
+      plansDelays: false,
+      awaitsRestarts: true,
+    },
+    abilities: new Set([...abilityNames.filter((name) => abilities[name].on === "any"), "flags", "users", "exercises"]),
+  },
+};

@@ -1,0 +1,103 @@
+import { describe, expect, test } from "vitest";
+import { combined } from "../../scenarios/catalog/search/combined.ts";
+import { featureKinds } from "../../scenarios/catalog/search/features.ts";
+import { mainTopics } from "../../scenarios/catalog/search/topics.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { abilityNames } from "../../scenarios/plan/abilities.ts";
+import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { parsePlan } from "../../scenarios/plan/plan-format.ts";
+import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
+import { SimRandom } from "../../sim/random.ts";
+
+const callsMax = 100;
+/** A world that can do everything, but affords few calls. */
+const frugal: WorldProfile = {
+  world: "real",
+  pace: { ...profiles.real.pace, callsMax, probesPerSecond: 1 },
+  abilities: new Set([...abilityNames, ...profiles.real.abilities, "ownMember"]),
+};
+const randomOf = (seed: number) => new SimRandom(seed);
+
+function searched(runs: number, { firstSeed = 1, profile = frugal, reach = (_plan: Plan): string[] => [] } = {}) {
+  const search = new PlanSearch({ profile, firstSeed, seedStep: 1, randomOf });
+  return Array.from({ length: runs }, () => {
+    const plan = search.next();
+    search.learn(plan, new Set(reach(plan)));
+    return plan;
+  });
+}
+const has = (feature: string) => (plan: Plan) => plan.features?.includes(feature) === true;
+
+describe("a search of 80 runs", () => {
+  const plans = searched(80);
+
+  test("generates valid plans, which their seeds repeat", () => {
+    for (const plan of plans) {
+      expect(parsePlan(JSON.stringify(plan))).toMatchObject({ ok: true });
+      expect(generatePlan(combined, { seed: plan.seed, random: randomOf(plan.seed), world: frugal })).toEqual(plan);
+    }
+  });
+
+  test("runs each topic with its own faults in its first half, and also with the faults of others", () => {
+    const isIntact = (name: string) => (plan: Plan) => has(`load-of/${name}`)(plan) && has(`faults-of/${name}`)(plan);
+    const late = mainTopics.filter(
+      ({ name, hasAnyFaults }) => !hasAnyFaults && !plans.slice(0, 40).some(isIntact(name)),
+    );
+    expect(late.map(({ name }) => name)).toEqual([]);
+    expect(plans.filter((plan) => !mainTopics.some(({ name }) => isIntact(name)(plan))).length).toBeGreaterThan(10);
+  });
+
+  test("uses every feature, and nine in ten pairs of the common ones", () => {
+    const rows = Object.entries(featureKinds).flatMap(([kind, { features }]) =>
+      Object.entries(features).map(([name, row]) => ({ ...row, name: `${kind}/${name}` })),
+    );
+    expect(rows.filter(({ name }) => !plans.some(has(name))).map(({ name }) => name)).toEqual([]);
+    const common = rows
+      .filter(({ isRare, fits }) => isRare !== true && (fits?.({}) ?? true))
+      .map(({ name }) => plans.filter(has(name)));
+    const pairs = common.flatMap((runs, position) => common.slice(position + 1).map((other) => [runs, other] as const));
+    const met = pairs.filter(([runs, other]) => runs.some((plan) => other.includes(plan)));
+    expect(met.length / pairs.length).toBeGreaterThan(0.9);
+  });
+
+  test("keeps to the calls that the pace affords", () => {
+    // The workload of users has a rate of its own.
+    for (const { clients, phases } of plans.filter((plan) => plan.clients.every(({ user }) => user === undefined))) {
+      const calls = clients.flatMap((client) => client.calls).filter(({ atMs }) => atMs < phases.safetyMs);
+      expect(calls.length).toBeLessThan(1.5 * callsMax);
+    }
+  });
+});
+
+test("combined runs make every fault of the table, except those that are listed here", () => {
+  const plans = Array.from({ length: 400 }, (_, seed) =>
+    generatePlan(combined, { seed, random: randomOf(seed), world: frugal }),
+  );
+  const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault)));
+  const missing = faultNames.filter((name) => !made.has(name) && faultTable[name].isRepair !== true);
+  // generate/row-faults.ts has the reasons.
+  expect(missing).toEqual(["flipValue", "changeRelease", "enableDowngrade"]);
+});
+
+test("the order of the topics depends on the first seed", () => {
+  const orders = [1, 100_000].map((firstSeed) => searched(12, { firstSeed }).map(({ features }) => features?.[0]));
+  expect(orders[0]).not.toEqual(orders[1]);
+});
+
+test("a world gets no feature that needs an ability which it lacks", () => {
+  const plans = searched(40, { profile: { ...frugal, abilities: new Set(["processes"]) } });
+  expect(plans.filter((plan) => plan.exercises !== undefined || plan.contenders !== undefined)).toEqual([]);
+  expect(plans.flatMap(({ features }) => features)).not.toContain("fault/isolate");
+  expect(plans.flatMap(({ features }) => features)).toContain("fault/pause");
+});
+
+test("a topic whose runs reach rare situations gets more runs", () => {
+  const isFavoured = has("load-of/watch-edges");
+  const reach = (plan: Plan): string[] => (isFavoured(plan) ? [`rare ${plan.seed}`] : ["common"]);
+  const [guided = 0, unguided = 0] = [searched(120, { reach }), searched(120)].map(
+    (all) => all.filter(isFavoured).length,
+  );
+  expect(guided).toBeGreaterThan(1.5 * unguided);
+});
