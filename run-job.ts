@@ -1,5 +1,5 @@
 /*
- * faultline run: runs any command against real members under faults (sim/program/commands.md). It is in the top folder
+ * faultline run: runs any command against real members under faults (chaos/program/README.md). It is in the top folder
  * because it joins the faults of `simulate` with the processes of a drill.
  */
 
@@ -8,9 +8,9 @@ import { basename, dirname, join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { Supervisor } from "./chaos/cluster/supervisor.ts";
-import { launch } from "./chaos/drill/program/launch.ts";
-import { realWorld } from "./chaos/drill/program/real-world.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
+import { launch } from "./chaos/program/commands/launch.ts";
+import { realWorld } from "./chaos/program/real-world.ts";
 import { messageOf, shellWord } from "./core/text.ts";
 import { runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { faultlineLine } from "./reports/command-line.ts";

@@ -20,13 +20,13 @@ export type { Program, SimulatedRun, SimulateOptions };
 async function load(): Promise<typeof simulate> {
   const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
     import("./sim/program/simulate.ts"),
-    import("./chaos/drill/program/services.ts"),
+    import("./chaos/program/proxy/services.ts"),
     import("./chaos/member/version.ts"),
   ]);
   const environment: Environment = {
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
-    realWorld: async (settings) => (await import("./chaos/drill/program/real-world.ts")).realWorld(settings),
+    realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
     async userRequests(users) {
       const { checkUsers, requestsFor } = await import("./chaos/cluster/users.ts");
       checkUsers(users);

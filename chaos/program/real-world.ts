@@ -4,15 +4,15 @@
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { worstVerdict } from "../../../scenarios/check/verdict.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
-import { seededRandom } from "../../member/random.ts";
-import { probeMachine } from "../probe-machine.ts";
-import { parseTarget } from "../target.ts";
-import { type DrillStage, runDrill } from "../world.ts";
+import { worstVerdict } from "../../scenarios/check/verdict.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { probeMachine } from "../drill/probe-machine.ts";
+import { parseTarget } from "../drill/target.ts";
+import { type DrillStage, runDrill } from "../drill/world.ts";
+import { seededRandom } from "../member/random.ts";
 import { grpcTransport } from "./grpc-transport.ts";
 import { RootAccess } from "./root-access.ts";
 

@@ -3,10 +3,10 @@
  * password of root comes from the program's own requests to this temporary cluster, and stays in memory.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { refusals } from "../../../core/index.ts";
-import { unaryCalls } from "../../../core/wire/calls.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
-import type { EtcdClient } from "../../client/client.ts";
+import { refusals } from "../../core/index.ts";
+import { unaryCalls } from "../../core/wire/calls.ts";
+import type { Transport } from "../../scenarios/program/transport.ts";
+import type { EtcdClient } from "../client/client.ts";
 
 const attemptsMax = 40;
 const timeoutMs = 5_000;

@@ -4,9 +4,9 @@
 import { join } from "node:path";
 import type { Transport } from "../../../scenarios/program/transport.ts";
 import { fillArguments } from "../../cluster/placeholders.ts";
+import { openProxy } from "../proxy/proxy.ts";
+import { withServices } from "../proxy/services.ts";
 import { Instance, type InstanceOptions } from "./instance.ts";
-import { openProxy } from "./proxy.ts";
-import { withServices } from "./services.ts";
 
 interface LaunchOptions extends Omit<InstanceOptions, "env" | "outputFile" | "onClose"> {
   /** Counted from 1; 0 for the command of --then. */

@@ -2,8 +2,8 @@
  * The transport of a program under test to real members.
  */
 import type { ServiceError } from "@grpc/grpc-js";
-import { assert, rpcCodeNumbers } from "../../../core/index.ts";
-import { callsByPath } from "../../../core/wire/calls.ts";
+import { assert, rpcCodeNumbers } from "../../core/index.ts";
+import { callsByPath } from "../../core/wire/calls.ts";
 import {
   type CallListener,
   droppedStatus,
@@ -12,7 +12,7 @@ import {
   refusedStatus,
   type Status,
   type Transport,
-} from "../../../scenarios/program/transport.ts";
+} from "../../scenarios/program/transport.ts";
 import {
   type BytesResult,
   type CallFailure,
@@ -20,7 +20,7 @@ import {
   type EtcdClient,
   failureOf,
   type Pending,
-} from "../../client/client.ts";
+} from "../client/client.ts";
 
 /** @param clients one for each member */
 export function grpcTransport(clients: readonly EtcdClient[]): Transport {
