@@ -1,10 +1,10 @@
 /*
  * Runs a plan in real time: it gives the runner of `scenarios/drive` Node's timers, and turns promises into callbacks.
  */
-import type { Cancel, MemberClient } from "../../scenarios/drive/member-client.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../scenarios/drive/plan-runner.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
-import type { EtcdClient, Pending } from "../client/client.ts";
+import type { EtcdClient } from "../client/client.ts";
+import { withCallbacks } from "../client/with-callbacks.ts";
 import { Timers } from "./load/timers.ts";
 
 export type { PlanOutcome };
@@ -64,16 +64,4 @@ export function startPlan(options: PlanRunnerOptions): RunningPlan {
     runner.close();
   };
   return { runner, outcome, close };
-}
-
-function withCallbacks(client: EtcdClient, broken: (error: unknown) => void): MemberClient {
-  const follow = <Result>({ result, cancel }: Pending<Result>, done: (result: Result) => void): Cancel => {
-    result.then(done, broken);
-    return cancel;
-  };
-  return {
-    call: (request, metadata, done) => follow(client.call(request, metadata), done),
-    keepAlive: (leaseId, metadata, done) => follow(client.keepAlive(leaseId, metadata), done),
-    watch: (handlers, metadata) => client.watch(handlers, metadata),
-  };
 }

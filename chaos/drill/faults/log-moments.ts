@@ -3,23 +3,8 @@
  * the same messages. A moment is seen about a millisecond late, and later on a busy machine.
  */
 import { closeSync, type FSWatcher, fstatSync, openSync, readSync, watch } from "node:fs";
+import { momentFinder } from "../../../scenarios/drive/member-log.ts";
 import type { LogMoment } from "../../../scenarios/plan/moments.ts";
-
-/**
- * Alternatives are the messages of different releases. etcd 3.7 logs the compaction of its log only at the level debug,
- * directly after the snapshot.
- */
-const messages: { readonly [Moment in LogMoment]: RegExp } = {
-  voteRequested: /became candidate at term/,
-  leaderElected: /became leader at term/,
-  logCompacted: /"(compacted Raft logs|saved snapshot)"/,
-  snapshotChunkSent: /"sending database snapshot"/,
-  snapshotChunkReceived: /"receiving database snapshot"/,
-  snapshotInstalled: /"applied snapshot"/,
-  membersChanged: /"(?:added|removed|promote) member"/,
-  compactionStarted: /"(compact tree index|starting scheduled compaction)"/,
-  compactionFinished: /"finished scheduled compaction"/,
-};
 
 /**
  * Calls `onMoment` for each such line that is appended to the log from now on.
@@ -31,21 +16,14 @@ export function followLog(logFile: string, moment: LogMoment, onMoment: () => vo
   const file = openSync(logFile, "a+");
   let offset = fstatSync(file).size;
   let unfinished = "";
-  let previous: string | undefined;
+  const showsMoment = momentFinder(moment);
   let watcher: FSWatcher | undefined = watch(logFile, { persistent: false }, () => {
     const bytes = Buffer.allocUnsafe(Math.max(0, fstatSync(file).size - offset));
     const length = readSync(file, bytes, 0, bytes.length, offset);
     offset += length;
     const lines = (unfinished + bytes.toString("latin1", 0, length)).split("\n");
     unfinished = lines.pop() ?? "";
-    for (const line of lines) {
-      const match = messages[moment].exec(line);
-      if (watcher === undefined || match === null) continue;
-      // A release that logs both alternatives has still only one such moment.
-      const isEcho = previous !== undefined && match[1] !== previous;
-      previous = isEcho ? undefined : match[1];
-      if (!isEcho) onMoment();
-    }
+    for (const line of lines) if (watcher !== undefined && showsMoment(line)) onMoment();
   });
   return () => {
     if (watcher === undefined) return;

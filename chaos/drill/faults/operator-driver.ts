@@ -1,42 +1,31 @@
 /*
- * Drives an operator session in real time: sends its requests over gRPC and passes the results back.
+ * Drives an operator session in real time.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { AlarmDisarmer, AlarmOutput } from "../../../scenarios/session/alarm-disarmer.ts";
-import type { OperatorOutput, OperatorSession } from "../../../scenarios/session/operator.ts";
-import { type CallOutput, operatorEveryMs } from "../../../scenarios/session/operator-call.ts";
-import type { CallResult, EtcdClient, Pending } from "../../client/client.ts";
+import { driveOperator as driveWithCallbacks, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
+import type { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
+import type { OperatorSession } from "../../../scenarios/session/operator.ts";
+import type { EtcdClient } from "../../client/client.ts";
+import { withCallbacks } from "../../client/with-callbacks.ts";
 
-/** Resolves when `isOver` returns true after an output, or when the signal aborts. */
-export async function driveOperator(
+/** Resolves when `isOver` returns true after a turn, or when the signal aborts. */
+export function driveOperator(
   session: OperatorSession | AlarmDisarmer,
-  options: {
+  options: Pick<OperatorWorld, "handle" | "isOver"> & {
     readonly clients: readonly EtcdClient[];
     readonly signal: AbortSignal;
-    /** Receives the outputs that are no calls. */
-    readonly handle?: (output: Exclude<OperatorOutput | AlarmOutput, CallOutput>) => void;
-    readonly isOver: () => boolean;
   },
 ): Promise<void> {
   const { clients, signal, handle, isOver } = options;
-  const pending = new Map<number, Pending<CallResult>>();
-  while (!signal.aborted) {
-    for (const output of session.wake(performance.now())) {
-      if (output.type === "abandon") {
-        pending.get(output.callId)?.cancel();
-        pending.delete(output.callId);
-      } else if (output.type === "call") {
-        const { callId, member, request } = output;
-        const call = clients[member]?.call(request);
-        if (call === undefined) throw new Error(`the operator calls member ${member}, which does not exist`);
-        pending.set(callId, call);
-        void call.result.then((result) => {
-          if (pending.delete(callId)) session.answered(callId, result);
-        });
-      } else handle?.(output);
-    }
-    if (isOver()) break;
-    await pause(operatorEveryMs);
-  }
-  for (const call of pending.values()) call.cancel();
+  return new Promise((resolve, reject) => {
+    const world: OperatorWorld = {
+      clients: clients.map((client) => withCallbacks(client, reject)),
+      nowMs: () => performance.now(),
+      later: (delayMs, work) => void pause(delayMs).then(work).catch(reject),
+      handle,
+      isOver: () => signal.aborted || isOver(),
+    };
+    if (signal.aborted) resolve();
+    else driveWithCallbacks(session, world, resolve);
+  });
 }

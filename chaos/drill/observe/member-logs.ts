@@ -5,20 +5,12 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { alarmingLines, rolesIn } from "../../../scenarios/drive/member-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { tailOf } from "../../cluster/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;
-/** A panic that ends the process is found by the check members-stay-up. */
-const alarmingLines = [
-  { rule: "survived-panic", pattern: /^.*(?:"msg":"unexpected error"|http2?: panic serving).*$/m },
-  {
-    rule: "peer-frame-rejected",
-    pattern:
-      /^.*"msg":"(?:closed connection from a peer"(?!.*permanently removed)|failed to unmarshal Raft message).*$/m,
-  },
-] as const;
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
 const quotedMax = 400;
@@ -64,14 +56,7 @@ export class MemberLogs {
   }
 }
 
-const roleLine = /\b([0-9a-f]+) became (follower|pre-candidate|candidate|leader) at term (\d+)(?=\D)/g;
-const loggedRoles: { readonly [word: string]: Belief["role"] } = {
-  follower: "follower",
-  "pre-candidate": "preCandidate",
-  candidate: "candidate",
-  leader: "leader",
-};
-/** Longer than a match of `roleLine`, so that a line which was only partly written is read again. */
+/** Longer than the words of a role, so that a line which was only partly written is read again. */
 const overlapBytes = 100;
 
 /** Follows the role that the Raft library of one member logs. */
@@ -92,10 +77,7 @@ export class LoggedRole {
     if (size === this.#readUntil) return this.#belief;
     const text = tailOf(this.#file, Math.max(this.#from, this.#readUntil - overlapBytes), Number.POSITIVE_INFINITY);
     this.#readUntil = size;
-    for (const [, id, word = "", term] of text.matchAll(roleLine)) {
-      const role = loggedRoles[word];
-      if (role !== undefined && BigInt(`0x${id}`) === memberId) this.#belief = { role, term: Number(term) };
-    }
+    this.#belief = rolesIn(text).findLast((logged) => logged.memberId === memberId)?.belief ?? this.#belief;
     return this.#belief;
   }
 
