@@ -186,6 +186,12 @@ export class Cluster {
     });
   }
 
+  /** Resolves when the drill no longer disarms alarms. */
+  async stopDisarming(): Promise<void> {
+    this.#alarms.begin(Number.NEGATIVE_INFINITY);
+    await this.#disarming;
+  }
+
   /** Aborts when the cluster closes. */
   get closing(): AbortSignal {
     return this.#closing.signal;

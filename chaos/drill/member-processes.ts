@@ -313,15 +313,25 @@ export class MemberProcesses {
     return target.kind === "etcd" ? releasesOf(target) : [];
   }
 
-  /** Does nothing if the member runs. @param program from now on; default: the one that it ran last */
-  start(name: string, program = this.programOf(name)): Promise<void> {
+  /** For temporary files; `close` removes it. */
+  get directory(): string {
+    return this.#root;
+  }
+
+  /**
+   * Does nothing if the member runs.
+   *
+   * @param program from now on; default: the one that it ran last
+   * @param flags for this start only
+   */
+  start(name: string, program = this.programOf(name), flags: readonly string[] = []): Promise<void> {
     this.#programs.set(name, program);
     return this.#inTurn([name], async () => {
-      if (this.stateOf(name) === "down" && !this.#isClosed) await this.#start(name, program);
+      if (this.stateOf(name) === "down" && !this.#isClosed) await this.#start(name, program, flags);
     });
   }
 
-  async #start(name: string, program: Program): Promise<void> {
+  async #start(name: string, program: Program, flags: readonly string[]): Promise<void> {
     if (!this.#brokenDisks.has(name)) this.#failingDisks.delete(name);
     const member = this.addressOf(name);
     const planned = this.#options.planned.find((candidate) => candidate.name === name);
@@ -334,7 +344,7 @@ export class MemberProcesses {
       members: (among ?? this.initialMembers).map((other) => this.addressOf(other)),
       state: among === undefined ? "new" : "existing",
       token: `drill-${this.#root.split("-").at(-1) ?? ""}`,
-      settings: await this.#flagsOf(planned, program),
+      settings: [...(await this.#flagsOf(planned, program)), ...flags],
       certificates: this.certificates,
     });
     const logFile = this.logFileOf(name);

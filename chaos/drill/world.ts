@@ -17,6 +17,7 @@ import { ClusterError, LateStartError } from "../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { Cluster } from "./cluster.ts";
 import type { SettingNote } from "./cluster-options.ts";
+import { beginExercises, type ExerciseRun } from "./exercise/exercise-run.ts";
 import { Faults } from "./faults/faults.ts";
 import { withoutUnpromised } from "./faults/unpromised.ts";
 import { Contenders } from "./load/contenders.ts";
@@ -93,6 +94,9 @@ class DrillRun {
   readonly #quorumLost = new AbortController();
   readonly #settings = new Map<string, SettingNote>();
   #recordedSettings = 0;
+  #exercises: ExerciseRun | undefined;
+  /** The history is complete. Exercises stop and start members afterwards. */
+  #isRecorded = false;
   #closing = false;
   #cluster: Cluster | undefined;
 
@@ -165,6 +169,7 @@ class DrillRun {
     this.#roles?.close();
     this.#alarms?.close();
     try {
+      if (this.#exercises !== undefined) this.#liveChecks.push(await this.#exercises.close());
       await this.#faults?.close();
     } finally {
       await cluster.close();
@@ -202,7 +207,7 @@ class DrillRun {
   }
 
   #handleEnd(end: ProcessEnd): void {
-    if (this.#closing || this.#zeroMs === 0) return;
+    if (this.#closing || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
     const { name, how, expected } = end;
     const detail = expected ? how : `${how}, by itself`;
     this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "ended", detail });
@@ -236,6 +241,11 @@ class DrillRun {
     const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
     const { contenders } = this.#plan;
     const contended = contenders && new Contenders(contenders, { ...world, signal: contending.signal }).run();
+    this.#exercises = beginExercises(this.#plan, cluster, {
+      random: this.#options.random.fork("exercises"),
+      signal: this.#options.signal,
+      defragment: (member) => makeFault({ fault: "defragment", target: member }),
+    });
     const outcome = await runPlan({
       plan: rest ?? this.#plan,
       recorder: this.#recorder,
@@ -257,6 +267,11 @@ class DrillRun {
     if (allAnswer) this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, signal)));
     const waiting = allAnswer ? { signal, silenceMs: responseSilenceMs } : undefined;
     this.#liveChecks.push(...(await checkResponses(cluster, waiting)));
+    if (allAnswer && this.#exercises !== undefined) {
+      this.#roles.close();
+      this.#isRecorded = true;
+      await this.#exercises.finish();
+    }
     return outcome;
   }
 

@@ -1,22 +1,25 @@
 /*
- * Exercises use the parts of a member that a history does not record, and check the answers themselves. Each runs beside
+ * Exercises use the parts of a member that a history does not record, and check the answers themselves. They run beside
  * the load, under the faults, and again with stricter checks on the healed cluster. Only drills run them.
  */
 import { listOf, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
 
-/** `writesKeys`: beside the load, it adds revisions that the history lacks. */
+/**
+ * `beside`: whether it can run beside the load. "unordered": only in a plan without a check that explains every revision,
+ * because the history lacks its writes. "never": it needs a healthy cluster.
+ */
 export const exercises = {
-  records: { writesKeys: false, meaning: "users, roles and leases change just before background tasks begin" },
-  reads: { writesKeys: false, meaning: "all forms of a range, and hashes, agree at one revision" },
-  watches: { writesKeys: false, meaning: "many watches share a stream, with own ids, filters and fragments" },
-  backups: { writesKeys: false, meaning: "snapshots are downloaded, abandoned, and compared with the store" },
-  monitoring: { writesKeys: false, meaning: "probes, metrics and the status describe the member" },
-  administration: { writesKeys: false, meaning: "alarms, peer URLs, leadership and downgrades change" },
-  rights: { writesKeys: false, meaning: "authentication is enabled, and every interface obeys the rights" },
-  keys: { writesKeys: true, meaning: "unusual keys, values and options of writes" },
-  leases: { writesKeys: true, meaning: "leases share a keep-alive stream, move their keys, and expire" },
-  queues: { writesKeys: true, meaning: "locks and elections, with cancelled calls and observers" },
-  v2: { writesKeys: true, meaning: "files, directories, conditions, expiry and watches of API v2" },
+  records: { beside: "always", meaning: "users, roles and leases change just before background tasks begin" },
+  reads: { beside: "always", meaning: "all forms of a range, and hashes, agree at one revision" },
+  watches: { beside: "always", meaning: "many watches share a stream, with own ids, filters and fragments" },
+  backups: { beside: "always", meaning: "snapshots are downloaded, abandoned, and compared with the store" },
+  monitoring: { beside: "always", meaning: "probes, metrics and the status describe the member" },
+  administration: { beside: "never", meaning: "alarms, peer URLs, leadership and downgrades change" },
+  rights: { beside: "never", meaning: "authentication is enabled, and every interface obeys the rights" },
+  keys: { beside: "unordered", meaning: "unusual keys, values and options of writes" },
+  leases: { beside: "unordered", meaning: "leases share a keep-alive stream, move their keys, and expire" },
+  queues: { beside: "unordered", meaning: "locks and elections, with cancelled calls and observers" },
+  v2: { beside: "unordered", meaning: "files, directories, conditions, expiry and watches of API v2" },
 } as const;
 export type ExerciseName = keyof typeof exercises;
 export const exerciseNames = Object.keys(exercises) as readonly ExerciseName[];
@@ -35,7 +38,7 @@ export const procedureNames = Object.keys(procedures) as readonly Procedure[];
 const names = listOf(oneOfTexts(exerciseNames));
 
 export const plannedExercises = objectOf({
-  /** Beside the load. If one of them writes keys, the plan must have no check that explains every revision. */
+  /** Beside the load. */
   during: names,
   /** After the final reads. */
   after: names,

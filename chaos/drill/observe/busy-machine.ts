@@ -26,6 +26,7 @@ export class BusyMachine {
       progress: phases.progressBoundMs,
       "final-reads": stepBoundMs,
       learners: stepBoundMs,
+      exercises: stepBoundMs,
       responses: responseSilenceMs,
       watch: defaultCheckOptions.watchDelayMs,
     };

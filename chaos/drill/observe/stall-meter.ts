@@ -31,7 +31,7 @@ const timedRules: ReadonlySet<string> = new Set([
 const slowAnswer = /no answer|timed out|no leader|leader changed|connection (?:refused|lost)|too many requests/;
 
 const isExplainedBySlowness = ({ rule, text }: Violation): boolean =>
-  timedRules.has(rule) || (rule === "final-reads" && slowAnswer.test(text));
+  timedRules.has(rule) || rule.endsWith("-when-healed") || (rule === "final-reads" && slowAnswer.test(text));
 
 export class StallMeter {
   readonly #delays = monitorEventLoopDelay({ resolution: timerEveryMs });

@@ -13,7 +13,7 @@ import { standardSources } from "../../generate/workload/mix.ts";
 import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
 import { fromThePast } from "../../generate/workload/watch-kinds.ts";
-import { exerciseNames } from "../../plan/exercises.ts";
+import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import { flood, floodTimes, smallLog } from "./replication.ts";
 import { checksWithoutOrder, type NamedTopic } from "./search-scenario.ts";
@@ -113,7 +113,10 @@ export const otherInterfaces: NamedTopic = {
     voters: oneOf(random, [1, 3, 3]),
     // A quiet cluster: a rare kind of write is then often the only one that a member has not committed yet.
     load: { isWatched: false },
-    exercises: ["keys", ...exerciseNames.filter(() => withProbability(random, 60))],
+    exercises: [
+      "keys",
+      ...exerciseNames.filter((name) => exercises[name].beside !== "never" && withProbability(random, 60)),
+    ],
     faults: commonFaults(random),
     durationMs: 6_000,
   }),

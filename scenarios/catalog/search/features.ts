@@ -37,7 +37,7 @@ const upTo = (random: Random, max: number, min = 1): number => anyMagnitude(rand
 
 /** Whether the server or an exercise writes keys that the history lacks. */
 export const hasUnrecordedWrites = ({ contenders, exercises: names = [] }: Topic): boolean =>
-  contenders !== undefined || names.some((name) => exercises[name].writesKeys);
+  contenders !== undefined || names.some((name) => exercises[name].beside === "unordered");
 
 /** A group of clients with this source. Its size and rate vary over orders of magnitude. */
 const calls = (
@@ -207,14 +207,16 @@ const settings: Features = {
 };
 
 const exercisesBeside: Features = Object.fromEntries(
-  exerciseNames.map((name): [string, Feature] => [
-    name,
-    {
-      needs: ["exercises"],
-      fits: (main) => !exercises[name].writesKeys || hasUnrecordedWrites(main),
-      generate: () => ({ exercises: [name] }),
-    },
-  ]),
+  exerciseNames
+    .filter((name) => exercises[name].beside !== "never")
+    .map((name): [string, Feature] => [
+      name,
+      {
+        needs: ["exercises"],
+        fits: (main) => exercises[name].beside === "always" || hasUnrecordedWrites(main),
+        generate: () => ({ exercises: [name] }),
+      },
+    ]),
 );
 
 interface FeatureKind {

@@ -1,0 +1,231 @@
+/*
+ * Runs the exercises of a plan: beside the load under the faults, then on the healed cluster. At the end it compares the
+ * replicated state of all members, also after the procedures of the plan. The result is the check `exercises`.
+ *
+ * Under faults only a wrong answer counts. On the healed cluster a story must also succeed, in one of three attempts.
+ */
+
+import { setTimeout as delay } from "node:timers/promises";
+import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import { Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { type ExerciseName, exercises, type PlannedExercises } from "../../../scenarios/plan/exercises.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { someOf, withProbability } from "../../../scenarios/random-values.ts";
+import type { Cluster } from "../cluster.ts";
+import { administration, disarmAlarms } from "./administration.ts";
+import { backups, download } from "./backups.ts";
+import { type ExercisedCluster, exercisedClusterOf } from "./exercised-cluster.ts";
+import { keys } from "./keys.ts";
+import { leases } from "./leases.ts";
+import { type ApiOptions, MemberApi } from "./member-api.ts";
+import { monitoring } from "./monitoring.ts";
+import { Mismatch, Unsettled } from "./outcomes.ts";
+import { followProcedure } from "./procedures.ts";
+import { queues } from "./queues.ts";
+import { reads } from "./reads.ts";
+import { records } from "./records.ts";
+import { agreedState } from "./replicated-state.ts";
+import { rights } from "./rights.ts";
+import { type Exercise, type Fact, type Stage, Story } from "./story.ts";
+import { v2 } from "./v2.ts";
+import { watches } from "./watches.ts";
+
+const exerciseOf: { readonly [Name in ExerciseName]: Exercise } = {
+  records,
+  reads,
+  watches,
+  backups,
+  monitoring,
+  administration,
+  rights,
+  keys,
+  leases,
+  queues,
+  v2,
+};
+
+/** These change or measure the whole cluster, so they run after the others, one at a time. */
+const inTurn: readonly ExerciseName[] = ["administration", "rights", "monitoring"];
+const attemptsMax = 3;
+/** The newest facts are the most likely to be lost. */
+const factsVerifiedMax = 24;
+const disturbanceGapMs = 600;
+
+export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
+  readonly plan: Pick<Plan, "members" | "clients" | "phases"> & { readonly exercises: PlannedExercises };
+  readonly cluster: ExercisedCluster;
+  readonly random: Random;
+  readonly signal: AbortSignal;
+  /** Makes the fault `defragment`, so that the history shows it. */
+  readonly defragment: (member: string) => Promise<void>;
+}
+
+/** Starts the exercises of a plan. Returns undefined if it has none, or if the cluster allows none. */
+export function beginExercises(
+  plan: Plan,
+  given: Cluster,
+  options: Omit<ExerciseOptions, "plan" | "cluster">,
+): ExerciseRun | undefined {
+  const cluster = exercisedClusterOf(given);
+  if (plan.exercises === undefined || cluster === undefined) return undefined;
+  const run = new ExerciseRun({ ...options, cluster, plan: { ...plan, exercises: plan.exercises } });
+  run.begin();
+  return run;
+}
+
+export class ExerciseRun {
+  readonly #options: ExerciseOptions;
+  readonly #apis: readonly MemberApi[];
+  readonly #facts: Fact[] = [];
+  readonly #violations: Violation[] = [];
+  readonly #closing = new AbortController();
+  /** Stories beside the load, and background tasks. */
+  readonly #running: Promise<unknown>[] = [];
+  #stories = 0;
+  #finished = 0;
+  #disturbedAtMs = 0;
+
+  constructor(options: ExerciseOptions) {
+    this.#options = options;
+    const { cluster, plan, random, onRequest } = options;
+    const { certificates } = cluster;
+    const { gatewayPercent } = plan.exercises;
+    this.#apis = cluster.addresses.map(
+      (member) => new MemberApi(member, { certificates, gatewayPercent, random: random.fork(member.name), onRequest }),
+    );
+  }
+
+  /** Starts the exercises that run beside the load. They end with the faults. */
+  begin(): void {
+    const { during, pauseMs } = this.#options.plan.exercises;
+    const faultsOver = new AbortController();
+    setTimeout(() => faultsOver.abort(), this.#options.plan.phases.safetyMs).unref();
+    const mayWrite = during.some((name) => exercises[name].beside === "unordered");
+    const stage = this.#stageOf({ isCalm: false, mayWrite, pauseMs }, faultsOver.signal);
+    const verifyOne: Exercise = async (story) => {
+      for (const fact of someOf(story.random, this.#facts, 1)) await story.read(fact);
+    };
+    for (const name of during) this.#inBackground(this.#repeat(name, exerciseOf[name], stage));
+    if (during.length > 0) this.#inBackground(this.#repeat("facts", verifyOne, stage));
+  }
+
+  /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
+  async finish(): Promise<void> {
+    const { plan, cluster, signal } = this.#options;
+    const { after, procedures } = plan.exercises;
+    await Promise.all([...this.#running, cluster.stopDisarming()]);
+    const stage = this.#stageOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, signal);
+    const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], stage);
+    const verifyFacts = () =>
+      this.#mustSucceed(
+        "facts",
+        async () =>
+          void (await Promise.all(this.#facts.slice(-factsVerifiedMax).flatMap((fact) => stage.members().map(fact)))),
+        stage,
+      );
+    // A disk may have been full until the faults ended.
+    await this.#mustSucceed("state", disarmAlarms, stage);
+    await Promise.all(after.filter((name) => !inTurn.includes(name)).map(tell));
+    await Promise.all(this.#running);
+    for (const name of inTurn.filter((each) => after.includes(each))) await tell(name);
+    await verifyFacts();
+    if (procedures.length === 0)
+      await this.#mustSucceed("state", async (story) => void (await agreedState(story)), stage, 1);
+    const hasUsers = plan.clients.some(({ user }) => user !== undefined);
+    for (const name of procedures) {
+      await this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), stage, 1);
+    }
+    if (procedures.length === 0) return;
+    await verifyFacts();
+    // The cluster must also take writes again.
+    await tell("leases");
+  }
+
+  /** Ends all calls, and returns the check. */
+  async close(): Promise<CheckResult> {
+    this.#closing.abort();
+    for (const api of this.#apis) api.close();
+    await Promise.all(this.#running);
+    return resultOf(
+      "exercises",
+      this.#violations,
+      this.#finished,
+      `${this.#finished} sequences of calls beside the history had the expected answers`,
+    );
+  }
+
+  #stageOf(phase: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Stage {
+    const { plan, cluster, signal } = this.#options;
+    const { during, after } = plan.exercises;
+    const stage: Stage = {
+      ...phase,
+      members: () => {
+        const running = cluster.running();
+        return this.#apis.filter(({ name }) => running.includes(name) && cluster.isVoter(name));
+      },
+      config: { ...defaultMemberConfig, ...plan.members[0]?.config },
+      isOwn: cluster.isOwn,
+      hasV2: [...during, ...after].includes("v2"),
+      signal: AbortSignal.any([signal, end, this.#closing.signal]),
+      disturb: () => this.#disturb(stage),
+      keep: (fact) => void this.#facts.push(fact),
+    };
+    return stage;
+  }
+
+  /** Starts a task that takes a view of the backend, or replaces it. */
+  #disturb(stage: Stage): void {
+    if (performance.now() < this.#disturbedAtMs + disturbanceGapMs || stage.signal.aborted) return;
+    this.#disturbedAtMs = performance.now();
+    const task: Exercise = async (story) => {
+      const member = story.anyMember();
+      if (withProbability(story.random, 30)) await download(member, 0);
+      else
+        await (stage.isCalm ? member.call(Maintenance.method.defragment, {}) : this.#options.defragment(member.name));
+    };
+    this.#inBackground(this.#attempt("disturbance", task, stage));
+  }
+
+  #inBackground(work: Promise<unknown>): void {
+    // `finish` and `close` report the error.
+    work.catch(() => undefined);
+    this.#running.push(work);
+  }
+
+  async #repeat(name: string, exercise: Exercise, stage: Stage): Promise<void> {
+    while (!stage.signal.aborted && this.#violations.length === 0) {
+      const cpuFromMs = performance.eventLoopUtilization().active;
+      await this.#attempt(name, exercise, stage);
+      // The load shares this thread, so a costly story waits longer.
+      const busyMs = Math.min(1_000, performance.eventLoopUtilization().active - cpuFromMs);
+      await delay(stage.pauseMs + 2 * busyMs, undefined, { signal: stage.signal }).catch(() => undefined);
+    }
+  }
+
+  async #mustSucceed(name: string, exercise: Exercise, stage: Stage, attempts = attemptsMax): Promise<void> {
+    for (let attempt = 1; this.#violations.length === 0; attempt++) {
+      const unsettled = await this.#attempt(name, exercise, stage);
+      if (unsettled === undefined || stage.signal.aborted) return;
+      if (attempt === attempts) this.#report(name, `${unsettled.rule}-when-healed`, unsettled.message);
+    }
+  }
+
+  /** Tells one story. Returns why it could not finish, unless that is a violation. */
+  async #attempt(name: string, exercise: Exercise, stage: Stage): Promise<Unsettled | undefined> {
+    const storyName = `${name}${++this.#stories}`;
+    try {
+      await exercise(new Story(stage, storyName, this.#options.random.fork(storyName)));
+      this.#finished += 1;
+    } catch (error) {
+      if (error instanceof Unsettled) return error;
+      if (!(error instanceof Mismatch)) throw error;
+      this.#report(name, error.rule, error.message);
+    }
+    return undefined;
+  }
+
+  #report(name: string, rule: string, text: string): void {
+    this.#violations.push({ rule, text: `${name}: ${text}`, calls: [], watches: [] });
+  }
+}

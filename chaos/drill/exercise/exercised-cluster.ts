@@ -1,0 +1,53 @@
+/*
+ * What exercises need from the cluster of a drill.
+ */
+
+import type { Certificates } from "../../cluster/certificates.ts";
+import type { MemberAddresses } from "../../cluster/member-flags.ts";
+import type { Cluster } from "../cluster.ts";
+
+export interface ExercisedCluster {
+  readonly addresses: readonly MemberAddresses[];
+  readonly certificates: Certificates | undefined;
+  /** The members are Faultline's. */
+  readonly isOwn: boolean;
+  /** For temporary files. */
+  readonly directory: string;
+  /** The members whose processes run, including learners. */
+  running(): readonly string[];
+  isVoter(name: string): boolean;
+  /** The drill must no longer disarm alarms by itself. */
+  stopDisarming(): Promise<void>;
+  readonly kill: (name: string) => Promise<unknown>;
+  readonly shutDown: (name: string) => Promise<unknown>;
+  /** @param flags for this start only */
+  start(name: string, flags?: readonly string[]): Promise<void>;
+  /** Deletes the member's data directory, and lets `create` make a new one. */
+  replaceDisk(name: string, create: (member: MemberAddresses) => Promise<void>): Promise<void>;
+}
+
+/** A member that takes longer is killed. The check `shutdowns` is about that. */
+const shutdownMs = 10_000;
+
+/** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
+export function exercisedClusterOf(cluster: Cluster): ExercisedCluster | undefined {
+  const { processes, names, target } = cluster;
+  if (processes === undefined || target === "server") return undefined;
+  return {
+    addresses: processes.addresses,
+    certificates: processes.certificates,
+    isOwn: target === "faultline",
+    directory: processes.directory,
+    running: () =>
+      names.filter((name) => processes.stateOf(name) === "running" && processes.membershipOf(name) === "now"),
+    isVoter: (name) => cluster.servesClients(names.indexOf(name)),
+    stopDisarming: () => cluster.stopDisarming(),
+    kill: processes.kill,
+    shutDown: (name) => processes.terminate(name, shutdownMs),
+    start: (name, flags) => processes.start(name, undefined, flags),
+    replaceDisk: async (name, create) => {
+      await processes.wipeDisk(name);
+      await processes.changeFiles(name, { kills: false }, () => create(processes.addressOf(name)));
+    },
+  };
+}

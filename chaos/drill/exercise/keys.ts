@@ -1,0 +1,141 @@
+/*
+ * Writes that the load does not make: keys and values of any bytes and lengths, deletes of many keys, and requests that a
+ * member must refuse without any effect.
+ */
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import {
+  Compare_CompareResult,
+  Compare_CompareTarget,
+  KV,
+  type RequestOpSchema,
+} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { oneOf } from "../../../scenarios/random-values.ts";
+import type { MemberApi } from "./member-api.ts";
+import {
+  bytesOf,
+  type Exercise,
+  expectEqual,
+  expectRefusal,
+  type PlainKeyValue,
+  plainOf,
+  prefixRange,
+  revisionOf,
+  type Story,
+} from "./story.ts";
+
+type Operation = MessageInitShape<typeof RequestOpSchema>;
+
+export const putOf = (key: string, value: string, lease = 0n): Operation => ({
+  request: { case: "requestPut", value: { key: bytesOf(key), value: bytesOf(value), lease } },
+});
+
+/** Bytes that a text format must escape, and that are no valid UTF-8. */
+const oddBytes = '\0"\\\n/+\x7f\x80\xfb\xff';
+
+/** A value of up to this size that the members accept. */
+export function anyValue(story: Story, bytesMax: number): string {
+  const size = story.upTo(Math.min(bytesMax, story.stage.config.requestBytesMax >> 1));
+  return `${story.random.nextUint32()}`.padEnd(size, oddBytes);
+}
+
+/** Writes up to 2,048 keys, some of them several times. Returns their prefix. */
+export async function fill(story: Story): Promise<string> {
+  const prefix = `x/${story.name}/`;
+  const count = story.upTo(story.stage.isCalm ? 2_048 : 256, 12);
+  const batch = Math.min(story.stage.config.txnOperationsMax, Math.ceil(count / 4));
+  const bytesMax = Math.ceil(story.stage.config.requestBytesMax / 4 / count);
+  const step = oneOf(story.random, [1, 7_919]);
+  const batches = Array.from({ length: Math.ceil((1.3 * count) / batch) }, (_none, number) =>
+    Array.from({ length: batch }, (_each, position) =>
+      putOf(prefix + (((number * batch + position) * step) % count), anyValue(story, bytesMax)),
+    ),
+  );
+  await Promise.all(batches.map((success) => story.write(KV.method.txn, { success })));
+  return prefix;
+}
+
+export const keys: Exercise = async (story) => {
+  const prefix = `x/${story.name}/`;
+  // LMDB limits its keys to 511 bytes, and pages hold 4,096.
+  const long = "n".repeat(oneOf(story.random, [500, 2_000, 5_000]));
+  const names = ["", "\0", "\0\0", "a", "a\0", "a\xff", "\xff", "\xff\xff", oddBytes, long, `${long}\0`] as const;
+  const stored = new Map<string, PlainKeyValue>();
+  const sorted = (): PlainKeyValue[] => [...stored.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const store = (key: string, value: string, modRevision: bigint): void => {
+    const { createRevision = modRevision, version = 0n } = stored.get(key) ?? {};
+    stored.set(key, { key, createRevision, modRevision, version: version + 1n, lease: 0n, value });
+  };
+  for (let steps = story.upTo(24, 4); steps > 0; steps--) {
+    const [key = "", other = ""] = [0, 1].map(() => prefix + oneOf(story.random, names)).sort();
+    const value = story.chance(15) ? "" : anyValue(story, 300_000);
+    const old = stored.get(key);
+    if (story.chance(20)) {
+      const end = key === other ? `${key}\0` : other;
+      const { prevKvs } = await story.write(KV.method.deleteRange, {
+        key: bytesOf(key),
+        rangeEnd: bytesOf(end),
+        prevKv: true,
+      });
+      const gone = sorted().filter((each) => each.key >= key && each.key < end);
+      expectEqual("write-differs", "the keys that a delete returns", prevKvs.map(plainOf), gone);
+      for (const each of gone) stored.delete(each.key);
+    } else if (story.chance(25)) {
+      const result = oneOf(story.random, [Compare_CompareResult.EQUAL, Compare_CompareResult.NOT_EQUAL]);
+      const targetUnion = { case: "value", value: bytesOf(old?.value ?? "") } as const;
+      const inner = {
+        compare: [{ key: bytesOf(key), target: Compare_CompareTarget.VALUE, result, targetUnion }],
+        success: [putOf(other, value)],
+      };
+      const response = await story.write(KV.method.txn, {
+        success: [{ request: { case: "requestTxn", value: inner } }],
+      });
+      if (old !== undefined && result === Compare_CompareResult.EQUAL) store(other, value, revisionOf(response));
+    } else if (story.chance(30)) await refusedWrite(story, prefix);
+    else {
+      const ignoreValue = old !== undefined && story.chance(20);
+      const response = await story.write(KV.method.put, {
+        key: bytesOf(key),
+        value: bytesOf(ignoreValue ? "" : value),
+        prevKv: true,
+        ignoreValue,
+      });
+      expectEqual(
+        "write-differs",
+        "the previous value that a put returns",
+        response.prevKv && plainOf(response.prevKv),
+        old,
+      );
+      store(key, ignoreValue ? old.value : value, revisionOf(response));
+    }
+  }
+  await story.keep(async (member: MemberApi) => {
+    const { kvs } = await member.call(KV.method.range, prefixRange(prefix));
+    expectEqual("keys-differ", `the keys below ${prefix} at ${member.name}`, kvs.map(plainOf), sorted());
+  });
+};
+
+/** A transaction begins with a valid put, which must not stay. */
+function refusedWrite(story: Story, prefix: string): Promise<void> {
+  const { txnOperationsMax, requestBytesMax } = story.stage.config;
+  const key = `${prefix}refused`;
+  const missing = { key: bytesOf(`${prefix}missing`), ignoreValue: true };
+  const [what, reason, rest] = oneOf<readonly [string, RegExp, () => readonly Operation[]]>(story.random, [
+    ["an empty key", /key is not provided/, () => [putOf("", "")]],
+    ["a duplicate key", /duplicate key/, () => [putOf(key, "again")]],
+    ["an unknown lease", /lease not found/, () => [putOf(`${key}2`, "", 12_345n)]],
+    ["the value of a missing key", /key not found/, () => [{ request: { case: "requestPut", value: missing } }]],
+    [
+      "a future revision",
+      /future revision/,
+      () => [{ request: { case: "requestRange", value: { key: missing.key, revision: 2n ** 40n } } }],
+    ],
+    [
+      "too many operations",
+      /too many operations/,
+      () => Array.from({ length: txnOperationsMax }, (_none, number) => putOf(key + number, "")),
+    ],
+    ["too many bytes", /too large/, () => [putOf(`${key}2`, "x".repeat(requestBytesMax))]],
+  ]);
+  const call = story.write(KV.method.txn, { success: [putOf(key, "first"), ...rest()] });
+  return expectRefusal("invalid-write-accepted", `a transaction with ${what}`, call, reason);
+}

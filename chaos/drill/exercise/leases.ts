@@ -1,0 +1,100 @@
+/*
+ * Leases whose keys move between them, which share one keep-alive stream, and which are revoked or expire.
+ */
+import { KV, Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { oneOf } from "../../../scenarios/random-values.ts";
+import type { MemberApi } from "./member-api.ts";
+import { lastingTtl } from "./records.ts";
+import { bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story.ts";
+
+export const grantLasting = async (story: Story, TTL = lastingTtl): Promise<bigint> =>
+  (await story.write(Lease.method.leaseGrant, { TTL })).ID;
+
+export const leases: Exercise = async (story) => {
+  const prefix = `x/${story.name}/`;
+  const ids = [await grantLasting(story), await grantLasting(story, lastingTtl + 1n)] as const;
+  const leaseOfKey = new Map<string, bigint>();
+  for (let steps = story.upTo(24, 4); steps > 0; steps--) {
+    const name = prefix + story.random.below(5);
+    const key = bytesOf(name);
+    const lease = oneOf(story.random, [0n, ...ids, ...ids]);
+    const exists = leaseOfKey.has(name);
+    if (exists && story.chance(20)) await story.write(KV.method.put, { key, value: key, ignoreLease: true });
+    else if (exists && story.chance(25)) {
+      await story.write(KV.method.deleteRange, { key });
+      leaseOfKey.delete(name);
+    } else {
+      await story.write(KV.method.put, { key, lease, ignoreValue: exists && story.chance(30) });
+      leaseOfKey.set(name, lease);
+    }
+  }
+  const verify = async (member: MemberApi): Promise<void> => {
+    const { kvs } = await member.call(KV.method.range, prefixRange(prefix));
+    const found = kvs.map(({ key, lease }) => [textOf(key), lease]);
+    expectEqual(
+      "leased-keys-differ",
+      `the keys below ${prefix} and their leases at ${member.name}`,
+      found,
+      [...leaseOfKey].sort(),
+    );
+  };
+  await story.read(verify);
+  // Under faults, a deposed leader of etcd may answer from its own state.
+  if (story.stage.isCalm) await story.eventually(() => askLeader(story, ids, leaseOfKey));
+  await story.write(Lease.method.leaseRevoke, { ID: ids[0] });
+  for (const [key, lease] of leaseOfKey) if (lease === ids[0]) leaseOfKey.delete(key);
+  await story.keep(verify);
+  if (story.stage.isCalm && story.chance(30)) await expiry(story, `x/${story.name}-short`);
+};
+
+async function askLeader(
+  story: Story,
+  ids: readonly [bigint, bigint],
+  leaseOfKey: ReadonlyMap<string, bigint>,
+): Promise<void> {
+  const member = story.anyMember();
+  for (const ID of ids) {
+    const { keys } = await member.call(Lease.method.leaseTimeToLive, { ID, keys: true });
+    const attached = [...leaseOfKey].flatMap(([key, lease]) => (lease === ID ? key : []));
+    expectEqual(
+      "leased-keys-differ",
+      `the keys of lease ${ID} at ${member.name}`,
+      keys.map(textOf).sort(),
+      attached.sort(),
+    );
+  }
+  const ttls = [
+    [ids[0], lastingTtl],
+    [12_345n, 0n],
+    [ids[1], lastingTtl + 1n],
+  ] as const;
+  const asked = Array.from({ length: story.upTo(64, 3) }, () => oneOf(story.random, ttls));
+  const answers: (readonly bigint[])[] = [];
+  // The gateway of etcd ends the stream with the body of the request.
+  const requests = asked.map(([ID]) => ({ ID }));
+  for await (const { ID, TTL } of member.stream(Lease.method.leaseKeepAlive, requests, {
+    isGrpc: !story.stage.isOwn,
+  })) {
+    if (answers.push([ID, TTL]) === asked.length) break;
+  }
+  expectEqual(
+    "keep-alives-differ",
+    `the answers on one keep-alive stream at ${member.name}`,
+    answers.toSorted(),
+    asked.toSorted(),
+  );
+}
+
+/** The members that the faults have left must still let a lease expire. */
+async function expiry(story: Story, name: string): Promise<void> {
+  const { ID, TTL } = await story.write(Lease.method.leaseGrant, { TTL: 1n });
+  const key = bytesOf(name);
+  await story.write(KV.method.put, { key, lease: ID });
+  await story.eventually(
+    async () => {
+      const { count } = await story.anyMember().call(KV.method.range, { key });
+      expectEqual("lease-outlasts", `the number of keys of a lease of ${TTL} s`, count, 0n);
+    },
+    1_000 * Number(TTL) + 4_000,
+  );
+}

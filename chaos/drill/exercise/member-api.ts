@@ -1,0 +1,239 @@
+/*
+ * Calls any method of one member by its protobuf descriptor, over gRPC or through the JSON gateway, and requests its HTTP
+ * routes. A call that fails throws, so an exercise reads as a list of steps.
+ */
+import { readFileSync } from "node:fs";
+import { Agent, type IncomingMessage, request } from "node:http";
+import { Agent as SecureAgent } from "node:https";
+import { createInterface } from "node:readline";
+import { text as textOfStream } from "node:stream/consumers";
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  fromJson,
+  type JsonValue,
+  type Message,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+  toJsonString,
+} from "@bufbuild/protobuf";
+import type { Random } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
+import { someOf, withProbability } from "../../../scenarios/random-values.ts";
+import { EtcdClient } from "../../client/client.ts";
+import { AdminClient } from "../../cluster/admin-client.ts";
+import type { Certificates } from "../../cluster/certificates.ts";
+import { jsonRoutes } from "../../member/http/json/routes.ts";
+import { CallFailed, Mismatch } from "./outcomes.ts";
+
+export type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { input: In; output: Out };
+
+export interface CallOptions {
+  /** The token of a login. Absent: that of the API, if it has one. "": none. */
+  readonly token?: string;
+  /** Cancels the call. */
+  readonly signal?: AbortSignal;
+  /** Absent: {@link answerMs}. The member learns it too. */
+  readonly timeoutMs?: number;
+  /** Never through the gateway. */
+  readonly isGrpc?: boolean;
+  readonly requireLeader?: boolean;
+}
+
+export interface HttpOptions extends CallOptions {
+  readonly body?: string;
+  readonly headers?: { readonly [name: string]: string };
+}
+
+export interface ApiOptions {
+  readonly certificates: Certificates | undefined;
+  readonly gatewayPercent: number;
+  readonly random: Random;
+  /** Learns each request: its gRPC path or HTTP route, and its message. */
+  readonly onRequest?: ((route: string, message?: Message) => void) | undefined;
+}
+
+export const answerMs = 5_000;
+
+export class MemberApi {
+  readonly name: string;
+  /** Sent with every call. */
+  token = "";
+  readonly #url: string;
+  readonly #options: ApiOptions;
+  readonly #client: EtcdClient;
+  readonly #agent: Agent;
+  /** Routes that this release of the gateway does not have. */
+  readonly #lacking = new Set<string>();
+
+  constructor({ name, clientUrl }: { readonly name: string; readonly clientUrl: string }, options: ApiOptions) {
+    this.name = name;
+    this.#url = clientUrl;
+    this.#options = options;
+    const files = options.certificates;
+    this.#client = new EtcdClient(new AdminClient(files ?? {}).clientOptionsOf(clientUrl));
+    this.#agent =
+      files === undefined
+        ? new Agent({ keepAlive: true })
+        : new SecureAgent({
+            ca: readFileSync(files.caFile),
+            cert: readFileSync(files.certFile),
+            key: readFileSync(files.keyFile),
+          });
+  }
+
+  /** Returns the first response. @throws CallFailed */
+  async call<In extends DescMessage, Out extends DescMessage>(
+    method: Method<In, Out>,
+    init: MessageInitShape<In>,
+    options: CallOptions = {},
+  ): Promise<MessageShape<Out>> {
+    for await (const response of this.stream(method, [init], options)) return response;
+    throw new CallFailed(`${method.name} at ${this.name}`, "the call ended without a response");
+  }
+
+  /**
+   * Sends the requests, and yields the responses. Leaving the loop cancels the call.
+   *
+   * @throws CallFailed when the call ends with an error, or its time is over
+   */
+  async *stream<In extends DescMessage, Out extends DescMessage>(
+    method: Method<In, Out>,
+    inits: readonly MessageInitShape<In>[],
+    given: CallOptions = {},
+  ): AsyncGenerator<MessageShape<Out>> {
+    const options = { token: this.token, timeoutMs: answerMs, ...given };
+    const messages = inits.map((init) => create(method.input, init));
+    const path = `/${method.parent.typeName}/${method.name}`;
+    for (const message of messages) this.#options.onRequest?.(path, message);
+    const route = options.isGrpc === true ? undefined : this.#routeOf(path);
+    try {
+      if (route !== undefined) yield* this.#overJson(method, route, messages, options);
+      if (route === undefined || this.#lacking.has(route)) yield* this.#overGrpc(method, path, messages, options);
+    } catch (error) {
+      throw failureOf(`${method.name} at ${this.name}${route === undefined ? "" : ` through ${route}`}`, error);
+    }
+  }
+
+  /** @throws CallFailed if there is no complete response */
+  async http(verb: string, path: string, options: HttpOptions = {}): Promise<{ status: number; text: string }> {
+    try {
+      const response = await this.#send(verb, path, options);
+      return { status: response.statusCode ?? 0, text: await textOfStream(response) };
+    } catch (error) {
+      throw failureOf(`${verb} ${path} at ${this.name}`, error);
+    }
+  }
+
+  close(): void {
+    this.#client.close();
+    this.#agent.destroy();
+  }
+
+  #routeOf(path: string): string | undefined {
+    const { random, gatewayPercent, certificates } = this.#options;
+    // The gateway does not pass on the certificate of a client.
+    if (certificates !== undefined || !withProbability(random, gatewayPercent)) return undefined;
+    const routes = [...jsonRoutes].filter(([route, method]) => method.path === path && !this.#lacking.has(route));
+    return someOf(random, routes, 1)[0]?.[0];
+  }
+
+  async *#overGrpc<In extends DescMessage, Out extends DescMessage>(
+    method: Method<In, Out>,
+    path: string,
+    messages: readonly MessageShape<In>[],
+    { token, signal, ...settings }: CallOptions,
+  ): AsyncGenerator<MessageShape<Out>> {
+    signal?.throwIfAborted();
+    const call = this.#client.open(path, token ? { ...settings, token } : settings);
+    const cancel = (): void => call.cancel();
+    // The loop below reports errors. The library emits one more after `cancel`.
+    call.on("error", () => undefined);
+    signal?.addEventListener("abort", cancel);
+    try {
+      for (const message of messages) call.write(Buffer.from(toBinary(method.input, message)));
+      if (method.methodKind !== "bidi_streaming") call.end();
+      const isUnary = method.methodKind === "unary";
+      const held: MessageShape<Out>[] = [];
+      for await (const bytes of call) {
+        const response = decoded(path, () => fromBinary(method.output, bytes));
+        // A unary call has succeeded only when its status has arrived.
+        if (isUnary) held.push(response);
+        else yield response;
+      }
+      yield* held;
+    } finally {
+      signal?.removeEventListener("abort", cancel);
+      cancel();
+    }
+  }
+
+  async *#overJson<In extends DescMessage, Out extends DescMessage>(
+    method: Method<In, Out>,
+    route: string,
+    messages: readonly MessageShape<In>[],
+    options: CallOptions,
+  ): AsyncGenerator<MessageShape<Out>> {
+    const { random } = this.#options;
+    const style = { useProtoFieldName: withProbability(random, 70), enumAsInteger: withProbability(random, 30) };
+    const body = messages.map((message) => toJsonString(method.input, message, style)).join("\n");
+    const headers = options.requireLeader === true ? { "grpc-metadata-hasleader": "true" } : {};
+    const response = await this.#send("POST", route, { ...options, body, headers });
+    try {
+      const isUnary = method.methodKind === "unary";
+      const lines = isUnary ? [await textOfStream(response)] : createInterface({ input: response });
+      for await (const line of lines) {
+        if (response.statusCode === 404 && /^Not Found$|"message": ?"Not Found"/m.test(line)) {
+          this.#lacking.add(route);
+          return;
+        }
+        // A stream that breaks can end in the middle of a line.
+        if (response.destroyed && !response.complete) break;
+        const json: GatewayLine = decoded(route, () => JSON.parse(line));
+        const error = response.statusCode === 200 ? json.error : (json.error ?? json);
+        if (error !== undefined) throw new Error(typeof error === "string" ? error : error.message);
+        const value = isUnary ? decoded(route, (): JsonValue => JSON.parse(line)) : (json.result ?? null);
+        yield decoded(route, () => fromJson(method.output, value, { ignoreUnknownFields: true }));
+      }
+      if (!response.complete) throw new Error("the connection ended");
+    } finally {
+      if (!response.complete) response.destroy();
+    }
+  }
+
+  #send(verb: string, path: string, options: HttpOptions): Promise<IncomingMessage> {
+    const { token = this.token, timeoutMs = answerMs, body = "" } = options;
+    this.#options.onRequest?.(path.split("?")[0] ?? path);
+    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(options.signal ? [options.signal] : [])]);
+    const headers = { ...(token === "" ? {} : { authorization: token }), ...options.headers };
+    return new Promise((resolve, reject) => {
+      const url = new URL(path, this.#url);
+      request(url, { method: verb, agent: this.#agent, headers, signal }, resolve).on("error", reject).end(body);
+    });
+  }
+}
+
+/** A response of the gateway, or one line of a stream. */
+interface GatewayLine {
+  readonly result?: JsonValue;
+  readonly error?: string | { readonly message?: string };
+  readonly message?: string;
+}
+
+/** @throws Mismatch if the member has sent something that cannot be decoded */
+export function decoded<Value>(route: string, decode: () => Value): Value {
+  try {
+    return decode();
+  } catch (error) {
+    throw new Mismatch("malformed-response", `the response to ${route} cannot be decoded: ${messageOf(error)}`);
+  }
+}
+
+function failureOf(what: string, error: unknown): Error {
+  if (error instanceof Mismatch) return error;
+  const hasDetails = error instanceof Error && "details" in error && typeof error.details === "string";
+  return new CallFailed(what, hasDetails ? String(error.details) : messageOf(error));
+}

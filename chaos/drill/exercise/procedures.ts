@@ -1,0 +1,183 @@
+/*
+ * What an operator does with the whole cluster: restarts, a restore from a backup, a forced new cluster. The replicated
+ * state must be the same afterwards. A member that had a part of it only in memory shows that here.
+ */
+import { writeFile } from "node:fs/promises";
+import { AlarmRequest_AlarmAction as Action, KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type Procedure, procedures } from "../../../scenarios/plan/exercises.ts";
+import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
+import { runProgram } from "../../cluster/run-program.ts";
+import { idOf, setAlarm } from "./administration.ts";
+import { download } from "./backups.ts";
+import type { ExercisedCluster } from "./exercised-cluster.ts";
+import type { MemberApi } from "./member-api.ts";
+import { Mismatch } from "./outcomes.ts";
+import { agreedState, parts } from "./replicated-state.ts";
+import { logInAsRoot, withAuthentication } from "./rights.ts";
+import { allKeys, bytesOf, catchUp, expectEqual, expectRefusal, plainOf, type Story, unless } from "./story.ts";
+
+/** Time for the members to start and elect a leader. */
+const servesWithinMs = 15_000;
+
+type Steps = (story: Story, cluster: ExercisedCluster) => Promise<void>;
+
+const all = (names: readonly string[], work: (name: string) => Promise<unknown>) => Promise.all(names.map(work));
+
+const restartAfter =
+  (stop: "kill" | "shutDown"): Steps =>
+  async (story, cluster) => {
+    const names = cluster.running();
+    const [last] = story.stage.members();
+    // The member that stays must not answer as if it had a quorum.
+    const isProbed = last !== undefined && story.stage.members().length > 1 && stop === "kill" && story.chance(50);
+    if (isProbed) {
+      await all(
+        names.filter((name) => name !== last.name),
+        cluster.kill,
+      );
+      await expectUnavailable(story, last);
+    }
+    await all(names, cluster[stop]);
+    await all(names, (name) => cluster.start(name));
+  };
+
+const stepsOf: { readonly [Name in Procedure]: Steps } = {
+  restart: restartAfter("shutDown"),
+  crash: restartAfter("kill"),
+  defragment: async (story, cluster) => {
+    await story.eventually(() =>
+      Promise.all(story.stage.members().map((member) => member.call(Maintenance.method.defragment, {}))),
+    );
+    await restartAfter("kill")(story, cluster);
+  },
+  restore: async (story, cluster) => {
+    const { name } = story.anyMember();
+    const bytes = await story.read((member) => download(member, Number.POSITIVE_INFINITY));
+    await all(cluster.running(), cluster.kill);
+    await cluster.replaceDisk(name, async ({ dataDir, peerUrl }) => {
+      const file = `${cluster.directory}/backup.db`;
+      await writeFile(file, bytes ?? "");
+      const flags = [
+        `--data-dir=${dataDir}`,
+        `--name=${name}`,
+        `--initial-cluster=${name}=${peerUrl}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+      ];
+      const { command, args } = faultlineCommand("etcdutl", "snapshot", "restore", file, ...flags);
+      const { exitCode, stderr } = await runProgram([command, ...args], { env: basicEnvironment() });
+      if (exitCode !== 0) throw new Mismatch("restore-fails", `a snapshot cannot be restored: ${stderr.trim()}`);
+    });
+    await cluster.start(name);
+  },
+  forceNewCluster: async (story, cluster) => {
+    const { name } = story.anyMember();
+    // etcd keeps only the entries that its log marks as committed, and writes that mark late.
+    await all(cluster.running(), story.stage.isOwn ? cluster.kill : cluster.shutDown);
+    await cluster.start(name, ["--force-new-cluster"]);
+    if (story.chance(50)) return;
+    // The removal of the other members must be durable.
+    await story.eventually(
+      () =>
+        story
+          .anyMember()
+          .call(Maintenance.method.status, {})
+          .then(({ leader }) => expectEqual("no-leader", "whether the new cluster has a leader", leader !== 0n, true)),
+      servesWithinMs,
+    );
+    await restartAfter("shutDown")(story, cluster);
+  },
+};
+
+async function expectUnavailable(story: Story, member: MemberApi): Promise<void> {
+  const { tickMs, electionTicks, leaseReads } = story.stage.config;
+  if (leaseReads) return;
+  const briefly = { timeoutMs: tickMs * electionTicks };
+  const [health, read] = await Promise.all([
+    unless(/./, member.http("GET", "/health", briefly)),
+    unless(/./, member.call(KV.method.range, { key: bytesOf("\0") }, briefly)),
+  ]);
+  expectEqual(
+    "served-without-quorum",
+    `whether ${member.name} answers a linearizable read without a quorum`,
+    read !== undefined,
+    false,
+  );
+  expectEqual(
+    "served-without-quorum",
+    `whether ${member.name} reports health without a quorum`,
+    health?.status === 200,
+    false,
+  );
+}
+
+/** The keys at one revision, and the state of the compaction. Undefined: an automatic compaction has removed them. */
+async function keysAt(member: MemberApi, revision: bigint) {
+  const listed = await unless(/compacted/, member.call(KV.method.range, { ...allKeys, revision, keysOnly: true }));
+  // etcd refuses a hash of the revision at which it has compacted.
+  const hashed = await unless(/compacted/, member.call(Maintenance.method.hashKV, { revision }, { isGrpc: true }));
+  return { kvs: listed?.kvs.map(plainOf), hashed };
+}
+
+/** @param hasUsers authentication is enabled already, with certificates */
+export async function followProcedure(
+  name: Procedure,
+  story: Story,
+  cluster: ExercisedCluster,
+  hasUsers: boolean,
+): Promise<void> {
+  const keepsMembers = name !== "restore" && name !== "forceNewCluster";
+  if (!hasUsers && story.chance(30)) {
+    return withAuthentication(story, () => compareAround(name, story, cluster, () => logInAsRoot(story)));
+  }
+  const alarmed = keepsMembers && story.chance(30) ? await story.read(idOf) : undefined;
+  if (alarmed !== undefined) await setAlarm(story, Action.ACTIVATE, alarmed);
+  await compareAround(name, story, cluster, async () => undefined);
+  if (alarmed === undefined) return;
+  await expectRefusal(
+    "alarm-ignored",
+    "a put during an alarm from before a restart",
+    story.write(KV.method.put, { key: bytesOf("x") }),
+    /space exceeded/,
+  );
+  await setAlarm(story, Action.DEACTIVATE, alarmed);
+}
+
+async function compareAround(
+  name: Procedure,
+  story: Story,
+  cluster: ExercisedCluster,
+  logIn: () => Promise<void>,
+): Promise<void> {
+  const before = await agreedState(story);
+  const revision = await story.read(catchUp);
+  const keys = await story.read((member) => keysAt(member, revision));
+  await logIn();
+  await stepsOf[name](story, cluster);
+  await story.eventually(() => logIn().then(() => Promise.all(story.stage.members().map(catchUp))), servesWithinMs);
+  const after = await agreedState(story);
+  const when = `after an operator ${procedures[name]}`;
+  const isNewCluster = name === "restore" || name === "forceNewCluster";
+  // A member that has not published its name yet, or an automatic promotion, changes the list by itself.
+  const isListChanging = story.stage.config.promoteLearners || before.members.some((line) => line.startsWith(" "));
+  for (const part of parts) {
+    if (part === "members" && isNewCluster)
+      expectEqual("members-change", `the number of members ${when}`, after.members.length, 1);
+    else if (part !== "members" || !isListChanging)
+      expectEqual(`${part}-change`, `the ${part} ${when}`, after[part], before[part]);
+  }
+  for (const member of story.stage.members()) {
+    const current = await story.eventually(() => catchUp(member));
+    expectEqual("keys-change", `whether ${member.name} has revision ${revision} ${when}`, current >= revision, true);
+    const { kvs, hashed } = await story.eventually(() => keysAt(member, revision));
+    if (kvs !== undefined && keys.kvs !== undefined)
+      expectEqual("keys-change", `the keys of ${member.name} ${when}`, kvs, keys.kvs);
+    if (hashed === undefined || keys.hashed === undefined || hashed.compactRevision > keys.hashed.compactRevision)
+      continue;
+    expectEqual(
+      "keys-change",
+      `the compaction revision and the hash of ${member.name} ${when}`,
+      [hashed.compactRevision, hashed.hash],
+      [keys.hashed.compactRevision, keys.hashed.hash],
+    );
+  }
+}

@@ -1,0 +1,154 @@
+/*
+ * API v2: files and directories, conditions, in-order keys, watches from an index, and expiry.
+ */
+import { decoded, type MemberApi } from "./member-api.ts";
+import { CallFailed } from "./outcomes.ts";
+import { type Exercise, expectEqual, type Story } from "./story.ts";
+
+interface Node {
+  readonly key: string;
+  readonly value?: string;
+  readonly modifiedIndex: number;
+  readonly expiration?: string;
+  readonly nodes?: readonly Node[];
+}
+interface Answer {
+  readonly action?: string;
+  readonly node?: Node;
+  readonly prevNode?: Node;
+  readonly errorCode?: number;
+}
+type Form = { readonly [field: string]: string | number | boolean };
+
+const errors = { notFound: 100, compareFailed: 101, notFile: 102, notDirectory: 104, exists: 105, notEmpty: 108 };
+/** The cluster did not answer, or a compaction has removed the index. */
+const inconclusive = [300, 301, 401];
+
+async function send(member: MemberApi, verb: string, path: string, form: Form = {}): Promise<Answer> {
+  const fields = String(
+    new URLSearchParams(Object.entries(form).map(([name, value]): [string, string] => [name, String(value)])),
+  );
+  const route = `/v2/keys${path}`;
+  const { status, text } = await (verb === "PUT" || verb === "POST"
+    ? member.http(verb, route, { body: fields, headers: { "content-type": "application/x-www-form-urlencoded" } })
+    : member.http(verb, `${route}?${fields}`));
+  // A watch that its member ends has an empty body.
+  if (status >= 500 || text.trim() === "") throw new CallFailed(`${verb} ${route} at ${member.name}`, text);
+  const answer: Answer = decoded(route, () => JSON.parse(text));
+  if (inconclusive.includes(answer.errorCode ?? 0)) throw new CallFailed(`${verb} ${route} at ${member.name}`, text);
+  return answer;
+}
+
+/** Sends a write, and expects this action or this error code. */
+async function change(
+  story: Story,
+  [verb, path, form]: readonly [string, string, Form],
+  expected: string | number,
+): Promise<Answer> {
+  const answer = await send(story.anyMember(), verb, path, form);
+  expectEqual(
+    "v2-differs",
+    `the result of ${verb} ${path} ${JSON.stringify(form)}`,
+    answer.action ?? answer.errorCode,
+    expected,
+  );
+  await story.afterWrite();
+  return answer;
+}
+
+const filesOf = ({ key, value, nodes = [] }: Node): string[] =>
+  value === undefined ? nodes.flatMap(filesOf) : [`${key}=${value}`];
+
+export const v2: Exercise = async (story) => {
+  const root = `/${story.name}`;
+  const file = `${root}/dir/a`;
+  const created = await change(story, ["PUT", file, { value: "1", prevExist: false }], "create");
+  const index = created.node?.modifiedIndex ?? 0;
+  // A sibling whose name continues that of the directory must not count as its content.
+  await change(story, ["PUT", `${root}/dir2`, { value: "é &=+" }], "set");
+  await change(story, ["PUT", file, { value: "x", prevExist: false }], errors.exists);
+  await change(story, ["PUT", file, { value: "x", prevValue: "0" }], errors.compareFailed);
+  await change(
+    story,
+    ["PUT", file, { value: "x", prevValue: "1", prevIndex: index + 1_000_000 }],
+    errors.compareFailed,
+  );
+  await change(story, ["PUT", `${file}/below`, { value: "x" }], errors.notDirectory);
+  await change(story, ["PUT", `${root}/missing`, { value: "x", prevExist: true }], errors.notFound);
+  await race(story, file, story.chance(50) ? { prevIndex: index } : { prevValue: "1" });
+  await change(story, ["DELETE", `${root}/dir`, {}], errors.notFile);
+  await change(story, ["DELETE", `${root}/dir`, { dir: true }], errors.notEmpty);
+  await change(story, ["DELETE", file, { prevValue: "1" }], errors.compareFailed);
+  await change(story, ["DELETE", file, { prevValue: "2" }], "compareAndDelete");
+  await change(story, ["PUT", `${root}/dir/deep/b`, { value: "3" }], "set");
+  await change(story, ["DELETE", `${root}/dir`, { recursive: true }], "delete");
+  await change(story, ["PUT", `${root}/_hidden`, { value: "4" }], "set");
+  const queued: string[] = [];
+  for (const value of ["first", "second", "third"]) {
+    queued.push(`${(await change(story, ["POST", `${root}/queue`, { value }], "create")).node?.key}=${value}`);
+  }
+  await expectEvents(story, `${root}/dir`, index, ["1", "2", undefined, "3", undefined]);
+  const kept = story.chance(40) ? await expiry(story, root) : [];
+  await story.keep(async (member) => {
+    const { node } = await send(member, "GET", root, { recursive: true, sorted: true, quorum: true });
+    expectEqual("v2-differs", `the files below ${root} at ${member.name}`, node && filesOf(node), [
+      `${root}/dir2=é &=+`,
+      ...kept,
+      ...queued,
+    ]);
+  });
+};
+
+/** Of several concurrent writes with one condition, exactly one succeeds. */
+async function race(story: Story, file: string, condition: Form): Promise<void> {
+  const answers = await Promise.all(
+    [1, 2, 3].map(() => send(story.anyMember(), "PUT", file, { value: "2", ...condition })),
+  );
+  const results = answers.map(({ errorCode, prevNode }) => errorCode ?? `replaced ${prevNode?.value}`).sort();
+  expectEqual("v2-differs", `the results of concurrent writes of ${file}`, results, [
+    errors.compareFailed,
+    errors.compareFailed,
+    "replaced 1",
+  ]);
+}
+
+/** Follows the changes of a directory one by one, as a client does with `waitIndex`. */
+async function expectEvents(
+  story: Story,
+  directory: string,
+  firstIndex: number,
+  values: readonly (string | undefined)[],
+): Promise<void> {
+  let waitIndex = firstIndex;
+  for (const value of values) {
+    const { node } = await story.read((member) =>
+      send(member, "GET", directory, { wait: true, recursive: true, waitIndex }),
+    );
+    expectEqual(
+      "v2-watch-differs",
+      `the value in the event of ${directory} from index ${waitIndex}`,
+      node?.value,
+      value,
+    );
+    waitIndex = (node?.modifiedIndex ?? 0) + 1;
+  }
+}
+
+/** Returns the files that must outlast their first TTL, because it was removed or prolonged in time. */
+async function expiry(story: Story, root: string): Promise<string[]> {
+  const [freed, prolonged, ending] = [`${root}/freed`, `${root}/prolonged`, `${root}/ending`];
+  for (const path of [freed, prolonged]) await change(story, ["PUT", path, { value: "5", ttl: 1 }], "set");
+  await change(story, ["PUT", freed, { value: "5" }], "set");
+  const refreshed = await send(story.anyMember(), "PUT", prolonged, { refresh: true, ttl: 3_000, prevExist: true });
+  await change(story, ["PUT", ending, { dir: true, ttl: 1 }], "set");
+  const inside = await send(story.anyMember(), "PUT", `${ending}/file`, { value: "6" });
+  // On a slow machine the directory has expired already, and the write has created it again.
+  const directory = await send(story.anyMember(), "GET", ending, { quorum: true });
+  if (inside.errorCode !== undefined || directory.node?.expiration === undefined)
+    throw new CallFailed(ending, "it expired too early");
+  await story.eventually(async () => {
+    const { errorCode } = await send(story.anyMember(), "GET", `${ending}/file`, { quorum: true });
+    expectEqual("v2-outlasts", `the error for a file in the expired directory ${ending}`, errorCode, errors.notFound);
+  });
+  return [`${freed}=5`, ...(refreshed.errorCode === undefined ? [`${prolonged}=5`] : [])];
+}
