@@ -22,12 +22,12 @@ import { type JudgedRun, judge } from "./scenarios/findings/judgement.ts";
 import { type ProgramFaultKind, programFaultKinds } from "./scenarios/generate/program-faults.ts";
 import { faultTallyOf } from "./scenarios/history/figures.ts";
 import { testedOf, testedText } from "./scenarios/history/tested.ts";
+import { MisuseError } from "./scenarios/program/misuse.ts";
+import { asksForFaults } from "./scenarios/program/seed-plans.ts";
 import type { RunResult } from "./scenarios/run.ts";
 import type { CommandTrial } from "./sim/program/command-run.ts";
 import { runCommandSeeds } from "./sim/program/command-seeds.ts";
-import { MisuseError } from "./sim/program/errors.ts";
 import { settingsOf } from "./sim/program/options.ts";
-import { asksForFaults } from "./sim/program/plans.ts";
 
 interface Flags {
   readonly seeds: number;
@@ -189,7 +189,7 @@ function trialOf(
   words: readonly string[],
   flags: Flags,
   { signal, directory }: { readonly signal: AbortSignal; readonly directory: string },
-): Omit<CommandTrial, "seed" | "faults"> {
+): Omit<CommandTrial, "random" | "faults"> {
   return {
     signal,
     instances: flags.instances,

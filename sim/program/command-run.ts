@@ -7,22 +7,22 @@
  * are stopped still run during the command of --then.
  */
 
+import type { Random } from "../../core/index.ts";
 import type { ProgramEvent } from "../../scenarios/history/history.ts";
 import type { Later } from "../../scenarios/later.ts";
 import { ClientNetwork } from "../../scenarios/program/client-network.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { TargetProcess } from "../../scenarios/program/fault-targets.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
+import { Operator } from "../../scenarios/program/operator.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import { operatorCaller } from "../../scenarios/program/program-failure.ts";
 import { recording } from "../../scenarios/program/recording.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
-import { SimRandom } from "../random.ts";
+import type { TrialResult } from "../../scenarios/program/trial.ts";
 import { CommandOutput } from "./command-output.ts";
-import { MisuseError } from "./errors.ts";
-import { OperatorClient } from "./operator-client.ts";
-import type { TrialResult } from "./run-program.ts";
 
 /** A command behind its proxy. It does not run before the first `restart`. */
 export interface CommandProcess extends TargetProcess {
@@ -47,7 +47,7 @@ export interface Launch {
 }
 
 export interface CommandTrial {
-  readonly seed: number;
+  readonly random: Random;
   readonly instances: number;
   readonly hasThen: boolean;
   readonly faults: readonly ProgramFault[];
@@ -61,8 +61,16 @@ export interface CommandTrial {
   readonly launch: (launch: Launch) => Promise<CommandProcess>;
 }
 
-/** An instance or the command of --then has failed. Reports name the class as the broken rule. */
-class CommandFailed extends Error {}
+/** An instance or the command of --then has failed. */
+export class CommandFailed extends Error {
+  /** The message without the number of the instance and without its output. */
+  readonly kind: string;
+
+  constructor(message: string, kind: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
 
 /** The end of a descendant causes no event. */
 const pollMs = 200;
@@ -78,9 +86,10 @@ export class CommandRun {
   readonly #output: CommandOutput;
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #moments: Moments;
-  readonly #operator: OperatorClient;
+  readonly #operator: Operator;
   readonly #faults: FaultDriver;
   #hasCalled = false;
+  #isOver = false;
   #error: { readonly error: unknown } | undefined;
   /** Tells `#until` that its condition may have changed. */
   #wake: () => void = () => {};
@@ -90,7 +99,11 @@ export class CommandRun {
     this.#cluster = cluster;
     this.#output = new CommandOutput(cluster);
     this.#moments = new Moments(cluster.nowMs);
-    this.#operator = new OperatorClient(this.#recorded(cluster.connect("operator"), operatorCaller), cluster.members);
+    this.#operator = new Operator(
+      this.#recorded(cluster.connect("operator"), operatorCaller),
+      cluster.members,
+      this.#later,
+    );
     this.#faults = new FaultDriver({
       cluster,
       moments: this.#moments,
@@ -98,7 +111,7 @@ export class CommandRun {
       networks: this.#networks,
       spared: new Set(),
       processes: this.#processes,
-      compact: () => void this.#operator.compact().catch(this.#fail),
+      compact: () => this.#operator.compact(),
       refuse: (problem) => this.#fail(new MisuseError(problem)),
     });
   }
@@ -119,6 +132,7 @@ export class CommandRun {
     // The cancellations of a paused instance wait in its network.
     for (const network of this.#networks.values()) network.resume();
     for (const timer of this.#timers) clearTimeout(timer);
+    this.#isOver = true;
     const { begun, made } = this.#faults;
     return { outcome: this.#error ?? { result: undefined }, faults: begun, made, endedMs };
   }
@@ -154,12 +168,10 @@ export class CommandRun {
     const { waitMs } = this.#trial;
     const within = `within ${waitMs / 1_000} s`;
     let isServing = false;
-    this.#operator
-      .untilServing((member) => this.#error === undefined && this.#cluster.servesClients(member))
-      .then(() => {
-        isServing = true;
-        this.#wake();
-      }, this.#fail);
+    this.#operator.untilServing(this.#cluster.servesClients, () => {
+      isServing = true;
+      this.#wake();
+    });
     if (!(await this.#until(() => isServing, waitMs))) throw new Error(`the healed cluster did not serve ${within}`);
     const then = await this.#launch(thenName, 0);
     then.restart();
@@ -202,7 +214,7 @@ export class CommandRun {
   }
 
   #recorded(transport: Transport, caller: string): Transport {
-    const random = new SimRandom(this.#trial.seed).fork(`program/leases/${caller}`);
+    const random = this.#trial.random.fork(`program/leases/${caller}`);
     return recording(transport, { cluster: this.#cluster, caller, random });
   }
 
@@ -215,7 +227,10 @@ export class CommandRun {
 
   #failureOf(name: string, what: string): Error {
     const subject = name === thenName ? "the command of --then" : name;
-    return new CommandFailed(`${subject} ${what}${this.#output.quote(name)}`);
+    return new CommandFailed(
+      `${subject} ${what}${this.#output.quote(name)}`,
+      `${subject.replace(/ \d+$/, "")} ${what}`,
+    );
   }
 
   #notConnected(name: string, what: string): Error {
@@ -247,6 +262,7 @@ export class CommandRun {
   };
 
   readonly #later: Later = (delayMs, work) => {
+    if (this.#isOver) return;
     const timer = setTimeout(() => {
       this.#timers.delete(timer);
       work();

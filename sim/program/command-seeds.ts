@@ -2,24 +2,31 @@
  * Runs a command once for each seed, until one fails. It then repeats that seed with fewer faults for a limited time.
  * Timing is real, so a repeat can pass by chance: the result is a plan that failed, and not the shortest one.
  */
+
 import { assert } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
+import { shrinkFaults } from "../../scenarios/findings/shrink-plan.ts";
+import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
+import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seed-plans.ts";
+import { type ErrorDescription, type Failure, failureOf, type TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { CommandRun, type CommandTrial } from "./command-run.ts";
-import { MisuseError } from "./errors.ts";
-import { type Failure, failureOf } from "./failure.ts";
-import type { Settings } from "./options.ts";
-import { planOf, selectedFaultsOf, selectionOf } from "./plans.ts";
-import type { RealWorld } from "./real-run.ts";
-import type { TrialResult } from "./run-program.ts";
-import { shrinkSeed } from "./shrink-failure.ts";
+import { CommandFailed, CommandRun, type CommandTrial } from "./command-run.ts";
 
 export interface CommandCampaign {
-  readonly settings: Settings;
-  readonly world: RealWorld;
+  readonly settings: PlanSettings & { readonly seeds: readonly number[]; readonly signal: AbortSignal | undefined };
+  readonly world: (
+    plan: Plan,
+    faults: readonly Fault[],
+    body: (cluster: ProgramCluster) => Promise<boolean>,
+  ) => Promise<RunResult>;
   /** Returns the parts of a trial that do not depend on its seed. Each call gives a new shared directory. */
-  readonly newTrial: () => Omit<CommandTrial, "seed" | "faults">;
+  readonly newTrial: () => Omit<CommandTrial, "random" | "faults">;
   /** No further repeat of a failed seed begins after this time. */
   readonly shrinkMs: number;
   readonly onPassed: (run: RunResult) => void;
@@ -33,7 +40,7 @@ export async function runCommandSeeds(campaign: CommandCampaign): Promise<Progra
   const { settings } = campaign;
   for (const seed of settings.seeds) {
     const done = await runTrial(campaign, seed, selectedFaultsOf(settings, seed));
-    const first = failureOf(done);
+    const first = failureOf(done, describe);
     if (first === undefined) {
       campaign.onPassed(done.run);
       continue;
@@ -65,11 +72,19 @@ async function shrink(campaign: CommandCampaign, first: Failure): Promise<Failur
     const done = await runTrial(campaign, seed, faults).catch((error: unknown) => {
       if (campaign.settings.signal?.aborted !== true) throw error;
     });
-    const failure = done && failureOf(done);
+    const failure = done && failureOf(done, describe);
     if (failure !== undefined) failures.push(failure);
     return failure?.kind === first.kind ? failure : undefined;
   };
-  const { failure: smallest } = await shrinkSeed(first, rerun, mayGoOn);
+  let smallest = first;
+  for (const attempt of shrinkFaults(new SmallestPlan(first.faults))) {
+    if (!mayGoOn()) break;
+    const again = await rerun(first.run.seed, attempt.plan);
+    if (again === undefined) continue;
+    smallest = again;
+    attempt.plan = again.faults;
+    attempt.fails = true;
+  }
   for (const other of failures) if (other !== smallest) campaign.discard(other.run);
   return smallest;
 }
@@ -85,7 +100,7 @@ async function runTrial(
     plan,
     plan.faults.map(({ fault }) => fault),
     async (cluster) => {
-      done = await new CommandRun({ ...newTrial(), seed, faults }, cluster).run();
+      done = await new CommandRun({ ...newTrial(), random: settings.randomOf(seed), faults }, cluster).run();
       return "result" in done.outcome;
     },
   );
@@ -93,4 +108,9 @@ async function runTrial(
   settings.signal?.throwIfAborted();
   assert(done !== undefined, "a world that returns a result has run the command");
   return { ...done, run: { ...run, plan: planOf(settings, seed, done.faults) } };
+}
+
+function describe(error: unknown): ErrorDescription {
+  const text = messageOf(error);
+  return { rule: "CommandFailed", kind: error instanceof CommandFailed ? error.kind : text, text };
 }

@@ -1,15 +1,7 @@
 /*
- * The errors of `simulate`.
+ * The error of a failed simulation.
  */
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-
-/** The options or the program cannot be simulated. The message names the remedy. */
-export class MisuseError extends Error {
-  override readonly name = "MisuseError";
-}
-
-/** A fault names a client or process that does not exist. No seed can make that right. */
-export class PlanError extends MisuseError {}
 
 interface FailureDetails {
   readonly seed: number;

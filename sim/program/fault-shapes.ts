@@ -1,8 +1,13 @@
 /*
  * Validates the faults that a user writes, in the option `faults` or for `inject`.
  */
+
 import { faultShapes } from "../../scenarios/plan/faults.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { mayHaveDuration, messageKinds, momentCalls, type ProgramFault } from "../../scenarios/program/faults.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { dayMs, memberFaultsOf } from "../../scenarios/program/seed-plans.ts";
 import {
   byTag,
   either,
@@ -15,7 +20,6 @@ import {
   wholeNumber,
 } from "../../scenarios/shape.ts";
 
-export const dayMs = 86_400_000;
 export const natural = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 /** Leaves time for the start of the cluster within the longest fault phase of a plan. */
 export const duration = wholeNumber({ min: 1, max: dayMs - 400_000 });
@@ -84,8 +88,18 @@ const when: Shape = (value, place) => {
 export const timing = { forMs: duration, when };
 export const plannedFaultShape = objectOf({ atMs: wholeNumber({ min: 0, max: dayMs }), fault: faultShape }, timing);
 
+/** Checks what the shapes cannot: the names of members, and the limits of their settings. @throws MisuseError */
+export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: string): void {
+  const [problem] = faults.flatMap((fault) => durationProblemOf(fault) ?? []);
+  if (problem !== undefined) throw new MisuseError(`${place}: ${problem}`);
+  const reading = checkPlan({ ...plan, faults: memberFaultsOf(faults) });
+  if (reading.ok) return;
+  const named = reading.error.replace(/^plan\.faults\S*:/, `${place}:`);
+  throw new MisuseError(named.replace(/^plan\.members\S*\.config/, "options.memberSettings"));
+}
+
 /** Returns the problem and the remedy if the fault has a duration but no repair. */
-export function durationProblemOf({ fault, forMs }: ProgramFault): string | undefined {
+function durationProblemOf({ fault, forMs }: ProgramFault): string | undefined {
   if (forMs === undefined || mayHaveDuration(fault)) return undefined;
   return fault.fault === "slowDisk"
     ? "slowDisk with forMs needs the name of a member, because a role may move; write n1, n2, … as its target"

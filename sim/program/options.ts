@@ -1,8 +1,11 @@
 /*
  * The options of `simulate`: their validation and their defaults.
  */
+
 import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/generate/program-faults.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { type PlanSettings, planOf } from "../../scenarios/program/seed-plans.ts";
 import type { Users } from "../../scenarios/program/users.ts";
 import {
   aFunction,
@@ -17,10 +20,9 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../scenarios/shape.ts";
-import { MisuseError } from "./errors.ts";
-import { duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
-import { type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
-import { assertPlan, type PlanSettings, planOf } from "./plans.ts";
+import { SimRandom } from "../random.ts";
+import { assertPlan, duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
+import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
 import { chooseSeeds, type Progress, progressPrinter, type SeedChoice, seedsMax } from "./seeds.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -130,13 +132,14 @@ export function settingsOf(options: SimulateOptions): Settings {
     out,
     budgetMs: budgetMs ?? Number.POSITIVE_INFINITY,
     progress: progress === true ? progressPrinter() : progress || (() => {}),
-    memberSettings: options.memberSettings ?? {},
+    memberConfig: configOf(options.memberSettings ?? {}),
+    randomOf: (seed) => new SimRandom(seed),
     signal: options.signal,
     faultsForMs: options.faultsForMs ?? limitMs >> 1,
     kinds: faults.filter((item) => typeof item === "string"),
     planned: faults.filter((item) => typeof item !== "string"),
   };
-  const simulated = simulatedSettings.find((setting) => settings.memberSettings[setting] !== undefined);
+  const simulated = simulatedSettings.find((setting) => options.memberSettings?.[setting] !== undefined);
   if (target !== "sim" && simulated !== undefined) {
     throw new MisuseError(`options.memberSettings.${simulated}: only simulated members take it; remove it or target`);
   }

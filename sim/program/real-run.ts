@@ -2,6 +2,7 @@
  * Runs a program in real time against a cluster of processes. As in virtual time, the end of the program removes its
  * timers. Otherwise its keep-alives and loops would run into the next seed, and keep the process alive.
  */
+
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import timersModule from "node:timers";
 import { setImmediate } from "node:timers/promises";
@@ -11,10 +12,11 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { isMemberFault } from "../../scenarios/program/faults.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
+import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { processView } from "./process/incarnation.ts";
 import { ownTimers } from "./process/owned-timers.ts";
-import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
+import { ProgramRun, type Trial } from "./run-program.ts";
 import { replaceWallClock } from "./sandbox/wall-clock.ts";
 
 /** Starts the processes, calls `body`, heals the cluster, and checks the history. `body` tells whether it passed. */

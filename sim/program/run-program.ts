@@ -2,19 +2,21 @@
  * One run of a program against a cluster of either world: its users, set-up, clients, processes and faults, its time
  * limit and its outcome.
  */
+
 import { assert, type Request } from "../../core/index.ts";
 import type { Later } from "../../scenarios/later.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { FaultDriver, type MadeFault } from "../../scenarios/program/fault-driver.ts";
+import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { PlanError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
+import { Operator } from "../../scenarios/program/operator.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
+import type { ProgramOutcome, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
 import { Clients } from "./client/clients.ts";
-import { PlanError } from "./errors.ts";
-import { OperatorClient } from "./operator-client.ts";
 import { currentIncarnation, outside } from "./process/incarnation.ts";
 import { Processes } from "./process/processes.ts";
 import { catchUncaught } from "./sandbox/uncaught.ts";
@@ -36,18 +38,6 @@ export interface Trial<Result> {
 }
 type Prepared<Result> = () => Result | PromiseLike<Result>;
 
-export type ProgramOutcome<Result> = { readonly result: Result } | { readonly error: unknown };
-
-export interface TrialResult<Result> {
-  readonly outcome: ProgramOutcome<Result>;
-  /** The faults of the plan that began before the program ended. */
-  readonly faults: readonly ProgramFault[];
-  /** Those faults and the program's own, with the times at which they began. */
-  readonly made: readonly MadeFault[];
-  readonly endedMs: number;
-  readonly run: RunResult;
-}
-
 /** The timers of faults belong to no process. The end of the run removes them. */
 const later: Later = (delayMs, work) =>
   void outside(() => (delayMs === 0 ? setImmediate(work) : setTimeout(work, delayMs)));
@@ -59,7 +49,7 @@ export class ProgramRun<Result> {
   readonly #trial: Trial<Result>;
   readonly #cluster: ProgramCluster;
   readonly #clients: Clients;
-  readonly #operator: OperatorClient;
+  readonly #operator: Operator;
   readonly #processes: Processes;
   readonly #faults: FaultDriver;
   readonly #invariants: (() => void)[] = [];
@@ -76,7 +66,7 @@ export class ProgramRun<Result> {
     const random = new SimRandom(trial.plan.seed).fork("program/leases");
     const moments = new Moments(cluster.nowMs);
     this.#clients = new Clients({ cluster, random, moments, later, withServices: trial.withServices });
-    this.#operator = new OperatorClient(this.#clients.connectOperator(), cluster.members);
+    this.#operator = new Operator(this.#clients.connectOperator(), cluster.members, later);
     this.#processes = new Processes({
       ownTime,
       later,
@@ -90,7 +80,7 @@ export class ProgramRun<Result> {
       networks: this.#clients.networks,
       spared: this.#clients.spared,
       processes: this.#processes.all,
-      compact: () => void this.#operator.compact().catch(this.fail),
+      compact: () => this.#operator.compact(),
       refuse: (problem) => this.fail(new PlanError(problem)),
     });
     this.ended = new Promise((resolve) => {
@@ -144,7 +134,10 @@ export class ProgramRun<Result> {
   /** Without users and set-up, nothing is awaited before the program starts. */
   async #run(): Promise<void> {
     const { prepare, userRequests, faults } = this.#trial;
-    if (userRequests.length > 0) await this.#operator.sendAll(userRequests);
+    if (userRequests.length > 0) {
+      const problem = await new Promise<string | undefined>((done) => this.#operator.sendAll(userRequests, done));
+      if (problem !== undefined) throw new Error(`options.users: ${problem}`);
+    }
     const prepared = prepare(this.#simulation());
     const program = typeof prepared === "function" ? prepared : await prepared;
     if (this.isOver) return;
@@ -166,7 +159,7 @@ export class ProgramRun<Result> {
       faults: this.#faults,
       invariants: this.#invariants,
       log: (caller, text) => recorder.record({ type: "program", atMs: nowMs(), caller, kind: "log", text }),
-      untilServing: () => this.#operator.untilServing(servesClients),
+      untilServing: () => new Promise((done) => this.#operator.untilServing(servesClients, done)),
       isOver: () => this.isOver,
     });
   }

@@ -1,8 +1,9 @@
 /*
  * Chooses the seeds of a simulation from its options and the environment, and reports their progress.
  */
+
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
-import { MisuseError } from "./errors.ts";
 
 /** The environment variable that replaces a number of seeds: `1000`, or `501-1000`. */
 const seedsVariable = "FAULTLINE_SEEDS";

@@ -8,7 +8,7 @@
 import { shrinkFaults } from "../../scenarios/findings/shrink-plan.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-import type { Failure } from "./failure.ts";
+import type { Failure } from "../../scenarios/program/trial.ts";
 
 /** Runs a seed with these faults, or with all of its own. Returns undefined if the run passes. */
 export type Rerun = (seed: number, faults?: readonly ProgramFault[]) => Promise<Failure | undefined>;
@@ -49,7 +49,7 @@ export async function shrinkFailure(
 }
 
 /** Removes faults of one seed as long as `rerun` returns a failure. */
-export async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean): Promise<Shrunk> {
+async function shrinkSeed(failure: Failure, rerun: Rerun, mayGoOn: () => boolean): Promise<Shrunk> {
   let smallest = failure;
   for (const attempt of shrinkFaults(new SmallestPlan(failure.faults))) {
     if (!mayGoOn()) break;

@@ -1,22 +1,25 @@
 /*
  * Runs a program that uses an etcd client once for each seed, and explains the first failure.
  */
+
 import { assert, type Request } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import { basicFaultKinds } from "../../scenarios/generate/program-faults.ts";
 import { faultTallyOf } from "../../scenarios/history/figures.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import { asksForFaults, faultsOf, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seed-plans.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
+import { type Failure, failureOf } from "../../scenarios/program/trial.ts";
 import type { Users } from "../../scenarios/program/users.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
-import { MisuseError, PlanError, SimulationFailure } from "./errors.ts";
-import { type Failure, failureOf } from "./failure.ts";
+import { SimulationFailure } from "./errors.ts";
+import { describeThrown } from "./failure.ts";
 import { type Settings, type SimulateOptions, settingsOf } from "./options.ts";
-import { asksForFaults, faultsOf, planOf, selectedFaultsOf, selectionOf } from "./plans.ts";
 import { type RealWorld, runReal } from "./real-run.ts";
 import type { Trial } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
@@ -112,11 +115,11 @@ async function runSeeds<Result>(
     signal?.throwIfAborted();
     return { ...done, run: { ...done.run, plan: planOf(settings, seed, done.faults) } };
   };
-  const rerun: Rerun = (seed, faults) => runTrial(seed, faults).then(failureOf);
+  const rerun: Rerun = (seed, faults) => runTrial(seed, faults).then((done) => failureOf(done, describeThrown));
   const runs: SimulatedRun<Result>[] = [];
   const runOrThrow = async (seed: number, faults?: readonly ProgramFault[]) => {
     const done = await runTrial(seed, faults);
-    const failure = failureOf(done);
+    const failure = failureOf(done, describeThrown);
     if (failure === undefined) return done;
     if (await isPlainMisuse(failure, runs.length, real === undefined ? rerun : undefined)) throw failure.cause;
     throw await errorOf(environment, settings, failure, rerun);

@@ -2,13 +2,15 @@
  * Runs a program against a simulated cluster. The program's clock and the cluster's schedule advance together: time
  * moves only while the program waits for a timer or a reply.
  */
+
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
+import type { TrialResult } from "../../scenarios/program/trial.ts";
 import { type Release, SimulatedTransport } from "../cluster/clients/simulated-transport.ts";
 import { resultOf, worldOf } from "../cluster/runner.ts";
 import type { World } from "../cluster/world.ts";
 import { processView } from "./process/incarnation.ts";
 import { ownTimers } from "./process/owned-timers.ts";
-import { ProgramRun, type Trial, type TrialResult } from "./run-program.ts";
+import { ProgramRun, type Trial } from "./run-program.ts";
 import { detectEscapes } from "./sandbox/escapes.ts";
 import { ThreadPool } from "./sandbox/thread-pool.ts";
 import { Turns } from "./sandbox/turns.ts";

@@ -5,13 +5,11 @@ import { types } from "node:util";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { ProcessFault } from "../../scenarios/program/faults.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { operatorCaller, programCaller } from "../../scenarios/program/program-failure.ts";
 import { aFunction, name as aName, issueText, objectOf, type Shape } from "../../scenarios/shape.ts";
 import type { Clients } from "./client/clients.ts";
-import { MisuseError } from "./errors.ts";
-import { duration, faultShape, timing } from "./fault-shapes.ts";
-import { sleep } from "./operator-client.ts";
-import { assertPlan } from "./plans.ts";
+import { assertPlan, duration, faultShape, timing } from "./fault-shapes.ts";
 import { currentIncarnation, outside } from "./process/incarnation.ts";
 import type { Processes, SpawnedProcess } from "./process/processes.ts";
 import type { ProgramProcess, Simulation } from "./simulation.ts";
@@ -59,7 +57,7 @@ export function simulationOf(parts: RunParts): Simulation {
     invariant,
     connect: (name) => clients.connect(name),
     sleep(ms) {
-      if (ms >= 0) return sleep(Math.min(ms, limitMs));
+      if (ms >= 0) return new Promise((resolve) => setTimeout(resolve, Math.min(ms, limitMs)));
       throw new MisuseError(`sleep(${ms}): give a number of milliseconds that is not negative`);
     },
     heal() {

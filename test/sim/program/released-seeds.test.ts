@@ -4,8 +4,8 @@
 import { createHash } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { basicFaultKinds } from "../../../scenarios/generate/program-faults.ts";
+import { faultsOf } from "../../../scenarios/program/seed-plans.ts";
 import { settingsOf } from "../../../sim/program/options.ts";
-import { faultsOf } from "../../../sim/program/plans.ts";
 import { simulate } from "../../../sim.ts";
 import { election, StaleLeader } from "./election.ts";
 import { failureOf } from "./kit.ts";

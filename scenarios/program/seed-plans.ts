@@ -1,50 +1,40 @@
 /*
  * The plan of each seed of a program: its cluster, its faults, and the selection of some of them that repeats a failure.
  */
-import { isDeepStrictEqual } from "node:util";
-import { generateProgramFaults, type ProgramFaultKind } from "../../scenarios/generate/program-faults.ts";
-import { standardChecks } from "../../scenarios/plan/checks.ts";
-import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
-import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { isMemberFault, type ProgramFault } from "../../scenarios/program/faults.ts";
-import { programScenario } from "../../scenarios/program/program-cluster.ts";
-import { oneOf } from "../../scenarios/random-values.ts";
-import { SimRandom } from "../random.ts";
-import { MisuseError } from "./errors.ts";
-import { dayMs, durationProblemOf } from "./fault-shapes.ts";
-import { configOf, type MemberSettings } from "./member-settings.ts";
-import type { SeedChoice } from "./seeds.ts";
+import type { Random } from "../../core/index.ts";
+import { generateProgramFaults, type ProgramFaultKind } from "../generate/program-faults.ts";
+import { standardChecks } from "../plan/checks.ts";
+import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
+import { oneOf } from "../random-values.ts";
+import { isMemberFault, type ProgramFault } from "./faults.ts";
+import { programScenario } from "./program-cluster.ts";
 
-/** The settings of `simulate` that decide the plan of a seed. */
-export interface PlanSettings extends Pick<SeedChoice, "selected"> {
+/** The settings that decide the plan of a seed. */
+export interface PlanSettings {
+  /** Returns the root of a seed's random numbers. */
+  readonly randomOf: (seed: number) => Random;
+  /** Positions of the faults that the environment selects; undefined: all. */
+  readonly selected: readonly number[] | undefined;
   readonly members: number;
-  readonly memberSettings: MemberSettings;
+  readonly memberConfig: PlannedMember["config"];
   readonly target: "sim" | "faultline" | "etcd";
   readonly kinds: readonly ProgramFaultKind[];
   readonly planned: readonly ProgramFault[];
   readonly faultsForMs: number;
 }
 
-/** Checks what the shapes cannot: the names of members, and the limits of their settings. @throws MisuseError */
-export function assertPlan(plan: Plan, faults: readonly ProgramFault[], place: string): void {
-  const [problem] = faults.flatMap((fault) => durationProblemOf(fault) ?? []);
-  if (problem !== undefined) throw new MisuseError(`${place}: ${problem}`);
-  const reading = checkPlan({ ...plan, faults: memberFaultsOf(faults) });
-  if (reading.ok) return;
-  const named = reading.error.replace(/^plan\.faults\S*:/, `${place}:`);
-  throw new MisuseError(named.replace(/^plan\.members\S*\.config/, "options.memberSettings"));
-}
+export const dayMs = 86_400_000;
 
 const namesOf = ({ members }: PlanSettings): string[] =>
   Array.from({ length: members }, (_none, slot) => `n${slot + 1}`);
 
-const memberFaultsOf = (faults: readonly ProgramFault[]): Plan["faults"] =>
+export const memberFaultsOf = (faults: readonly ProgramFault[]): Plan["faults"] =>
   faults.flatMap(({ atMs, fault }) => (isMemberFault(fault) ? [{ atMs, fault }] : [])).sort((a, b) => a.atMs - b.atMs);
 
 /** Returns all faults of the seed. They are the same for all targets. */
 export function faultsOf(settings: PlanSettings, seed: number, { isComplete = false } = {}): readonly ProgramFault[] {
   const { kinds, planned, faultsForMs: untilMs } = settings;
-  const random = new SimRandom(seed).fork("program/faults");
+  const random = settings.randomOf(seed).fork("program/faults");
   return generateProgramFaults(random, { seed, kinds, members: namesOf(settings), untilMs, planned, isComplete });
 }
 
@@ -69,17 +59,19 @@ export function selectionOf(settings: PlanSettings, seed: number, shrunk: readon
 function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]): readonly number[] {
   const positions: number[] = [];
   for (const fault of some) {
-    positions.push(all.findIndex((other, at) => !positions.includes(at) && isDeepStrictEqual(fault, other)));
+    positions.push(
+      all.findIndex((other, at) => !positions.includes(at) && JSON.stringify(fault) === JSON.stringify(other)),
+    );
   }
   return positions.sort((a, b) => a - b);
 }
 
 /** Links lose nothing, so only the listed faults can explain a failure. */
 export function planOf(settings: PlanSettings, seed: number, faults: readonly ProgramFault[]): Plan {
-  const random = new SimRandom(seed).fork("program/cluster");
+  const random = settings.randomOf(seed).fork("program/cluster");
   const isSimulated = settings.target === "sim";
   const [minDelayMs, maxDelayMs] = isSimulated ? [1, oneOf(random, [2, 5, 10, 20])] : [0, 0];
-  const config = configOf(settings.memberSettings);
+  const config = settings.memberConfig;
   return {
     format: planFormat,
     version: planVersion,

@@ -1,0 +1,11 @@
+/*
+ * The errors of a test that is wrong, whatever the program does.
+ */
+
+/** The options are wrong, or the program cannot be tested. The message names the remedy. */
+export class MisuseError extends Error {
+  override readonly name = "MisuseError";
+}
+
+/** A fault names a client or process that does not exist. No seed can make that right. */
+export class PlanError extends MisuseError {}

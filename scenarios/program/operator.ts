@@ -1,0 +1,100 @@
+/*
+ * The calls that Faultline makes in the run of a program: it creates users, compacts, asks for leases, and waits for a
+ * healed cluster. The history has their results.
+ */
+import { leaseIdOf, type Request, refusals } from "../../core/index.ts";
+import { unaryCalls } from "../../core/wire/calls.ts";
+import type { Later } from "../later.ts";
+import { requestOf } from "../session/convert.ts";
+import type { Transport } from "./transport.ts";
+
+/** The revision in the reply, or the reason why there is none. */
+type Result = { readonly revision: number } | { readonly error: string };
+
+const callTimeoutMs = 2_000;
+/** Real members hash passwords slowly. */
+const setupTimeoutMs = 30_000;
+const retryMs = 100;
+const read = requestOf({ op: "range", key: "faultline/revision", countOnly: true });
+/** A real member with authentication refuses a read without a user, but only after it has reached a quorum. */
+const servingErrors = [refusals.userEmpty.text, refusals.notSupportedForLearner.text];
+
+export class Operator {
+  readonly #transport: Transport;
+  readonly #members: readonly number[];
+  readonly #later: Later;
+
+  constructor(transport: Transport, members: readonly string[], later: Later) {
+    this.#transport = transport;
+    this.#members = [...members.keys()];
+    this.#later = later;
+  }
+
+  /** Sends the requests one after the other, before the first fault. It stops at the first one that fails. */
+  sendAll([request, ...rest]: readonly Request[], done: (problem?: string) => void): void {
+    const next = (result: Result): void =>
+      "error" in result ? done(`the request ${request?.type} failed: ${result.error}`) : this.sendAll(rest, done);
+    if (request === undefined) done();
+    else this.#call(0, request, next, setupTimeoutMs);
+  }
+
+  /** Compacts at the current revision, through the first member that knows it. */
+  compact(): void {
+    let isDone = false;
+    for (const member of this.#members) {
+      this.#call(member, read, (result) => {
+        if (isDone || "error" in result) return;
+        isDone = true;
+        this.#call(member, { type: "compact", revision: result.revision, physical: false });
+      });
+    }
+  }
+
+  /** Asks each member whether the lease exists. */
+  askForLease(lease: string): void {
+    const request = { type: "leaseTimeToLive", leaseId: leaseIdOf(BigInt(lease)), keys: false } as const;
+    for (const member of this.#members) this.#call(member, request);
+  }
+
+  /** Calls `done` when the members answer linearizable reads. */
+  untilServing(isExpected: (member: number) => boolean, done: () => void): void {
+    const askFrom = (first: number): void => {
+      const member = this.#members.slice(first).find((each) => isExpected(each));
+      const next = (asked: number, result: Result): void =>
+        "error" in result && !servingErrors.includes(result.error)
+          ? this.#later(retryMs, () => askFrom(asked))
+          : askFrom(asked + 1);
+      if (member === undefined) done();
+      else this.#call(member, read, (result) => next(member, result));
+    };
+    askFrom(0);
+  }
+
+  #call(member: number, request: Request, done?: (result: Result) => void, timeoutMs = callTimeoutMs): void {
+    const method = unaryCalls[request.type];
+    let revision: number | undefined;
+    let isOver = false;
+    const end = (error: string): void => {
+      isOver = true;
+      done?.(revision === undefined ? { error } : { revision });
+    };
+    this.#later(timeoutMs, () => {
+      if (isOver) return;
+      const error = `no answer within ${timeoutMs} ms`;
+      call.cancel(error);
+      end(error);
+    });
+    const call = this.#transport(
+      { member, path: method.path, requireLeader: true, token: undefined },
+      {
+        message(bytes, taken) {
+          taken();
+          revision = method.decodeAnswer(bytes).header.revision;
+        },
+        end: ({ text }) => end(text),
+      },
+    );
+    call.send(method.encodeRequest(request));
+    call.halfClose();
+  }
+}
