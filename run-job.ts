@@ -9,6 +9,8 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { Supervisor } from "./chaos/cluster/supervisor.ts";
 import { parseTarget } from "./chaos/drill/target.ts";
+import type { CommandTrial } from "./chaos/program/command-run.ts";
+import { runCommandSeeds } from "./chaos/program/command-seeds.ts";
 import { launch } from "./chaos/program/commands/launch.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
 import { messageOf, shellWord } from "./core/text.ts";
@@ -25,8 +27,6 @@ import { testedOf, testedText } from "./scenarios/history/tested.ts";
 import { MisuseError } from "./scenarios/program/misuse.ts";
 import { asksForFaults } from "./scenarios/program/seed-plans.ts";
 import type { RunResult } from "./scenarios/run.ts";
-import type { CommandTrial } from "./sim/program/command-run.ts";
-import { runCommandSeeds } from "./sim/program/command-seeds.ts";
 import { settingsOf } from "./sim/program/options.ts";
 
 interface Flags {
