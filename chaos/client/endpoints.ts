@@ -12,6 +12,9 @@ export const endpointsOf = (list: string): string[] =>
     .map((item) => item.trim().replace(/^"([^"]*)"$/, "$1"))
     .filter((item) => item !== "");
 
+/** Go accepts brackets around any host. Node and gRPC accept them only around an IPv6 address. */
+export const withoutNeedlessBrackets = (endpoint: string): string => endpoint.replace(/\[([\w.-]*)\]/, "$1");
+
 /**
  * Returns `host:port`. A URL's user and path have no meaning, and a missing host is this machine.
  *
@@ -19,6 +22,8 @@ export const endpointsOf = (list: string): string[] =>
  */
 export function addressOfEndpoint(endpoint: string): string | undefined {
   const address = /^https?:\/\/(?:[^/]*@)?([^/?#]*)/i.exec(endpoint)?.[1] ?? endpoint.replace(/\/$/, "");
-  if (!/^(\[[0-9a-fA-F:.%]+\]|[^\s:/"']*):\d{1,5}$/.test(address)) return undefined;
-  return address.startsWith(":") ? `127.0.0.1${address}` : address;
+  const [, host, port] = /^(\[[\w:.%-]+\]|[^\s:/"'[\]]*):(\d{1,5})$/.exec(withoutNeedlessBrackets(address)) ?? [];
+  if (host === undefined) return undefined;
+  // In a URL, the percent sign before the zone of an IPv6 address is escaped.
+  return `${host.replace("%25", "%") || "127.0.0.1"}:${Number(port)}`;
 }

@@ -6,6 +6,7 @@
 import { type Command, Option } from "commander";
 import { messageOf } from "../../../core/text.ts";
 import { newCommand } from "../../../reports/cli/command.ts";
+import { withoutNeedlessBrackets } from "../../client/endpoints.ts";
 import { readCertificateFile } from "../../client/text-file.ts";
 import { listOf } from "../../member/flags/urls.ts";
 import { etcdVersion } from "../../member/version.ts";
@@ -123,7 +124,9 @@ async function clientOf(flags: GlobalFlags): Promise<V2Client> {
   });
   if (found.some((url) => /^unixs?:/.test(url))) throw new V2Disabled("the client for API v2 supports no Unix sockets");
   const scheme = (ca ?? cert) === undefined ? "http" : "https";
-  const endpoints = found.map((url) => (url.includes("://") ? url : `${scheme}://${url}`).replace(/\/$/, ""));
+  const endpoints = found.map((url) =>
+    withoutNeedlessBrackets(url.includes("://") ? url : `${scheme}://${url}`).replace(/\/$/, ""),
+  );
   const user = flags.username ?? variable("USERNAME", "USER");
   const auth =
     user === undefined || user.includes(":")

@@ -3,7 +3,7 @@
  */
 import { isIP } from "node:net";
 import { bootstrapProblem, type ClusterFlags } from "../flags/initial-cluster.ts";
-import { isUnixUrl } from "../flags/urls.ts";
+import { isSecureUrl, isUnixUrl, urlParts } from "../flags/urls.ts";
 import { type Dns, systemDns } from "./srv-discovery.ts";
 
 /**
@@ -13,17 +13,17 @@ import { type Dns, systemDns } from "./srv-discovery.ts";
  */
 export async function resolveHosts(urls: readonly string[], dns: Dns = systemDns): Promise<(url: string) => string> {
   const resolved = new Map<string, string>();
-  const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, "");
+  const hostOf = (url: string): string => urlParts(url).host;
   const tcp = [...new Set(urls)].filter((url) => !isUnixUrl(url));
   const given = new Set(tcp.map(hostOf).filter((host) => isIP(host) !== 0));
   await Promise.all(
     tcp.map(async (text) => {
-      if (isIP(hostOf(text)) !== 0) return;
-      const addresses = await dns.addressesOf(hostOf(text)).catch((): string[] => []);
+      const { host, port } = urlParts(text);
+      const addresses = isIP(host) !== 0 ? [host] : await dns.addressesOf(host).catch((): string[] => []);
       const address = addresses.find((each) => given.has(each)) ?? addresses[0];
       if (address === undefined) return;
-      const url = new URL(text);
-      resolved.set(text, `${url.protocol}//${isIP(address) === 6 ? `[${address}]` : address}:${url.port}`);
+      const scheme = isSecureUrl(text) ? "https" : "http";
+      resolved.set(text, `${scheme}://${isIP(address) === 6 ? `[${address}]` : address}:${port}`);
     }),
   );
   return (url) => resolved.get(url) ?? url;

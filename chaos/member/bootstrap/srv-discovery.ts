@@ -8,6 +8,7 @@ import { isIP } from "node:net";
 import { messageOf } from "../../../core/text.ts";
 import type { SrvDomain } from "../flags/discovery-flags.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
+import { urlParts } from "../flags/urls.ts";
 import type { Log } from "../log/log.ts";
 import { StartError } from "../start-error.ts";
 
@@ -35,8 +36,8 @@ export async function membersFromSrv(
 ): Promise<ClusterEntry[]> {
   const ownAddresses = new Map<string, string>();
   for (const url of own.advertisePeerUrls) {
-    const { hostname, port } = new URL(url);
-    for (const address of await addressesWithPort(hostname, Number(port), dns)) ownAddresses.set(address, url);
+    const { host, port } = urlParts(url);
+    for (const address of await addressesWithPort(host, Number(port), dns)) ownAddresses.set(address, url);
   }
   const found: { name: string; url: string }[] = [];
   const problems: string[] = [];

@@ -44,14 +44,15 @@ export function urlProblem(text: string): string | undefined {
     return `URL scheme must be http, https, unix, or unixs: ${text}`;
   }
   if (isUnixUrl(text)) return addressOf(text) === "" ? `URL has no socket file: ${text}` : undefined;
-  if (!/^(\[[0-9a-fA-F:.%]+\]|[^:[\]]*):\d{1,5}$/.test(match[2] ?? "")) {
+  if (!/^(\[[\w:.%-]+\]|[^:[\]]*):\d{1,5}$/.test(match[2] ?? "")) {
     return `URL address does not have the form "host:port": ${text}`;
   }
   if (match[3] !== "") return `URL must not contain a path: ${text}`;
   return undefined;
 }
 
-function urlParts(text: string): UrlParts {
+/** The host has no brackets. Unlike `URL`, this accepts them around any host, as Go does. @throws FlagError */
+export function urlParts(text: string): UrlParts {
   const problem = urlProblem(text);
   if (problem !== undefined) return refuse(problem);
   const address = addressOf(text);
