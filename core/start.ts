@@ -98,5 +98,5 @@ function foreignState(
   if (appliedIndex === 0 || isKnown(identity.memberId) || members.some(({ memberId }) => isKnown(memberId)))
     return undefined;
   const found = membership.records.map(({ memberId }) => hexOf(memberId)).join(", ");
-  return `the backend belongs to another cluster: its members are ${found || "none"}, but this member is ${hexOf(identity.memberId)}; restore the backend of this member, or remove the data directory and add the member again`;
+  return `the backend belongs to another cluster: its members are ${found || "none"}, but this member is ${hexOf(identity.memberId)}; restore the backend of this member, or move the data directory aside and add the member again`;
 }

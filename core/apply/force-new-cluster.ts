@@ -65,7 +65,7 @@ export function forceNewCluster(survivor: Survivor): OpenedLog | { readonly ok: 
   };
   const operations = [...log.operations, ...log.store.append({ hardState, entries })];
   const uncertain = Math.max(0, last.index - Math.max(log.hardState.commitIndex, log.base.index));
-  const note = `force-new-cluster: members ${others.map(hexOf).join(", ")} are removed; this member continues alone with all entries up to ${last.index}, of which ${uncertain} are not known to be committed. Start it without this flag from now on, and add other members again with empty data directories`;
+  const note = `force-new-cluster: members ${others.map(hexOf).join(", ")} are removed; this member continues alone with all entries up to ${last.index}, of which ${uncertain} are not known to be committed. Start it without this flag from now on, and add other members again after moving their data directories aside`;
   return { ...log, operations, entries: [...log.entries, ...entries], hardState, notes: [...log.notes, note] };
 }
 

@@ -23,9 +23,9 @@ export function recoveryStatusText(raft: RaftView, members: readonly MemberRecor
   if (silent.length - alsoRecovering.length < missing) {
     // The members with lost state wait for each other and would never finish.
     const others = alsoRecovering.length > 0 ? `; the same happened to ${namesOf(alsoRecovering, members)}` : "";
-    return `${loss}${others}. Too few members with complete state are left. Stop all members, start the one with the highest raft index in "etcdctl endpoint status" with --force-new-cluster, and add the others again with empty data directories; entries that it lacks are lost`;
+    return `${loss}${others}. Too few members with complete state are left. Stop all members, start the one with the highest raft index in "etcdctl endpoint status" with --force-new-cluster, move the data directories of the others aside and add them again; entries that it lacks are lost`;
   }
-  return `${loss}; it does not count towards a quorum until ${missing} more of ${namesOf(silent, members)} have answered: start them, or remove this member with "etcdctl member remove ${hexOf(raft.id)}" and add it again with an empty data directory`;
+  return `${loss}; it does not count towards a quorum until ${missing} more of ${namesOf(silent, members)} have answered: start them, or remove this member with "etcdctl member remove ${hexOf(raft.id)}", move its data directory aside and add it again`;
 }
 
 function doubtText(recovery: RecoveryView, members: readonly MemberRecord[]): string {
@@ -60,7 +60,7 @@ export function divergenceText(
   if (divergence.type === "entries" && !divergence.wasAlone) {
     const causes =
       "this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that) or loses synced writes, or when --force-new-cluster is used there";
-    return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}" and add it again with an empty data directory. To keep this one, stop the others, start this member with --force-new-cluster, and add them again with empty data directories`;
+    return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}" and add it again with an empty data directory. To keep this one, stop the others, start this member with --force-new-cluster, move their data directories aside and add them again`;
   }
   const causes =
     "this happens when its disk is restored from a time before the others joined, or when --force-new-cluster is used while other members run";

@@ -83,7 +83,7 @@ interface BadPlace {
 }
 
 export const restoreAdvice =
-  "Do not start this member on this log. Put the damaged file back from an exact copy, or remove the member from the cluster and add it again with an empty data directory.";
+  "Do not start this member on this log. Put the damaged file back from an exact copy, or move the data directory aside, remove the member from the cluster and add it again.";
 
 /**
  * Whether these segments can be left by a crash before the first sync. Then nothing was ever durable or acknowledged,

@@ -76,7 +76,7 @@ function newLog({ applied, identity, config, segments }: LogOpening): OpenedLog 
   if (applied.index > 0) {
     return {
       ok: false,
-      reason: `the backend holds entries up to index ${applied.index} but the write-ahead log is missing; put the log back, or remove the data directory and add this member anew`,
+      reason: `the backend holds entries up to index ${applied.index} but the write-ahead log is missing; put the log back, or move the data directory aside and add this member again`,
     };
   }
   const { store, operations } = createLog(identity, config, segments);
@@ -134,7 +134,7 @@ function refusalOf(
   if (applied.index < log.base.index) {
     return {
       ok: false,
-      reason: `the backend ends at index ${applied.index} but the write-ahead log begins after index ${log.base.index}; the backend is older than its log: restore both from one backup, or remove the data directory and add this member anew`,
+      reason: `the backend ends at index ${applied.index} but the write-ahead log begins after index ${log.base.index}; the backend is older than its log: restore both from one backup, or move the data directory aside and add this member again`,
     };
   }
   return undefined;
@@ -155,7 +155,7 @@ function brokenOff(
   if (found !== undefined) {
     return {
       ok: false,
-      reason: `the backend ends with entry ${applied.index} of term ${applied.term}, and in the write-ahead log entry ${applied.index} is of term ${found}: they do not belong together; restore both from one backup, or remove the data directory and add this member anew`,
+      reason: `the backend ends with entry ${applied.index} of term ${applied.term}, and in the write-ahead log entry ${applied.index} is of term ${found}: they do not belong together; restore both from one backup, or move the data directory aside and add this member again`,
     };
   }
   const lastIndex = log.base.index + log.entries.length;

@@ -55,7 +55,7 @@ function readRecipes(path: string): readonly Recipe[] {
     // Another shard has just deleted this old file.
     if (!existsSync(path)) return [];
     throw new UsageError(
-      `${cause instanceof UsageError ? "" : `${path}: `}${messageOf(cause)}; move this file out of the corpus`,
+      `${cause instanceof UsageError ? "" : `${path}: `}${messageOf(cause)}; move this file out of --known`,
       {
         cause,
       },

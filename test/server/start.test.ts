@@ -47,7 +47,7 @@ describe("a start", () => {
     expect(startOnForeignBackend([8n, 9n])).toEqual({
       ok: false,
       reason:
-        "the backend belongs to another cluster: its members are 1, 2, 3, but this member is 9; restore the backend of this member, or remove the data directory and add the member again",
+        "the backend belongs to another cluster: its members are 1, 2, 3, but this member is 9; restore the backend of this member, or move the data directory aside and add the member again",
     });
   });
 

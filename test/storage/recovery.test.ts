@@ -511,6 +511,6 @@ describe("damage", () => {
         ? { name, bytes: bytes.map((byte, offset) => (offset === 200 ? byte ^ 1 : byte)) }
         : { name, bytes },
     );
-    expect(recovered(broken, segmentBytesMax)).toMatch(/offset \d+.*empty data directory\.$/);
+    expect(recovered(broken, segmentBytesMax)).toMatch(/offset \d+.*move the data directory aside/);
   });
 });

@@ -86,7 +86,9 @@ async function restart(setup: MemberSetup, contact: Contact): Promise<RunningMem
   const stored = storedIdentity(flags);
   if (list !== undefined && !list.members.some(({ memberId }) => memberId === stored?.memberId)) {
     const whose = stored?.clusterId === list.header.clusterId ? "that has left this cluster" : "of another cluster";
-    throw new OptionError(`${flags.dataDirectory} holds a member ${whose}; join with an empty data directory`);
+    throw new OptionError(
+      `${flags.dataDirectory} holds a member ${whose}; give another --data-dir, or move this one aside`,
+    );
   }
   return RunningMember.start({ ...setup, flags: await withDefaults(flags) });
 }
