@@ -11,6 +11,7 @@ import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { newCommand, wholeNumber } from "../../reports/cli/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { isWithin } from "../../reports/files/output.ts";
 import { sizeText } from "../client/size-text.ts";
 import { BboltError } from "../member/backend/bbolt/reader.ts";
 import { defragment } from "../member/backend/defragment.ts";
@@ -18,6 +19,7 @@ import { openBackend } from "../member/backend.ts";
 import { walDirectoryOf } from "../member/bootstrap/data-directory.ts";
 import { bootstrapMembers } from "../member/bootstrap/identity.ts";
 import { type DirectoryLock, tryLock } from "../member/bootstrap/lock.ts";
+import { stagingNames } from "../member/bootstrap/unfinished-directory.ts";
 import { readFlags } from "../member/flags/flags.ts";
 import { openLog } from "../member/log/log.ts";
 import { BackendError } from "../member/start-error.ts";
@@ -27,12 +29,14 @@ import { runTool } from "./etcdctl/arguments.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
 import { tableText } from "./etcdctl/print.ts";
 import { CtlError, ctlExit } from "./failure.ts";
+import { locate } from "./inspect/source.ts";
 import { addInspectVerbs } from "./inspect/verbs.ts";
 import { openSnapshot } from "./open-snapshot.ts";
 import { ProtoError } from "./proto-fields.ts";
 import { restore } from "./restore.ts";
 import { SnapshotError } from "./snapshot-file.ts";
 import { hashKvOf, type SnapshotStatus, statusOf } from "./snapshot-status.ts";
+import { copyOwner, requireOutside } from "./staging.ts";
 import type { ConvertFlags } from "./stock/convert.ts";
 
 const exitError = 1;
@@ -261,6 +265,10 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
   log.info("restoring snapshot", fields);
   const file = openSnapshot(path, "open");
   try {
+    const source = locate(path);
+    if (source.kind !== "snapshot") requireOutside([dataDirectory, read.flags.walHome], [source.memberDirectory]);
+    if (isWithin(path, join(dataDirectory, stagingNames.restore)))
+      throw new SnapshotError(`${path} is a part of an interrupted restore; give the snapshot file`);
     if (flags.skipHashCheck !== true) file.checkHash();
     await restore(file.database, { flags: read.flags, bumpRevisions: bump === 0 ? undefined : bump });
   } finally {
@@ -299,6 +307,9 @@ async function defragmentOffline(dataDirectory: string, timeoutMs: number): Prom
   if (!existsSync(join(memberDirectory, "snap"))) {
     throw new SnapshotError(`${dataDirectory} is not a member's data directory`);
   }
+  // Opening any other directory would create an empty backend beside its files.
+  if (locate(dataDirectory).kind !== "faultline")
+    throw new SnapshotError(`${dataDirectory} is the data directory of a stock etcd; use etcd's own etcdutl`);
   const lock = await waitForLock(dataDirectory, timeoutMs);
   try {
     const { backend } = openBackend(join(memberDirectory, "snap"));
@@ -306,6 +317,7 @@ async function defragmentOffline(dataDirectory: string, timeoutMs: number): Prom
       const beganMs = performance.now();
       const before = backend.size().allocatedBytes;
       await defragment(backend);
+      copyOwner({ from: memberDirectory, to: backend.directory });
       openLog({ level: "info", outputs: ["stderr"] }).info("finished defragmenting directory", {
         path: dataDirectory,
         "current-db-size-bytes-diff": backend.size().allocatedBytes - before,

@@ -2,7 +2,7 @@
  * Creates a data directory of a Faultline member from a snapshot or a backend of Faultline or etcd. It has the keys,
  * leases, users and alarms of the source, in a new cluster with new ids.
  */
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+
 import { join } from "node:path";
 import {
   type Bucket,
@@ -17,9 +17,9 @@ import {
   restoreState,
   writeIdOf,
 } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
 import { etcdBuckets } from "../member/backend/etcd-backend.ts";
-import { type LmdbBackend, openBackend } from "../member/backend.ts";
-import { walDirectoryOf } from "../member/bootstrap/data-directory.ts";
+import { keyBytesMax, type LmdbBackend, openBackend } from "../member/backend.ts";
 import {
   beginIncarnation,
   bootstrapMembers,
@@ -28,10 +28,11 @@ import {
   writeIdentity,
 } from "../member/bootstrap/identity.ts";
 import { resolvedBootstrapProblem } from "../member/bootstrap/resolved-urls.ts";
-import { syncDirectory } from "../member/disk/sync.ts";
 import { LogDisk } from "../member/disk.ts";
 import type { MemberFlags } from "../member/flags/flags.ts";
+import { BackendError } from "../member/start-error.ts";
 import { type Buckets, SnapshotError } from "./snapshot-file.ts";
+import { foreignEntriesOf, type StagedMember, stageMember } from "./staging.ts";
 
 export interface RestoreOptions {
   /** The flags with which the new member will start. */
@@ -42,71 +43,88 @@ export interface RestoreOptions {
 }
 
 /**
- * Writes the data directory. After a failure it deletes everything that it wrote.
+ * Writes the data directory completely or not at all. It can be repeated after an interruption.
  *
- * @returns revision and hash of the content, as a phrase. It must be the same on all members
  * @throws SnapshotError when file or flags cannot be used, and errors of the file system
  */
-export async function restore(source: Buckets, { flags, bumpRevisions, logged = [] }: RestoreOptions): Promise<string> {
-  const problem = await resolvedBootstrapProblem(flags);
-  const cluster = flags.initialCluster;
-  if (problem !== undefined || "problem" in cluster) throw new SnapshotError(problem ?? "no initial cluster");
-  const { dataDirectory, walHome } = flags;
-  if (existsSync(dataDirectory) && readdirSync(dataDirectory).length > 0) {
+export async function restore(source: Buckets, options: RestoreOptions): Promise<void> {
+  const { dataDirectory, walHome } = options.flags;
+  const place = { operation: "restore", dataDirectory, walHome } as const;
+  if (foreignEntriesOf(dataDirectory, place).length > 0)
     throw new SnapshotError(`data-dir "${dataDirectory}" not empty or could not be read`);
-  }
-  const hasWalHome = walHome !== undefined && existsSync(walHome);
-  if (hasWalHome && readdirSync(walHome).length > 0) throw new SnapshotError(`wal-dir "${walHome}" exists`);
-  const members = bootstrapMembers(cluster, flags.clusterToken);
-  const own = cluster.find((entry) => entry.name === flags.name);
-  const memberDirectory = join(dataDirectory, "member");
-  mkdirSync(memberDirectory, { recursive: true, mode: 0o700 });
+  if (walHome !== undefined && foreignEntriesOf(walHome, place).length > 0)
+    throw new SnapshotError(`wal-dir "${walHome}" exists`);
+  await stageMember(place, async (staged) => {
+    await writeRestored(source, options, staged);
+    staged.complete();
+  });
+}
+
+/**
+ * Writes the files of the member into a staging directory.
+ *
+ * @returns revision and hash of the content, as a phrase. It must be the same on all members
+ */
+export async function writeRestored(
+  source: Buckets,
+  { flags, bumpRevisions, logged = [] }: RestoreOptions,
+  { memberDirectory, walDirectory }: StagedMember,
+): Promise<string> {
+  const problem = await resolvedBootstrapProblem(flags);
+  const { initialCluster: cluster, name, clusterToken, config } = flags;
+  if (problem !== undefined || "problem" in cluster) throw new SnapshotError(problem ?? "no initial cluster");
+  checkNames(source, logged);
+  const members = bootstrapMembers(cluster, clusterToken);
+  const { backend } = openBackend(join(memberDirectory, "snap"));
+  let restoredFrom: string;
   try {
-    const { backend } = openBackend(join(memberDirectory, "snap"));
-    let restoredFrom: string;
-    try {
-      const copiedKeys = copyContent(source, backend);
-      const { revision, hasChangedKeys } = restoreState({
-        backend,
-        config: flags.config,
-        logged,
-        members,
-        bumpRevisions,
-      });
-      backend.commit();
-      const hash = hashOfContent(backend, hasChangedKeys ? undefined : copiedKeys);
-      restoredFrom = `revision ${revision} with hash ${hash.toString(16)}`;
-    } finally {
-      backend.close();
-    }
-    const memberIds = members.map((member) => member.memberId);
-    const identity = {
-      memberId: memberIdFor(own?.peerUrls ?? [], flags.clusterToken),
-      clusterId: restoredClusterId(memberIds, restoredFrom),
-    };
-    const walDirectory = walDirectoryOf(memberDirectory, walHome);
-    mkdirSync(walDirectory, { recursive: true, mode: 0o700 });
-    await writeLog(walDirectory, restoredLog(identity, { config: flags.config, members }));
-    const { name, clusterToken } = flags;
-    // Written last: without this file the directory does not count as a member.
-    const incarnation = beginIncarnation(0);
-    writeIdentity(memberDirectory, {
-      ...identity,
-      name,
-      clusterToken,
-      members,
-      contacts: [],
-      incarnation,
-      isRestored: true,
-      restoredFrom,
-    });
-    syncDirectory(dataDirectory);
-    return restoredFrom;
-  } catch (error) {
-    rmSync(memberDirectory, { recursive: true, force: true });
-    if (walHome !== undefined) rmSync(walDirectoryOf(memberDirectory, walHome), { recursive: true, force: true });
-    throw error;
+    const copiedKeys = copyContent(source, backend);
+    const { revision, hasChangedKeys } = restoreState({ backend, config, logged, members, bumpRevisions });
+    commit(backend);
+    const hash = hashOfContent(backend, hasChangedKeys ? undefined : copiedKeys);
+    restoredFrom = `revision ${revision} with hash ${hash.toString(16)}`;
+  } finally {
+    backend.close();
   }
+  const memberIds = members.map((member) => member.memberId);
+  const ids = {
+    memberId: memberIdFor(cluster.find((entry) => entry.name === name)?.peerUrls ?? [], clusterToken),
+    clusterId: restoredClusterId(memberIds, restoredFrom),
+  };
+  await writeLog(walDirectory, restoredLog(ids, { config, members }));
+  const incarnation = beginIncarnation(0);
+  const identity = { ...ids, name, clusterToken, members, contacts: [], incarnation, isRestored: true, restoredFrom };
+  writeIdentity(memberDirectory, identity);
+  return restoredFrom;
+}
+
+function commit(backend: LmdbBackend): void {
+  try {
+    backend.commit();
+  } catch (error) {
+    throw new BackendError(`cannot write the backend in ${backend.directory}: ${messageOf(error)}`);
+  }
+}
+
+/** The name of a user or role is a key of the backend. etcd allows longer ones. */
+function checkNames(source: Buckets, logged: readonly LoggedRequest[]): void {
+  const tooLong: string[] = [];
+  const check = (kind: "user" | "role", name: Buffer): boolean => {
+    if (name.length > keyBytesMax)
+      tooLong.push(`${kind} ${JSON.stringify(`${name.toString().slice(0, 40)}…`)} has ${name.length} bytes`);
+    return true;
+  };
+  source.scan("authUsers", (name) => check("user", Buffer.from(name)));
+  source.scan("authRoles", (name) => check("role", Buffer.from(name)));
+  for (const { request } of logged) {
+    if (request.type !== "auth") continue;
+    if (request.change.type === "userAdd") check("user", Buffer.from(request.change.name));
+    if (request.change.type === "roleAdd") check("role", Buffer.from(request.change.role));
+  }
+  if (tooLong.length === 0) return;
+  throw new SnapshotError(
+    `the name of ${tooLong.join(", the name of ")}; Faultline allows ${keyBytesMax} bytes. Start etcd on this data, replace each such user and role by one with a shorter name, and try again`,
+  );
 }
 
 const membershipBuckets: readonly Bucket[] = ["members", "membersRemoved"];

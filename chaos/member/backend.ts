@@ -26,6 +26,7 @@ import type { BackendRewrite } from "./backend/defragment.ts";
 import { Install, type Write } from "./backend/install.ts";
 import {
   closeEnvironment,
+  createAt,
   discard,
   type Environment,
   lmdbRange,
@@ -43,6 +44,9 @@ import { BackendError } from "./start-error.ts";
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
 
+/** As in the contract of `Backend`. */
+export const keyBytesMax = 511;
+
 const currentName = /^db-([0-9]+)$/;
 
 /**
@@ -58,7 +62,7 @@ export function openBackend(directory: string): { readonly backend: LmdbBackend;
     if (match?.[1] !== undefined) numbers.push(Number(match[1]));
   }
   const newest = numbers.length === 0 ? 1 : Math.max(...numbers);
-  const environment = openAt(join(directory, `db-${newest}`), numbers.length === 0);
+  const environment = (numbers.length === 0 ? createAt : openAt)(join(directory, `db-${newest}`));
   // A killed process may have left its last commit in the page cache only. The log may soon be truncated up to that
   // commit.
   syncFile(join(environment.directory, "data.mdb"));
@@ -127,7 +131,7 @@ export class LmdbBackend implements Backend {
   }
 
   put(bucket: Bucket, key: Bytes, value: Bytes): void {
-    assert(key.length >= 1 && key.length <= 511, "a backend key has 1 to 511 bytes", key.length);
+    assert(key.length >= 1 && key.length <= keyBytesMax, "a backend key has 1 to 511 bytes", key.length);
     this.#pending[bucket].set(textOfBytes(key), value);
   }
 

@@ -22,3 +22,7 @@ export class BackendError extends Error {
 export class LogError extends Error {
   override readonly name = "LogError";
 }
+
+/** What an operator can do about files that are proven damaged or missing. They may still be the only copy of some writes. */
+export const replacementRemedy =
+  "move the data directory aside, then restore it from an exact copy, or remove this member from the cluster and add it again";

@@ -10,6 +10,7 @@ import { type Command, Option } from "commander";
 import { tableLines } from "../../core/text.ts";
 import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { runbookNamed, runbooks } from "../../scenarios/runbooks/index.ts";
 import { type Runbook, stepSDefault } from "../../scenarios/runbooks/runbook.ts";
 import type { Program } from "../../scenarios/runbooks/site.ts";
@@ -165,6 +166,7 @@ function settingsOf(flags: RunbookFlags): Omit<Job, "runbook" | "tls" | "target"
   if (etcdctl !== undefined && !existsSync(etcdctl))
     throw new UsageError(`--etcdctl ${etcdctl} does not exist; give the path of the program`);
   if (programNamed("bash") === undefined) throw new UsageError("the steps of a runbook need bash; install it");
+  requireWritableDirectory("--out", flags.out);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
   return {
     etcdctl,

@@ -66,7 +66,7 @@ export function withSource<Result>(path: string, read: (source: Source) => Resul
 export function openLmdb(directory: string): Source {
   const path = join(directory, "data.mdb");
   if (statSync(path).size === 0) throw new SnapshotError(`${path} is empty; use another copy or member`);
-  const backend = new LmdbBackend(directory, 0, openAt(directory, false, { readOnly: true }));
+  const backend = new LmdbBackend(directory, 0, openAt(directory, { readOnly: true }));
   const sizeBytes = backend.size().allocatedBytes;
   const view = openAppliedView(backend);
   return {

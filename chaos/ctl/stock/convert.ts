@@ -8,25 +8,17 @@
  * The revision does not tell which member is ahead. A leader that was cut off appends requests that are never committed,
  * and can end with the highest revision although it lacks acknowledged writes. Only term and index order the logs.
  */
-import {
-  existsSync,
-  lchownSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { basename, dirname, join } from "node:path";
+
+import { existsSync, renameSync } from "node:fs";
+import { basename, join } from "node:path";
 import { hasIdentity } from "../../member/bootstrap/identity.ts";
 import { tryLockFile } from "../../member/bootstrap/lock.ts";
-import { originalName, stagingName, stockBackendOf } from "../../member/bootstrap/stock-directory.ts";
-import { syncDirectory } from "../../member/disk/sync.ts";
+import { originalName, stockBackendOf } from "../../member/bootstrap/stock-directory.ts";
+import { stagingNames } from "../../member/bootstrap/unfinished-directory.ts";
 import { type MemberFlags, readFlags } from "../../member/flags/flags.ts";
-import { restore } from "../restore.ts";
+import { writeRestored } from "../restore.ts";
 import { SnapshotError, SnapshotFile } from "../snapshot-file.ts";
+import { movedPath, stageMember } from "../staging.ts";
 import { readStockState, type StockState } from "./state.ts";
 
 export interface ConvertFlags {
@@ -59,13 +51,22 @@ export async function convert(flags: ConvertFlags): Promise<string> {
   const file = new SnapshotFile(stockBackendOf(source));
   try {
     file.checkIntegrity();
-    const state = readStockState(file.database, { member: source, wal: flags.walDir ?? join(source, "wal") });
+    const state = readStockState(file.database, { member: source, wal: stockLogOf(flags, source) });
     const cluster = flags.initialCluster ?? state.initialCluster;
     const member = memberFlagsOf(flags, state, cluster);
-    rmSync(join(member.dataDirectory, "member"), { recursive: true, force: true });
-    const content = await restore(file.database, { flags: member, bumpRevisions: undefined, logged: state.logged });
-    if (flags.dryRun === true) rmSync(member.dataDirectory, { recursive: true });
-    else putInPlace(flags, source);
+    const walHome = flags.dryRun === true ? undefined : flags.walDir;
+    const content = await stageMember(
+      { operation: "convert", dataDirectory: flags.dataDir, walHome },
+      async (staged) => {
+        const options = { flags: member, bumpRevisions: undefined, logged: state.logged };
+        const restored = await writeRestored(file.database, options, staged);
+        if (flags.dryRun === true) return restored;
+        const original = join(flags.dataDir, originalName);
+        renameSync(source, original);
+        staged.complete(original);
+        return restored;
+      },
+    );
     const files = flags.dryRun === true ? join(flags.dataDir, "member") : join(flags.dataDir, originalName);
     return [
       `${flags.dryRun === true ? "Would convert" : "Converted"} member ${member.name}: ${content}`,
@@ -82,16 +83,21 @@ export async function convert(flags: ConvertFlags): Promise<string> {
 }
 
 /** Returns etcd's member directory, which an interrupted conversion may have renamed already. */
-function sourceOf({ dataDir, walDir }: ConvertFlags): string {
+function sourceOf({ dataDir }: ConvertFlags): string {
   const [member, original] = [join(dataDir, "member"), join(dataDir, originalName)];
   if (hasIdentity(member)) throw new SnapshotError(`${dataDir} is a data directory of Faultline already`);
-  if (existsSync(join(dataDir, stagingName)) && existsSync(original) && !existsSync(member)) return original;
+  if (existsSync(join(dataDir, stagingNames.convert)) && existsSync(original) && !existsSync(member)) return original;
   if (!existsSync(stockBackendOf(member))) {
     throw new SnapshotError(`${stockBackendOf(member)} does not exist; give the --data-dir of a stock etcd`);
   }
-  const earlier = [original, ...(walDir === undefined ? [] : [join(walDir, "wal")])].find(existsSync);
-  if (earlier !== undefined) throw new SnapshotError(`${earlier} exists from an earlier conversion; move it away`);
+  if (existsSync(original)) throw new SnapshotError(`${original} exists from an earlier conversion; move it away`);
   return member;
+}
+
+/** A `--wal-dir` inside etcd's member directory moves with it. */
+function stockLogOf({ dataDir, walDir }: ConvertFlags, source: string): string {
+  if (walDir === undefined) return join(source, "wal");
+  return movedPath(walDir, { from: join(dataDir, "member"), to: source }) ?? walDir;
 }
 
 function memberFlagsOf(flags: ConvertFlags, state: StockState, cluster: string): MemberFlags {
@@ -114,39 +120,7 @@ function memberFlagsOf(flags: ConvertFlags, state: StockState, cluster: string):
     `--initial-cluster=${cluster}`,
     `--initial-advertise-peer-urls=${urls.join(",")}`,
   ];
-  const read = readFlags([...identity, `--data-dir=${join(flags.dataDir, stagingName)}`], {}, []);
+  const read = readFlags([...identity, `--data-dir=${flags.dataDir}`], {}, []);
   if (read.kind !== "start") throw new SnapshotError(read.kind === "refuse" ? read.error : read.stderr.trim());
   return read.flags;
-}
-
-/** The last rename completes the conversion. Before it, a member refuses to start, because the staging directory exists. */
-function putInPlace({ dataDir, walDir }: ConvertFlags, source: string): void {
-  const staging = join(dataDir, stagingName);
-  const [converted, original] = [join(staging, "member"), join(dataDir, originalName)];
-  renameSync(source, original);
-  if (walDir !== undefined) {
-    moveFiles({ from: join(converted, "wal"), to: join(walDir, "wal") });
-    copyOwner({ from: original, to: join(walDir, "wal") });
-  }
-  copyOwner({ from: original, to: converted });
-  renameSync(converted, join(dataDir, "member"));
-  syncDirectory(dataDir);
-  rmSync(staging, { recursive: true });
-}
-
-/** Moves a directory durably, also to another disk. */
-function moveFiles({ from, to }: { readonly from: string; readonly to: string }): void {
-  mkdirSync(to, { recursive: true, mode: 0o700 });
-  for (const name of readdirSync(from))
-    writeFileSync(join(to, name), readFileSync(join(from, name)), { mode: 0o600, flush: true });
-  for (const directory of [to, dirname(to)]) syncDirectory(directory);
-  rmSync(from, { recursive: true });
-}
-
-/** An operator converts as root, and the service runs as the owner of etcd's files. */
-function copyOwner({ from, to }: { readonly from: string; readonly to: string }): void {
-  if (process.getuid?.() !== 0) return;
-  const { uid, gid } = statSync(from);
-  for (const path of [...readdirSync(to, { recursive: true, encoding: "utf8" }), "."])
-    lchownSync(join(to, path), uid, gid);
 }

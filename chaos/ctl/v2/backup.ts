@@ -3,17 +3,21 @@
  * --force-new-cluster. It copies the backend first, so that the copy of the log reaches at least as far.
  */
 
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readLog } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
 import { closeEnvironment, openAt } from "../../member/backend/lmdb-environment.ts";
+import { identityPathOf } from "../../member/bootstrap/identity.ts";
+import { replaceFile } from "../../member/disk/replace-file.ts";
 import { syncDirectory, syncFile } from "../../member/disk/sync.ts";
 import { readSegments } from "../../member/disk.ts";
 import { BackendError } from "../../member/start-error.ts";
 import { findLog } from "../inspect/log.ts";
 import { locate, metaNumber, withSource } from "../inspect/source.ts";
 import { SnapshotError } from "../snapshot-file.ts";
+import { requireOutside, stageMember } from "../staging.ts";
 import { v2Error, v2Exit } from "./client.ts";
 
 export interface BackupFlags {
@@ -29,7 +33,10 @@ export async function backup(flags: BackupFlags): Promise<void> {
     await copyMember(flags);
   } catch (error) {
     const isExpected =
-      error instanceof SnapshotError || error instanceof BackendError || (error instanceof Error && "syscall" in error);
+      error instanceof SnapshotError ||
+      error instanceof BackendError ||
+      error instanceof UsageError ||
+      (error instanceof Error && "syscall" in error);
     throw isExpected ? v2Error(error.message, v2Exit.badArguments) : error;
   }
   const wal = flags.backupWalDir === undefined ? "" : ` --wal-dir ${flags.backupWalDir}`;
@@ -48,29 +55,24 @@ async function copyMember({ dataDir, backupDir, walDir, backupWalDir }: BackupFl
   }
   const log = findLog(walDir ?? location.memberDirectory);
   const target = join(backupDir, "member");
-  const taken = [target, join(backupWalDir ?? target, "wal")].find(existsSync);
-  if (taken !== undefined) throw new SnapshotError(`${taken} exists already; give a new directory for each backup`);
-  mkdirSync(backupDir, { recursive: true, mode: 0o700 });
-  const part = mkdtempSync(`${target}.part-`);
-  try {
-    await copyBackend({ from: location.backend, to: join(part, "snap", "db-1") });
-    const appliedIndex = withSource(part, (source) => metaNumber(source, "consistent_index"));
-    copyLog({ from: log, to: join(backupWalDir ?? part, "wal") }, appliedIndex);
-    copyFileSync(join(location.memberDirectory, "identity.json"), join(part, "identity.json"));
-    syncFile(join(part, "identity.json"));
-    for (const directory of [join(part, "snap"), backupWalDir ?? part, part]) syncDirectory(directory);
-    renameSync(part, target);
-    syncDirectory(backupDir);
-  } finally {
-    rmSync(part, { recursive: true, force: true });
-  }
+  if (existsSync(target)) throw new SnapshotError(`${target} exists already; give a new directory for each backup`);
+  requireOutside([backupDir, backupWalDir], [location.memberDirectory, log]);
+  await stageMember({ operation: "backup", dataDirectory: backupDir, walHome: backupWalDir }, async (staged) => {
+    const { memberDirectory, walDirectory } = staged;
+    await copyBackend({ from: location.backend, to: join(memberDirectory, "snap", "db-1") });
+    syncDirectory(join(memberDirectory, "snap"));
+    const appliedIndex = withSource(memberDirectory, (source) => metaNumber(source, "consistent_index"));
+    copyLog({ from: log, to: walDirectory }, appliedIndex);
+    replaceFile(identityPathOf(memberDirectory), readFileSync(identityPathOf(location.memberDirectory), "utf8"));
+    staged.complete();
+  });
 }
 
 type Copy = { readonly from: string; readonly to: string };
 
 async function copyBackend({ from, to }: Copy): Promise<void> {
   mkdirSync(to, { recursive: true, mode: 0o700 });
-  const environment = openAt(from, false, { readOnly: true });
+  const environment = openAt(from, { readOnly: true });
   try {
     await environment.root.backup(to, true);
   } catch (error) {
@@ -89,7 +91,6 @@ function copyLog({ from, to }: Copy, appliedIndex: number): void {
     const finding = log.ok ? "it was compacted during the copy" : (log.damage?.text ?? log.reason);
     throw new SnapshotError(`cannot copy the log in ${from}: ${finding}; try again, or use etcdctl snapshot save`);
   }
-  mkdirSync(to, { recursive: true, mode: 0o700 });
   for (const { name, bytes } of segments) writeFileSync(join(to, name), bytes, { mode: 0o600, flush: true });
   syncDirectory(to);
 }

@@ -3,22 +3,18 @@
  * environment is the current backend.
  */
 
-import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type Database, open as openEnvironment, type RootDatabase } from "lmdb";
 import { type Bucket, buckets } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { syncDirectory } from "../disk/sync.ts";
-import { BackendError } from "../start-error.ts";
+import { BackendError, replacementRemedy } from "../start-error.ts";
 import { openPooled, type PooledDatabase } from "./buffer-pool.ts";
 import { problemOfBackend } from "./check.ts";
 
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
-
-/** What an operator can do about a damaged or modified backend. */
-export const backendRemedy =
-  "restore the data directory from an exact copy, or remove this member from the cluster and add it again with an empty data directory";
 
 /** One LMDB environment with a database for each bucket. */
 export interface Environment {
@@ -34,23 +30,27 @@ export interface Environment {
 }
 
 /** @throws BackendError if the file is missing or damaged, or LMDB cannot open it */
-export function openAt(directory: string, create: boolean, { readOnly = false } = {}): Environment {
-  if (create) mkdirSync(directory, { mode: 0o700 });
-  else if (!existsSync(join(directory, "data.mdb"))) {
-    throw new BackendError(
-      `database file (${join(directory, "data.mdb")}) of the backend is missing; ${backendRemedy}`,
-    );
-  } else {
-    const changedMs = (): number => statSync(join(directory, "data.mdb")).mtimeMs;
-    const beforeMs = changedMs();
-    const problem = problemOfBackend(directory);
-    // A running member reuses pages during the check of a reader. That member has checked the file itself.
-    if (problem !== undefined && !(readOnly && changedMs() !== beforeMs))
-      throw new BackendError(`${problem}; ${backendRemedy}`);
-  }
-  const environment = openUnchecked(directory, { readOnly });
-  if (create) syncDirectory(directory);
-  return environment;
+export function openAt(directory: string, { readOnly = false } = {}): Environment {
+  const path = join(directory, "data.mdb");
+  const before = statSync(path, { throwIfNoEntry: false });
+  if (before === undefined)
+    throw new BackendError(`database file (${path}) of the backend is missing; ${replacementRemedy}`);
+  const problem = problemOfBackend(directory);
+  // A running member reuses pages during the check of a reader. That member has checked the file itself.
+  if (problem !== undefined && !(readOnly && statSync(path).mtimeMs !== before.mtimeMs))
+    throw new BackendError(`${problem}; ${replacementRemedy}`);
+  return openUnchecked(directory, { readOnly });
+}
+
+/** Creates an empty environment. The directory appears only when its file is complete. */
+export function createAt(directory: string): Environment {
+  const part = `${directory}.part`;
+  rmSync(part, { recursive: true, force: true });
+  mkdirSync(part, { mode: 0o700 });
+  const environment = openUnchecked(part);
+  syncDirectory(part);
+  renameSync(part, directory);
+  return { ...environment, directory };
 }
 
 /**

@@ -12,7 +12,6 @@ import {
   startMember,
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import { backendRemedy } from "../backend/lmdb-environment.ts";
 import type { LmdbBackend } from "../backend.ts";
 import { MemberClock } from "../clock.ts";
 import { DurableRecord, endOfLog } from "../disk/durable-record.ts";
@@ -21,7 +20,7 @@ import type { MemberFlags } from "../flags/flags.ts";
 import type { Log } from "../log/log.ts";
 import { nativeChecksum } from "../native-checksum.ts";
 import { realRandom } from "../random.ts";
-import { BackendError, StartError } from "../start-error.ts";
+import { BackendError, replacementRemedy, StartError } from "../start-error.ts";
 import { etcdVersion } from "../version.ts";
 import type { OpenedDirectory } from "./data-directory.ts";
 import { warnAboutPeerUrlMismatch } from "./peer-url-mismatch.ts";
@@ -109,6 +108,9 @@ function startFrom(backend: LmdbBackend, start: Omit<MemberStart, "backend">): M
     return startMember({ ...start, backend });
   } catch (error) {
     const text = messageOf(error);
-    throw new BackendError(`${backend.directory} does not hold the state of a member: ${text}; ${backendRemedy}`);
+    // A lack of memory, for example, says nothing about the files.
+    if (error instanceof RangeError && /allocation|maximum size/i.test(text))
+      throw new BackendError(`${backend.directory} could not be loaded: ${text}; give the member more memory`);
+    throw new BackendError(`${backend.directory} does not hold the state of a member: ${text}; ${replacementRemedy}`);
   }
 }

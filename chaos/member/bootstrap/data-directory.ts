@@ -20,7 +20,6 @@ import { accessSync, constants, existsSync, readdirSync, statSync } from "node:f
 import { join } from "node:path";
 import type { ClusterId, DiskEvidence, MemberId, MemberRecord } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import { backendRemedy } from "../backend/lmdb-environment.ts";
 import { type LmdbBackend, openBackend } from "../backend.ts";
 import { DiskReserve } from "../disk/disk-reserve.ts";
 import { FaultPoints, faultPointsVariable } from "../disk/fault-points.ts";
@@ -29,7 +28,7 @@ import { readSegments, type SegmentFile } from "../disk.ts";
 import type { MemberFlags } from "../flags/flags.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
 import type { Log } from "../log/log.ts";
-import { StartError } from "../start-error.ts";
+import { replacementRemedy, StartError } from "../start-error.ts";
 import {
   beginIncarnation,
   bootstrapMembers,
@@ -45,6 +44,7 @@ import { makeDirectory } from "./make-directory.ts";
 import { examineDirectory, markAsCopy } from "./original-mark.ts";
 import { resolvedBootstrapProblem } from "./resolved-urls.ts";
 import { conversionOffer, originalName } from "./stock-directory.ts";
+import { unfinishedProblem } from "./unfinished-directory.ts";
 
 export interface OpenedDirectory {
   readonly identity: StoredIdentity;
@@ -80,8 +80,8 @@ export async function openDataDirectory(
   acquaintance: ClusterQueries,
 ): Promise<OpenedDirectory> {
   const memberDirectory = join(flags.dataDirectory, "member");
-  const offer = conversionOffer(flags);
-  if (offer !== undefined) throw new StartError("refused data directory", offer);
+  const refusal = conversionOffer(flags) ?? unfinishedProblem(flags.dataDirectory);
+  if (refusal !== undefined) throw new StartError("refused data directory", refusal);
   prepare(flags.dataDirectory, memberDirectory, log);
   const { walHome } = flags;
   if (walHome !== undefined) prepareWalHome(walHome);
@@ -132,7 +132,7 @@ export async function openDataDirectory(
     if (segments.length > 0 && !backendIsThere) {
       throw new StartError(
         "failed to open the backend",
-        `database file (${join(backendDirectory, "db-1", "data.mdb")}) of the backend is missing; ${backendRemedy}`,
+        `database file (${join(backendDirectory, "db-1", "data.mdb")}) of the backend is missing; ${replacementRemedy}`,
       );
     }
     const disk = await evidenceOf({ walDirectory, identityPath: identityPathOf(memberDirectory) }, flags, log);
@@ -173,7 +173,7 @@ async function newIdentity(
   if (holdsFiles(walDirectory)) {
     throw new StartError(
       "cannot read data directory",
-      `${walDirectory} contains a log but identity.json is missing; restore the data directory from a copy, or delete it and add this member to the cluster again`,
+      `${walDirectory} contains a log but identity.json is missing; correct --data-dir and --wal-dir if they belong to different members. Otherwise ${replacementRemedy}`,
     );
   }
   const problem = await resolvedBootstrapProblem(flags);

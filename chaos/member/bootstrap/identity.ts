@@ -5,7 +5,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { MemberRecord } from "../../../core/index.ts";
 import {
@@ -18,9 +18,10 @@ import {
   nextIncarnation,
 } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import { syncDirectory } from "../disk/sync.ts";
+import { replaceFile } from "../disk/replace-file.ts";
 import type { ClusterEntry } from "../flags/initial-cluster.ts";
 import { realRandom } from "../random.ts";
+import { replacementRemedy } from "../start-error.ts";
 
 /** First 8 bytes of SHA-1 over the sorted peer URLs, without separators, followed by the cluster token. */
 export function memberIdFor(peerUrls: readonly string[], token: string): MemberId {
@@ -104,15 +105,19 @@ export const hasIdentity = (memberDirectory: string): boolean => existsSync(iden
 export function readIdentity(memberDirectory: string): StoredIdentity | { readonly problem: string } | undefined {
   const path = identityPathOf(memberDirectory);
   if (!existsSync(path)) return undefined;
-  const problem = (what: string) => ({
-    problem: `${path} ${what}; restore the data directory from a copy, or delete it and add this member to the cluster again`,
-  });
+  const problem = (what: string) => ({ problem: `${path} ${what}; ${replacementRemedy}` });
   let found: unknown;
   try {
     found = JSON.parse(readFileSync(path, "utf8"));
   } catch (error) {
-    return problem(`cannot be read (${messageOf(error)})`);
+    if (error instanceof SyntaxError) return problem(`cannot be read (${error.message})`);
+    return { problem: `${path} cannot be read (${messageOf(error)}); check its owner, its permissions and the disk` };
   }
+  const { format }: { readonly format?: unknown } = Object(found);
+  if (typeof format === "number" && format > 1)
+    return {
+      problem: `${path} has format ${format}, and this release reads format 1; start the release that wrote it`,
+    };
   if (!isStoredForm(found)) return problem("is not a member's identity of format 1");
   return {
     memberId: memberIdOf(BigInt(`0x${found.memberId}`)),
@@ -150,19 +155,7 @@ export function writeIdentity(memberDirectory: string, identity: StoredIdentity)
     ...(identity.restoredFrom === undefined ? {} : { restoredFrom: identity.restoredFrom }),
     ...(identity.isRestored === true ? { isRestored: true } : {}),
   };
-  const temporary = `${path}.tmp`;
-  try {
-    writeFileSync(temporary, `${JSON.stringify(form, undefined, 2)}\n`, { mode: 0o600 });
-  } catch (error) {
-    // The system's error message for a failed write does not contain the file name.
-    if (error instanceof Error && !error.message.includes(temporary)) error.message += ` '${temporary}'`;
-    throw error;
-  }
-  const handle = openSync(temporary, "r+");
-  fsyncSync(handle);
-  closeSync(handle);
-  renameSync(temporary, path);
-  syncDirectory(memberDirectory);
+  replaceFile(path, `${JSON.stringify(form, undefined, 2)}\n`);
 }
 
 /** Returns the next incarnation. `previous` is the last one stored in the directory, 0 if there is none. */

@@ -2,15 +2,15 @@
  * Recognizes the data directory of a stock etcd, and names the command that converts it. The directory may be the only
  * copy of a cluster's data, so a member changes nothing in it.
  */
+
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { MemberFlags } from "../flags/flags.ts";
 import { hasIdentity } from "./identity.ts";
+import { stagingNames } from "./unfinished-directory.ts";
 
 /** The name of etcd's `member` directory after a conversion. */
 export const originalName = "member.etcd";
-/** The directory in which a conversion writes. It exists until the conversion is complete. */
-export const stagingName = "converting";
 
 export const stockBackendOf = (memberDirectory: string): string => join(memberDirectory, "snap", "db");
 
@@ -33,7 +33,7 @@ export function conversionOffer(flags: Pick<MemberFlags, "dataDirectory" | "walH
   if (hasIdentity(memberDirectory)) return undefined;
   const walFlag = walHome === undefined ? "" : ` --wal-dir ${shellWord(walHome)}`;
   const command = `faultline etcdutl convert --data-dir ${shellWord(dataDirectory)}${walFlag}`;
-  if (existsSync(join(dataDirectory, stagingName))) {
+  if (existsSync(join(dataDirectory, stagingNames.convert))) {
     return `the conversion of ${dataDirectory} was interrupted; complete it with: ${command}`;
   }
   if (!existsSync(stockBackendOf(memberDirectory)) && !hasStockLog(join(memberDirectory, "wal"))) return undefined;

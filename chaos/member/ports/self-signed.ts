@@ -3,10 +3,11 @@
  * member. The certificate is stored in the data directory.
  */
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
+import { replaceFile } from "../disk/replace-file.ts";
 import type { Log } from "../log/log.ts";
 import { StartError } from "../start-error.ts";
 
@@ -16,7 +17,7 @@ export interface KeyPair {
 }
 
 /**
- * Returns the certificate in the directory. Creates a new pair if a file is missing or incomplete, as a full disk leaves it.
+ * Returns the certificate in the directory. Creates a new pair if a file is missing or incomplete.
  *
  * @param hosts names and addresses that the certificate is valid for
  * @throws StartError if it cannot be written
@@ -45,8 +46,10 @@ export async function selfSignedPair(
   });
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    writeFileSync(pair.keyFile, made.private, { mode: 0o600 });
-    writeFileSync(pair.certFile, made.cert, { mode: 0o600 });
+    // An interruption must not leave a new key beside an old certificate.
+    rmSync(pair.certFile, { force: true });
+    replaceFile(pair.keyFile, made.private);
+    replaceFile(pair.certFile, made.cert);
   } catch (error) {
     const reason = messageOf(error);
     throw new StartError("cannot start", `auto TLS: cannot write the certificate: ${reason}`);

@@ -1,0 +1,95 @@
+/*
+ * Runs a command on the drill's file system again and again, and stops it one file step later each time: by SIGKILL, or
+ * by a disk that is full from that step on. A file step is a call that creates, writes, syncs, renames or removes.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, rmSync } from "node:fs";
+import { expect, onTestFinished } from "vitest";
+import { ServedDisks } from "../../../chaos/drill/disk/served-disks.ts";
+import { builtProgram } from "../../kit/build.ts";
+
+export const fileFaults = ["a kill", "a full disk"] as const;
+export type FileFault = (typeof fileFaults)[number];
+
+export interface Outcome {
+  /** Undefined: no fault occurred, because the command had fewer steps. */
+  readonly fault: FileFault | undefined;
+  /** Null: a signal ended the command. */
+  readonly code: number | null;
+  readonly errors: string;
+}
+
+export interface WritingCommand {
+  /** Puts the inputs into the empty directory, which is also the working directory. Returns the arguments. */
+  prepare(directory: string): readonly string[];
+  /** For a server: it is killed when it prints this. */
+  readonly endsAt?: RegExp;
+  /** The disk works again when this is called. */
+  check(directory: string, outcome: Outcome): void | Promise<void>;
+}
+
+/** `etcdctl backup` belongs to API v2. All other commands ignore the variable. */
+export const env = { ETCDCTL_API: "2" };
+
+const disk = "disk";
+const needSpace = ["create", "write", "resize", "rename", "sync"] as const;
+const calls = [...needSpace, "directorySync", "remove"] as const;
+
+/** @param stride 1: every step; 5: every fifth */
+export async function atFileSteps(fault: FileFault, command: WritingCommand, stride: number): Promise<void> {
+  const disks = await ServedDisks.open([disk], "posix");
+  onTestFinished(() => disks.close());
+  const directory = await disks.create(disk);
+  for (let step = 1; ; step += stride) {
+    mkdirSync(directory);
+    const outcome = await runUntil(step, { disks, directory, fault, command });
+    try {
+      expect(outcome.errors).not.toMatch(/internal error|\n +at /);
+      await command.check(directory, outcome);
+    } catch (cause) {
+      throw new Error(`after ${fault} at step ${step}: ${JSON.stringify(outcome)}`, { cause });
+    }
+    rmSync(directory, { recursive: true });
+    if (outcome.fault !== undefined) continue;
+    expect(step, "the command has a file step").toBeGreaterThan(1);
+    return;
+  }
+}
+
+async function runUntil(
+  step: number,
+  setup: { disks: ServedDisks; directory: string; fault: FileFault; command: WritingCommand },
+): Promise<Outcome> {
+  const { disks, directory, fault, command } = setup;
+  const args = command.prepare(directory);
+  let made: Promise<void> | undefined;
+  const kill = (): Promise<void> => {
+    child.kill("SIGKILL");
+    return disks.afterKill(disk);
+  };
+  const fill = async (): Promise<void> => {
+    await disks.addRule(disk, { calls: needSpace, file: "any", error: "ENOSPC", once: false });
+    await release();
+  };
+  await disks.beforeStart(disk);
+  const release = await disks.setTrap({ calls, file: "any", when: "before", count: step }, () => {
+    made = fault === "a kill" ? kill() : fill();
+  });
+  const child = spawn(process.execPath, [builtProgram, ...args], {
+    cwd: directory,
+    stdio: ["ignore", "ignore", "pipe"],
+    env,
+  });
+  let errors = "";
+  child.stderr.on("data", (text: Buffer) => {
+    errors += text.toString();
+    if (command.endsAt?.test(errors) === true) child.kill("SIGKILL");
+  });
+  const [code] = await once(child, "close");
+  await made;
+  await release();
+  await disks.afterKill(disk);
+  await disks.repair(disk);
+  return { fault: made === undefined ? undefined : fault, code, errors };
+}
