@@ -3,6 +3,7 @@
  */
 
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
+import { faultText } from "../../scenarios/plan/fault-text.ts";
 import type { MadeFault } from "../../scenarios/program/fault-driver.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
@@ -16,13 +17,15 @@ export function faultSteps(faults: readonly MadeFault[], history: readonly Histo
     const duration = forMs === undefined ? "" : ` for ${durationText(forMs)}`;
     const text =
       event?.result === "done"
-        ? `${faultText(fault, event)}${duration}${moment === undefined ? "" : `, ${moment}`}`
+        ? `${programFaultText(fault, event)}${duration}${moment === undefined ? "" : `, ${moment}`}`
         : `${fault.fault} is skipped: ${event?.detail ?? "the run ended"}`;
     return { atMs: event?.atMs ?? atMs, kind: "fault", text };
   });
 }
 
-function faultText(fault: MadeFault["fault"], { members, detail }: FaultEvent): string {
+/** The duration follows these phrases, so they describe a state. */
+function programFaultText(fault: MadeFault["fault"], event: FaultEvent): string {
+  const { members, detail } = event;
   const member = `${"target" in fault && fault.target === "leader" ? "the leader " : ""}${members.join(", ")}`;
   switch (fault.fault) {
     case "cutOff":
@@ -60,7 +63,6 @@ function faultText(fault: MadeFault["fault"], { members, detail }: FaultEvent): 
     case "partition":
       return `the members are partitioned into ${fault.groups.map((group) => group.join(" ")).join(" | ")}`;
     default:
-      // No other fault is generated, so the user knows it by this name.
-      return `${fault.fault} ${member} ${detail}`.trim();
+      return faultText(event, fault);
   }
 }

@@ -53,7 +53,10 @@ export function isTested(value: unknown): value is Tested {
 /** `etcd 3.6.0 (/opt/etcd) with --pre-vote=true` */
 export function testedText({ program, version, binary, flags, otherVersions = [] }: Tested): string {
   return [
-    version === undefined ? `${program}, version unknown` : `${program} ${version}`,
+    // After a command or a list of endpoints, a bare version would look like a part of them.
+    version !== undefined && /^\w+$/.test(program)
+      ? `${program} ${version}`
+      : `${program}, version ${version ?? "unknown"}`,
     binary === undefined ? "" : ` (${binary})`,
     flags.length === 0 ? "" : ` with ${flags.map(shellWord).join(" ")}`,
     otherVersions.length === 0 ? "" : `; other releases: ${otherVersions.join(", ")}`,
