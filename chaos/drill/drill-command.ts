@@ -11,13 +11,14 @@ import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { ToldCauses } from "../../reports/explain/causes.ts";
 import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../reports/explain/verdict.ts";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../reports/files/text-file.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
+import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { Interruption } from "../cluster/interruption.ts";
 import {
@@ -236,9 +237,9 @@ function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: T
 function readPlan(path: string, names: readonly string[]): Plan {
   if (names.length > 0) throw new UsageError(`--plan ${path} and scenario ${names[0]} exclude each other; remove one`);
   if (!existsSync(path)) throw new UsageError(`--plan ${path} does not exist; use the plan.json of a run`);
-  const reading = parsePlan(readTextFile(path));
-  if (!reading.ok) throw new UsageError(`--plan ${path}: ${reading.error}`);
-  return reading.plan;
+  const { plan, file } = readPlanFile(path, "--plan ");
+  if (!isStepPlan(plan)) return plan;
+  throw new UsageError(`--plan ${file} has the steps of the scope ${plan.scope}, and no cluster; use faultline replay`);
 }
 
 /**

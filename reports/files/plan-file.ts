@@ -1,0 +1,28 @@
+/*
+ * Reads the plan that a command gets as an argument: a plan file, or the directory of a run.
+ */
+import { existsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { programScenario } from "../../scenarios/program/program-cluster.ts";
+import { UsageError } from "../exit-code.ts";
+import { readTextFile } from "./text-file.ts";
+
+/**
+ * @param option precedes the path in errors
+ * @throws UsageError when there is no plan, or when it cannot run without a program
+ */
+export function readPlanFile(path: string, option = ""): { readonly plan: AnyPlan; readonly file: string } {
+  if (!existsSync(path))
+    throw new UsageError(`${option}${path} does not exist: give a plan file or the directory of a run`);
+  const file = statSync(path).isDirectory() ? join(path, "plan.json") : path;
+  if (!existsSync(file)) throw new UsageError(`${option}${path} contains no plan.json: give the directory of a run`);
+  const reading = parseAnyPlan(readTextFile(file));
+  if (!reading.ok) throw new UsageError(`${option}${file}: ${reading.error}`);
+  if (!isStepPlan(reading.plan) && reading.plan.scenario === programScenario) {
+    throw new UsageError(
+      `${option}${file} is a run of simulate() or faultline run, and needs its program; use the command in its report.html`,
+    );
+  }
+  return { plan: reading.plan, file };
+}
