@@ -2,20 +2,9 @@
  * The share of one machine among many: from `--shard`, or from the variables of a CI runner.
  */
 import { UsageError } from "../exit-code.ts";
+import { isShard, type Shard, shardsMax } from "../files/shard-number.ts";
 
-/** `index` counts from 1. */
-export interface Shard {
-  readonly index: number;
-  readonly count: number;
-}
-
-/** A merge lists the numbers of the missing shards. */
-export const shardsMax = 1_000_000;
-
-/** Whether the value is one of at most {@link shardsMax} shards. */
-export function isShard({ index, count }: Shard): boolean {
-  return Number.isInteger(index) && Number.isInteger(count) && index >= 1 && index <= count && count <= shardsMax;
-}
+export type { Shard };
 
 /** Parses `2/8`, the second of eight shards; undefined for other texts. */
 export function parseShard(text: string): Shard | undefined {

@@ -7,7 +7,6 @@ import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Work } from "../../scenarios/findings/judgement.ts";
 import { isRecord } from "../../scenarios/shape.ts";
-import { isShard, shardsMax } from "../cli/shard.ts";
 import { UsageError } from "../exit-code.ts";
 import type { ListedRun } from "../explain/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
@@ -15,6 +14,7 @@ import type { ExplainedSummary } from "../explain/explanation.ts";
 import type { RunTotals } from "../explain/totals.ts";
 import { replaceTextFile, requireOutputFile, writingTo } from "./output.ts";
 import { runNameOf } from "./run-directory.ts";
+import { isShard, shardsMax } from "./shard-number.ts";
 import { readJsonFile } from "./text-file.ts";
 
 /** The content of shard-I-of-N.json. */

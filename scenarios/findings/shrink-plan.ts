@@ -4,6 +4,7 @@
  */
 
 import { memberConfigFields } from "../../core/index.ts";
+import { compareText } from "../history/operations.ts";
 import { isRepair } from "../plan/faults.ts";
 import type { Plan, PlannedMember, PlannedOperation } from "../plan/plan.ts";
 import { checkPlan } from "../plan/plan-format.ts";
@@ -203,7 +204,7 @@ function simplerOperations(operation: PlannedOperation): readonly PlannedOperati
 
 /** Resets configuration fields to their defaults: all at once, or else one by one. */
 function* resetOptions(smallest: SmallestPlan<Plan>): Attempts<Plan> {
-  const fields = [...new Set(smallest.plan.members.flatMap(({ config }) => Object.keys(config)))].sort();
+  const fields = [...new Set(smallest.plan.members.flatMap(({ config }) => Object.keys(config)))].sort(compareText);
   if (fields.length === 0 || (yield* smallest.offer(withConfig(smallest.plan, () => ({}))))) return;
   for (const field of fields) {
     yield* smallest.offer(withConfig(smallest.plan, ({ [field]: _reset, ...config }) => config));
