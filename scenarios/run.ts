@@ -50,8 +50,8 @@ export interface RunResult<Kind = Plan> {
   readonly tooBusy?: string;
   /** A search ran the plan again, because the machine was too busy for this run. */
   readonly wasRepeated?: true;
-  /** Only in the summary of a search's run: the cause of each finding, and its directory if `--known` has it. */
-  readonly causes?: readonly { readonly cause: string; readonly known?: string }[];
+  /** Only in the summary of a search's run: its findings. */
+  readonly causes?: readonly RunCause[];
   /** In the result of a shard: the directory of a drill, whose name its scenario and seed do not determine. */
   readonly directoryName?: string;
   /** The situations that a drill met. */
@@ -74,6 +74,16 @@ export interface RunResult<Kind = Plan> {
   readonly trace?: readonly TraceEvent[];
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
+}
+
+/** A finding of a run. */
+export interface RunCause {
+  readonly cause: string;
+  /** Its violation is at this position of that check. */
+  readonly check: string;
+  readonly position: number;
+  /** Its directory below `--known`. Absent: the cause is new. */
+  readonly known?: string;
 }
 
 /** One line of the explanation of a failure. */

@@ -4,7 +4,8 @@
  */
 
 import type { Random } from "../../core/index.ts";
-import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { checkFlags } from "../../scenarios/check/flags.ts";
+import { type CheckResult, resultOf, type Violation, worstVerdict } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
@@ -82,7 +83,7 @@ class DrillRun {
   readonly #beganMs = performance.now();
   /** Time 0 of the history: all members serve. */
   #zeroMs = 0;
-  readonly #unexpectedEnds: string[] = [];
+  readonly #unexpectedEnds: Violation[] = [];
   #roles: RoleObserver | undefined;
   #alarms: AlarmObserver | undefined;
   readonly #busy: BusyMachine;
@@ -210,14 +211,20 @@ class DrillRun {
     if (this.#closing || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
     const { name, how, expected } = end;
     const detail = expected ? how : `${how}, by itself`;
-    this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "ended", detail });
+    this.#recorder.record({
+      type: "life",
+      atMs: this.#nowMs(),
+      member: name,
+      event: "ended",
+      detail,
+      ...(!expected && { byItself: true }),
+    });
     this.#roles?.note(name, "down");
     // A member must stop when the drill makes its disk fail, or at a failpoint.
     if (expected || this.#cluster?.processes?.isCausedByFault(end) === true) return;
     if (this.#faults?.repeatJoin(name) === true) return;
     const words = this.#cluster?.processes?.crashReason(name);
-    const quoted = words === undefined ? "; its log is empty" : `; last log message: ${words}`;
-    this.#unexpectedEnds.push(`${name} ended by itself at ${Math.round(this.#nowMs())} ms (${how})${quoted}`);
+    this.#unexpectedEnds.push(crashViolation(name, `at ${Math.round(this.#nowMs())} ms (${how})`, words));
     const voters = this.#cluster?.names.filter((_name, member) => this.#cluster?.servesClients(member)) ?? [];
     const crashed = voters.filter((voter) => this.#hasCrashed(voter));
     if (this.#busy.isHealing && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
@@ -276,7 +283,7 @@ class DrillRun {
   }
 
   #hasCrashed(name: string): boolean {
-    return this.#cluster?.stateOf(name) === "down" && this.#unexpectedEnds.some((end) => end.startsWith(`${name} `));
+    return this.#cluster?.stateOf(name) === "down" && this.#unexpectedEnds.some(({ member }) => member === name);
   }
 
   async #makeFault(fault: Fault, cluster: Cluster): Promise<void> {
@@ -314,6 +321,7 @@ class DrillRun {
     const all = [
       ...planned,
       ...this.#ownChecks(outcome),
+      ...checkFlags(history),
       ...this.#liveChecks,
       ...(logs === undefined ? [] : [logs.check]),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
@@ -343,7 +351,7 @@ class DrillRun {
    */
   #ownChecks({ missing, interrupted }: PlanOutcome): CheckResult[] {
     const success = "no member's process ended by itself";
-    const stayUp = checkOf("members-stay-up", this.#unexpectedEnds, success, this.#plan.members.length);
+    const stayUp = resultOf("members-stay-up", this.#unexpectedEnds, this.#plan.members.length, success);
     // The drill does not see the processes on an operator's nodes.
     const results =
       this.#cluster?.nodes === undefined ? [stayUp] : effectChecks(this.#cluster.nodes.faultsWithoutEffect);
@@ -353,7 +361,7 @@ class DrillRun {
       return [...results, { name: "run-complete", verdict: "unknown", detail, violations: [], judged: 0 }];
     }
     const judged = this.#plan.members.length * 2;
-    const final = checkOf("final-reads", missing, "every member answered the final reads", judged);
+    const final = resultOf("final-reads", missing, judged, "every member answered the final reads");
     return [...results, final, ...(this.#faults?.check() ?? [])];
   }
 }
@@ -396,11 +404,9 @@ async function emptyStoreRevision(cluster: Cluster): Promise<number> {
   return header.revision;
 }
 
-/** Returns a check that is violated by each failure. */
-export function checkOf(name: string, failures: readonly string[], success: string, judged: number): CheckResult {
-  const violations = failures.map((text) => ({ rule: name, text, calls: [], watches: [] }));
-  const [first, ...others] = failures;
-  if (first === undefined) return { name, verdict: "holds", detail: success, violations, judged };
-  const detail = others.length === 0 ? first : `${first} (and ${others.length} more)`;
-  return { name, verdict: "violated", detail, violations, judged };
+/** @param how the time and the exit code @param words the last log message of the member */
+export function crashViolation(member: string, how: string, words: string | undefined): Violation {
+  const message = words ?? "its log is empty";
+  const text = `${member} ended by itself ${how}; ${words === undefined ? "" : "last log message: "}${message}`;
+  return { rule: "members-stay-up", text, calls: [], watches: [], member, message };
 }

@@ -14,7 +14,13 @@ import { MisuseError } from "../../scenarios/program/misuse.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seed-plans.ts";
-import { type ErrorDescription, type Failure, failureOf, type TrialResult } from "../../scenarios/program/trial.ts";
+import {
+  type ErrorDescription,
+  type Failure,
+  failureOf,
+  hasSameCause,
+  type TrialResult,
+} from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { CommandFailed, CommandRun, type CommandTrial } from "./command-run.ts";
 
@@ -64,23 +70,18 @@ export async function runCommandSeeds(campaign: CommandCampaign): Promise<Progra
 async function shrink(campaign: CommandCampaign, first: Failure): Promise<Failure> {
   campaign.onShrinking(first);
   const endMs = performance.now() + campaign.shrinkMs;
-  const mayGoOn = (): boolean => performance.now() < endMs && campaign.settings.signal?.aborted !== true;
+  const { signal } = campaign.settings;
   const failures = [first];
-  const rerun = async (seed: number, faults: readonly ProgramFault[] = []): Promise<Failure | undefined> => {
-    if (!mayGoOn()) return undefined;
-    // After Ctrl-C, the failure that is known by then still gets its report.
-    const done = await runTrial(campaign, seed, faults).catch((error: unknown) => {
-      if (campaign.settings.signal?.aborted !== true) throw error;
-    });
-    const failure = done && failureOf(done, describe);
-    if (failure !== undefined) failures.push(failure);
-    return failure?.kind === first.kind ? failure : undefined;
-  };
   let smallest = first;
   for (const attempt of shrinkFaults(new SmallestPlan(first.faults))) {
-    if (!mayGoOn()) break;
-    const again = await rerun(first.run.seed, attempt.plan);
-    if (again === undefined) continue;
+    if (performance.now() >= endMs || signal?.aborted) break;
+    // After Ctrl-C, the failure that is known by then still gets its report.
+    const done = await runTrial(campaign, first.run.seed, attempt.plan).catch((error: unknown) => {
+      if (signal?.aborted !== true) throw error;
+    });
+    const again = done ? failureOf(done, describe) : undefined;
+    if (again !== undefined) failures.push(again);
+    if (!hasSameCause(first, again)) continue;
     smallest = again;
     attempt.plan = again.faults;
     attempt.fails = true;
@@ -112,5 +113,5 @@ async function runTrial(
 
 function describe(error: unknown): ErrorDescription {
   const text = messageOf(error);
-  return { rule: "CommandFailed", kind: error instanceof CommandFailed ? error.kind : text, text };
+  return { rule: "CommandFailed", place: error instanceof CommandFailed ? error.kind : text, text };
 }

@@ -100,7 +100,8 @@ async function serve(open: OpenRun): Promise<number> {
     if (request === "stop") return exitCodes.passed;
     if (request === "skip") run.skip();
     const mismatch = await run.proceed();
-    if (mismatch !== undefined) terminal.print("stderr", [...mismatchLines(mismatch), ...run.crashes, ""]);
+    if (mismatch !== undefined)
+      terminal.print("stderr", [...mismatchLines(mismatch), ...run.crashes.map(({ text }) => text), ""]);
     const { verdict } = writeReport(open, await run.check(mismatch));
     if (signal.aborted) return exitCodes.interrupted;
     if (mismatch === undefined || job.keepMinutes === 0) return exitCodeOfVerdict(verdict);

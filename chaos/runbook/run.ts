@@ -5,6 +5,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
+import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -22,7 +23,7 @@ import { Recorder } from "../../scenarios/session/recorder.ts";
 import { crashReason } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
-import { checkOf } from "../drill/world.ts";
+import { crashViolation } from "../drill/world.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
 
@@ -53,7 +54,7 @@ export class RunbookRun {
   readonly #steps: readonly Step[];
   readonly #recorder: Recorder;
   /** One sentence for each member that ended by itself. */
-  readonly crashes: string[] = [];
+  readonly crashes: Violation[] = [];
   #variables: Variables;
   #next = 0;
   #skipped = 0;
@@ -212,22 +213,21 @@ export class RunbookRun {
   #handleEnd({ name, how, expected }: ProcessEnd): void {
     this.#recordLife(name, "ended", how);
     if (expected) return;
-    this.crashes.push(
-      `${name} ended by itself (${how}): ${crashReason(this.#options.logFileOf(name)) ?? "its log is empty"}`,
-    );
+    this.crashes.push(crashViolation(name, `(${how})`, crashReason(this.#options.logFileOf(name))));
   }
 
   /** Returns the checks of the history so far. After the last step, it ends the load with the final reads first. */
   async check(mismatch: Mismatch | undefined): Promise<readonly CheckResult[]> {
     const { plan, runbook, target, signal } = this.#options;
     const outcome = mismatch === undefined && !signal.aborted ? await this.#load?.finish() : undefined;
-    const wrong = mismatch === undefined ? [] : [`unexpected answer in the step "${mismatch.step.title}"`];
+    const text = `unexpected answer in the step "${mismatch?.step.title}"`;
+    const wrong = mismatch === undefined ? [] : [{ rule: "steps", text, calls: [], watches: [] }];
     const passed = this.#next - this.#skipped;
     const skipped = this.#skipped === 0 ? "" : `, and the user skipped ${this.#skipped}`;
     const checks = [
-      checkOf("steps", wrong, `${passed} steps gave the expected answer${skipped}`, passed),
+      resultOf("steps", wrong, passed, `${passed} steps gave the expected answer${skipped}`),
       ...(await checkHistory(this.history, plan, this.#options.signal)),
-      checkOf("members-stay-up", this.crashes, "no member's process ended by itself", plan.members.length),
+      resultOf("members-stay-up", this.crashes, plan.members.length, "no member's process ended by itself"),
     ];
     // etcd drops proposals while it transfers leadership.
     if (runbook.failsNoRequest === true && target.kind === "faultline")
@@ -235,7 +235,7 @@ export class RunbookRun {
     if (outcome?.interrupted === false) {
       return [
         ...checks,
-        checkOf("final-reads", outcome.missing, "every running member answered the final reads", plan.members.length),
+        resultOf("final-reads", outcome.missing, plan.members.length, "every running member answered the final reads"),
       ];
     }
     const detail = "the runbook did not reach its end; the other checks cover what happened before";

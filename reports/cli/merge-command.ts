@@ -7,8 +7,8 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { testedByAll } from "../../scenarios/history/tested.ts";
 import { UsageError } from "../exit-code.ts";
-import { failedRunsOf, judgeCampaign, linesOfExcuses } from "../explain/campaign.ts";
-import { causesOf, type ListedRun, linesOfCause } from "../explain/causes.ts";
+import { judgeCampaign, linesOfCauses } from "../explain/campaign.ts";
+import type { ListedRun } from "../explain/causes.ts";
 import { linesOfCoverage } from "../explain/coverage.ts";
 import { exitCodeOfJudgement, linesOfProblems, linesOfTested } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
@@ -83,10 +83,8 @@ function merge(paths: readonly string[], flags: Flags): number {
     : [
         `${verdict} ${countText(total)} runs of ${files.length} shards, ${failed.length} failed${excused}`,
         ...linesOfTested(summaries),
-        ...causesOf(failedRunsOf(campaign)).flatMap(linesOfCause),
-        ...[...linesOfExcuses(campaign), ...linesOfProblems(judgement), ...linesOfCoverage(merged.coverage)].map(
-          (line) => `  ${line}`,
-        ),
+        ...linesOfCauses(campaign),
+        ...[...linesOfProblems(judgement), ...linesOfCoverage(merged.coverage)].map((line) => `  ${line}`),
         ...known.map((failure) => `  ${lineOfFailure(failure)}`),
         `  report ${page}`,
       ];

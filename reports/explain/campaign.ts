@@ -3,10 +3,9 @@
  */
 import { type Judgement, judge, type Work } from "../../scenarios/findings/judgement.ts";
 import { countText } from "../html.ts";
-import { type ListedRun, seedsText } from "./causes.ts";
+import { type Cause, causesOf, type ListedRun, linesOfCause, seedsText } from "./causes.ts";
 import { type Coverage, missedPoints } from "./coverage.ts";
 import type { ExplainedSummary } from "./explanation.ts";
-import { groupBy } from "./groups.ts";
 import type { RunTotals } from "./totals.ts";
 
 export interface CampaignRuns extends Omit<Work, "runs" | "missedPoints"> {
@@ -23,18 +22,16 @@ export function judgeCampaign(campaign: CampaignRuns): JudgedCampaign {
   return { ...campaign, judgement: judge({ ...campaign, runs, missedPoints: missed }) };
 }
 
-/** The listed runs that fail the command. */
-export const failedRunsOf = ({ runs, judgement }: JudgedCampaign): ListedRun[] =>
-  runs.filter(({ summary }) => summary.verdict !== "holds" && !judgement.excuses.has(summary));
+export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] => causesOf(runs, judgement.excuses);
 
-/** The listed runs that do not hold, but let the command pass. */
-export const excusedRunsOf = ({ runs, judgement }: JudgedCampaign): ListedRun[] =>
-  runs.filter(({ summary }) => judgement.excuses.has(summary));
+/** The causes that fail the command. */
+export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>
+  causesOfCampaign(campaign).filter(({ excuse }) => excuse === undefined);
 
-/** One line for each excuse, with its runs. */
-export const linesOfExcuses = (campaign: JudgedCampaign): string[] =>
-  groupBy(excusedRunsOf(campaign), ({ summary }) => campaign.judgement.excuses.get(summary)).map(
-    ([excuse, runs]) => `excused  ${excuse}: ${seedsText(runs)}`,
+/** Each failing cause in full, and one line for each excused one. */
+export const linesOfCauses = (campaign: JudgedCampaign): string[] =>
+  causesOfCampaign(campaign).flatMap((cause) =>
+    cause.excuse === undefined ? linesOfCause(cause) : `excused  ${cause.excuse}: ${seedsText(cause.runs)}`,
   );
 
 /** For example "7 of 10 runs hold, 2 with known causes, 1 unknown". */

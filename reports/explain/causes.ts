@@ -1,9 +1,8 @@
 /*
- * Groups failed runs by their cause, so that each cause is told once. The grouping is a guess from the first broken
- * rule: one bug can break several rules, and two bugs can break the same one.
+ * Groups failed runs by their cause, so that each cause is told once.
  */
-import { causeOf } from "../../scenarios/check/verdict.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
+import { causeOf, withViolationFirst } from "../../scenarios/findings/causes.ts";
+import type { RunCause, RunSummary } from "../../scenarios/run.ts";
 import { countText } from "../html.ts";
 import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
@@ -16,41 +15,48 @@ export interface ListedRun {
   readonly directory: string | undefined;
 }
 
-/** The failed runs of a campaign that broke the same rule. */
+/** The runs of a campaign that have the same cause. */
 export interface Cause {
+  readonly key: string;
+  /** Why its runs do not fail the command. */
+  readonly excuse?: string | undefined;
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;
   /** All runs of the cause, with the example. */
   readonly runs: readonly ListedRun[];
 }
 
-/** These rules say only that a member ended, so its message tells their causes apart. */
-const generalRules = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
-/** One stale read breaks either rule: that depends on whether a watch or a reply showed the newer revision first. */
-const sameCauses = new Map([["linearizable: seen-too-early", "linearizable: real-time"]]);
 const seedsShownMax = 12;
 
-/** Equal for the runs of one cause. Undecided runs are grouped by their undecided checks. Undefined: the run holds. */
-export function groupOf({ checks, scope }: Pick<RunSummary, "checks" | "scope">): string | undefined {
-  const violation = firstViolationOf({ checks });
-  const message = violation !== undefined && generalRules.includes(violation.rule) ? violation.text : "";
-  const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
-  const cause = causeOf({ checks }) ?? (undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`);
-  return (
-    cause &&
-    `${scope ?? ""} ${sameCauses.get(cause) ?? cause} ${message.replace(/[\n(].*/s, "").replace(/\b\w*\d\w*\b/g, "#")}`
-  );
+/** Equal for the runs of one cause and one scope. */
+export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `${run.scope ?? ""} ${causeOf(run)}`;
+
+/** Violations first, excused causes last, and then the causes with the most runs. */
+export function causesOf(runs: readonly ListedRun[], excuses?: ReadonlyMap<RunSummary, string>): Cause[] {
+  const found = runs.flatMap((run) => {
+    const { summary } = run;
+    if (summary.verdict === "holds") return [];
+    if (summary.causes === undefined) return { run, key: groupOf(summary), excuse: excuses?.get(summary) };
+    return summary.causes.map((cause) => {
+      return { run: showing(run, cause), key: cause.cause, excuse: cause.known && `known cause: ${cause.cause}` };
+    });
+  });
+  const causes = groupBy(found, ({ key, excuse }) => `${key} ${excuse}`).map(([, group]): Cause => {
+    const [{ key, excuse }] = group;
+    const all = group.map(({ run }) => run);
+    return { key, excuse, example: all.reduce((best, run) => (isBetterExample(run, best) ? run : best)), runs: all };
+  });
+  const rank = ({ example, excuse }: Cause): number =>
+    (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
+  return causes.sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
 }
 
-/** Violations first, then the causes with the most runs. */
-export function causesOf(runs: readonly ListedRun[]): Cause[] {
-  const failed = runs.filter(({ summary }) => summary.verdict !== "holds");
-  const causes = groupBy(failed, ({ summary }) => groupOf(summary)).map(([, group]) => ({
-    example: group.reduce((best, run) => (isBetterExample(run, best) ? run : best)),
-    runs: group,
-  }));
-  const rank = ({ example }: Cause): number => (example.summary.verdict === "violated" ? 0 : 1);
-  return causes.sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
+/** The run with only this one of its causes. Its stored explanation may be that of another. */
+function showing({ summary, directory }: ListedRun, cause: RunCause): ListedRun {
+  const { explanation, ...rest } = summary;
+  const checks = withViolationFirst(summary.checks, cause.check, cause.position);
+  const isExplained = firstViolationOf({ checks }) === firstViolationOf(summary);
+  return { summary: { ...(isExplained ? summary : rest), checks, causes: [cause] }, directory };
 }
 
 function isBetterExample(run: ListedRun, other: ListedRun): boolean {
@@ -86,7 +92,7 @@ export class ToldCauses {
   linesOf(run: ExplainableRun, directory: string): string[] {
     const group = groupOf(run);
     const name = explanationOf(run)?.name;
-    if (group === undefined || name === undefined) return linesOfRun(run, directory);
+    if (name === undefined) return linesOfRun(run, directory);
     const first = this.#first.get(group);
     if (first !== undefined)
       return [headlineOf(run), `  ${name}, as in ${first}`, `  report   ${directory}/report.html`];

@@ -4,8 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import { amountText } from "../html.ts";
-import { excusedRunsOf, failedRunsOf, type JudgedCampaign, tallyText } from "./campaign.ts";
-import { type Cause, causesOf, groupOf, type ListedRun, linesOfCause } from "./causes.ts";
+import { causesOfCampaign, failingCausesOf, type JudgedCampaign, tallyText } from "./campaign.ts";
+import { type Cause, linesOfCause } from "./causes.ts";
 import { explanationOf, shortened } from "./explanation.ts";
 import { repeatLine } from "./repeat-line.ts";
 
@@ -26,11 +26,11 @@ function noticeOf({ example: { summary }, runs }: Cause): Notice {
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
 export function markdownOf(campaign: JudgedCampaign): string {
-  const { problems, excuses } = campaign.judgement;
-  const causes = [...causesOf(failedRunsOf(campaign)), ...causesOf(excusedRunsOf(campaign))];
+  const { problems } = campaign.judgement;
+  const causes = causesOfCampaign(campaign);
   const sections = causes.slice(0, causesShownMax).map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
-    const excuse = excuses.get(cause.example.summary);
+    const { excuse } = cause;
     const steps = `<details><summary>Steps and seeds</summary>\n\n${codeBlock(linesOfCause(cause).join("\n"))}\n\n</details>`;
     const note = excuse === undefined ? [] : [`**Excused:** ${markdownText(excuse)}`];
     return [`### ${markdownText(title)}`, ...note, markdownText(sentence), codeBlock(repeat), steps].join("\n\n");
@@ -56,7 +56,7 @@ export function githubAnnotationsOf(campaign: JudgedCampaign): string[] {
   const escaped = (text: string, special: RegExp): string => text.replace(special, encodeURIComponent);
   const line = (title: string, message: string): string =>
     `::error title=${escaped(title, /[%\r\n:,]/g)}::${escaped(message, /[%\r\n]/g)}`;
-  const notices = causesOf(failedRunsOf(campaign)).slice(0, causesShownMax).map(noticeOf);
+  const notices = failingCausesOf(campaign).slice(0, causesShownMax).map(noticeOf);
   return [
     ...notices.map(({ title, sentence, repeat }) => line(title, `${sentence}\nrepeat: ${repeat}`)),
     ...campaign.judgement.problems.map(({ text }) => line("campaign not passed", text)),
@@ -68,10 +68,10 @@ export function githubAnnotationsOf(campaign: JudgedCampaign): string[] {
  *
  * @param path the file of the repository to which GitLab attaches the findings
  */
-export function codeQualityOf(runs: readonly ListedRun[], path: string): string {
-  const findings = causesOf(runs).map((cause) => {
+export function codeQualityOf(campaign: JudgedCampaign, path: string): string {
+  const findings = failingCausesOf(campaign).map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
-    const group = groupOf(cause.example.summary) ?? "";
+    const group = cause.key;
     return {
       description: `${title}: ${sentence}; repeat: ${repeat}`,
       check_name: group.trim(),

@@ -3,7 +3,7 @@
  * for CI and the errors of `simulate` all show this one value.
  */
 
-import { causeOf, type Violation } from "../../scenarios/check/verdict.ts";
+import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
@@ -63,7 +63,7 @@ type CheckedHistory = Pick<ExplainableRun, "checks" | "history" | "plan" | "stor
 /** As {@link explanationOf}, for a history that no command can repeat. */
 export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | undefined {
   const check = run.checks.find(({ verdict }) => verdict === "violated");
-  const cause = causeOf(run);
+  const cause = firstRuleOf(run);
   if (check === undefined || cause === undefined) return undefined;
   const [violation = { rule: check.name, text: check.detail, calls: [], watches: [] }] = check.violations;
   const { name, divergence } = harmOf(violation, run.history ?? [], run.checks);

@@ -89,8 +89,7 @@ function compactionBehind(violation: Violation, pairs: readonly OperationPair[])
 }
 
 /** The revision that a watch wrongly received or missed, or that it observed; infinite if the violation names none. */
-const revisionNamedBy = ({ text }: Violation): number =>
-  Number(/(?:^|(?:received|missed) .*?)revision (\d+)/.exec(text)?.[1] ?? Number.POSITIVE_INFINITY);
+const revisionNamedBy = ({ revision }: Violation): number => revision ?? Number.POSITIVE_INFINITY;
 
 function callStep({ call, returned }: OperationPair): TimedStep {
   const tookMs = (returned ?? call).atMs - call.atMs;

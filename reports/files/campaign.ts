@@ -6,8 +6,8 @@
 import { existsSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import type { PicturedRun } from "../diagram/picture.ts";
-import { excusedRunsOf, failedRunsOf, type JudgedCampaign } from "../explain/campaign.ts";
-import { causesOf, type ListedRun } from "../explain/causes.ts";
+import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign.ts";
+import type { ListedRun } from "../explain/causes.ts";
 import { junitOfCampaign } from "../page/junit.ts";
 import { overviewOf } from "../page/overview.ts";
 import { picturesMax } from "../page/overview-causes.ts";
@@ -26,7 +26,7 @@ export function writeCampaign(out: string, campaign: JudgedCampaign, page = "ove
   requireWritableDirectory("--out", out);
   const linkOf = ({ directory }: ListedRun): string | undefined =>
     directory === undefined ? undefined : `${relative(out, directory).split(sep).join("/")}/report.html`;
-  const causes = [...causesOf(failedRunsOf(campaign)), ...causesOf(excusedRunsOf(campaign))].map((cause, position) => ({
+  const causes = causesOfCampaign(campaign).map((cause, position) => ({
     ...cause,
     link: linkOf(cause.example),
     pictured: position < picturesMax ? storedRunOf(cause.example) : undefined,
@@ -43,5 +43,6 @@ function storedRunOf({ summary, directory }: ListedRun): PicturedRun | undefined
   if (summary.verdict !== "violated" || directory === undefined || !existsSync(join(directory, "verdict.json")))
     return undefined;
   const { run, shrunk } = readRun(directory);
-  return shrunk ?? run;
+  // The summary has the checks in the order of its cause.
+  return shrunk ?? { ...run, checks: summary.checks };
 }

@@ -5,7 +5,7 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
-import { failedRunsOf, type JudgedCampaign } from "../explain/campaign.ts";
+import type { JudgedCampaign } from "../explain/campaign.ts";
 import { codeQualityOf, githubAnnotationsOf, markdownOf } from "../explain/ci-texts.ts";
 import { replaceTextFile, requireWritableDirectory } from "./output.ts";
 
@@ -19,7 +19,7 @@ export function tellCi(out: string, result: JudgedCampaign, variables = process.
     if (GITLAB_CI !== "true") return;
     requireWritableDirectory("--out", out);
     replaceTextFile(join(out, "summary.md"), markdownOf(result));
-    replaceTextFile(join(out, "code-quality.json"), codeQualityOf(failedRunsOf(result), CI_CONFIG_PATH));
+    replaceTextFile(join(out, "code-quality.json"), codeQualityOf(result, CI_CONFIG_PATH));
   } catch (error) {
     process.stderr.write(`faultline: the summary for CI was not written: ${messageOf(error)}\n`);
   }

@@ -24,7 +24,7 @@ export interface SettledFailure {
 export class KnownFailures {
   readonly #path: string;
 
-  /** Creates the directory if necessary. @throws UsageError when it cannot be written, or contains runs */
+  /** Creates the directory if necessary. @throws UsageError when it cannot be written, or has runs or damaged plans */
   constructor(path: string) {
     this.#path = path;
     requireWritableDirectory("--known", path);
@@ -37,6 +37,7 @@ export class KnownFailures {
         `--known ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
       );
     }
+    for (const { file } of this.names().flatMap((name) => this.#filesOf(name))) requirePlan(file);
   }
 
   /** Names of the failures that have a plan, sorted. */
@@ -54,9 +55,8 @@ export class KnownFailures {
   /** The file of the smallest plan that any shard has stored. @throws UsageError when it is damaged */
   smallest(name: string): string {
     const file = this.#filesOf(name)[0]?.file ?? join(this.directoryOf(name), "plan.json");
-    const reading = parseAnyPlan(readTextFile(file));
-    if (reading.ok) return file;
-    throw new UsageError(`${file}: ${reading.error}; or move this file out of --known`);
+    requirePlan(file);
+    return file;
   }
 
   /** Stores the plan, unless the failure already has one that is at least as small. */
@@ -90,6 +90,11 @@ export class KnownFailures {
       .map((file) => ({ file, bytes: statSync(file).size }))
       .sort((a, b) => a.bytes - b.bytes);
   }
+}
+
+function requirePlan(file: string): void {
+  const reading = parseAnyPlan(readTextFile(file));
+  if (!reading.ok) throw new UsageError(`${file}: ${reading.error}; or delete this file`);
 }
 
 export const lineOfFailure = ({ directory, isNew }: SettledFailure): string =>

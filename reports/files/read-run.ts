@@ -7,6 +7,7 @@ import { basename, join, resolve } from "node:path";
 import { messageOf, shellWord, tooDeepAt } from "../../core/text.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
@@ -87,7 +88,7 @@ class RunFiles {
     for (const [position, json] of text.split("\n").entries()) {
       if (json.trim() === "") continue;
       const event = parsed(json);
-      if (isEvent(event)) history.push(event);
+      if (isEvent(event)) history.push(upgradedEvent(event));
       else damaged.push(position + 1);
     }
     const calls = history.filter(({ type }) => type === "call").length;

@@ -1,7 +1,3 @@
-/*
- * The first part of an overview: each cause of failure once, with the picture of its smallest example.
- */
-import type { RunSummary } from "../../scenarios/run.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { type Cause, seedsText } from "../explain/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
@@ -19,27 +15,22 @@ export interface PicturedCause extends Cause {
 /** Further causes have only their sentence. */
 export const picturesMax = 12;
 
-export function causeSection(causes: readonly PicturedCause[], excuses: ReadonlyMap<RunSummary, string>): string {
+export function causeSection(causes: readonly PicturedCause[]): string {
   if (causes.length === 0) return "";
   const title = causes.length === 1 ? "One cause of failure" : `${countText(causes.length)} causes of failure`;
-  return [
-    `<h2 id="causes">${title}</h2>`,
-    ...causes.map((cause, position) => sectionOf(cause, position, excuses.get(cause.example.summary))),
-  ].join("\n");
+  return [`<h2 id="causes">${title}</h2>`, ...causes.map(sectionOf)].join("\n");
 }
 
-function sectionOf(
-  { example: { summary }, runs, pictured, link }: PicturedCause,
-  position: number,
-  excuse: string | undefined,
-): string {
+function sectionOf({ example: { summary }, runs, pictured, link, excuse }: PicturedCause, position: number): string {
   const shown = pictured ?? { ...summary, history: [] };
   const hasPicture = summary.verdict === "violated" && position < picturesMax && (pictured ?? summary.explanation);
   const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}">open its report</a>`;
   return [
     '<section class="cause">',
     markupText(verdictHeading(shown, "h3")),
-    excuse === undefined ? "" : warning("Excused", `${excuse}.`),
+    ...(excuse === undefined
+      ? (summary.causes ?? []).map(({ cause }) => warning("New cause", cause))
+      : [warning("Excused", excuse)]),
     findingNote(summary),
     `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,
     commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),

@@ -45,7 +45,7 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
     `<div class="head"><h1>${tallyText(campaign)}</h1>${markupText(verdictBadge(judgement.verdict))}</div>`,
     ...judgement.problems.map(({ text }) => warning("Not passed", `${text}.`)),
     testedNote(rows.map(({ summary }) => summary)),
-    causeSection(causes, judgement.excuses),
+    causeSection(causes),
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",
     testedSection(sorted, campaign),

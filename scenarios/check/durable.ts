@@ -62,6 +62,7 @@ function lostWrite(history: CompactHistory, key: number, write: LastWrite, read:
   const lost = (actual: string): Violation => ({
     rule: "lost-write",
     text: `the ${what} of ${name} by ${opText(write.op)} was acknowledged at revision ${revision} and is lost: ${opText(read.op)} at revision ${read.op.revision} shows ${actual}`,
+    revision,
     calls,
     watches: [],
   });
@@ -88,6 +89,7 @@ function replacedWrites(history: CompactHistory): Violation[] {
       violations.push({
         rule: "lost-write",
         text: `${opText(other)} and ${opText(op)} were both acknowledged at revision ${op.revision}, so one of the two writes is lost`,
+        revision: op.revision,
         calls: [other.id, op.id],
         watches: [],
       });
@@ -105,6 +107,7 @@ function replacedWrites(history: CompactHistory): Violation[] {
     return {
       rule: "lost-write",
       text: `${opText(op)} was acknowledged at revision ${op.revision}, where ${isWatch ? `watch ${seen}` : opText(seen)} shows ${kvText(kv)}`,
+      revision: op.revision,
       calls: isWatch ? [op.id] : [op.id, seen.id],
       watches: isWatch ? [seen] : [],
     };

@@ -56,6 +56,7 @@ export function checkReplicas(context: CheckContext): CheckResult {
     violations.push({
       rule: "replica-behind",
       text: `${member} ended at revision ${revision}; expected ${expected}, which other members reached`,
+      member,
       calls: [],
       watches: [],
     });

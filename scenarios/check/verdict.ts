@@ -20,6 +20,20 @@ export interface Violation extends BrokenRule {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
+  /** The revision that is wrong, or that a watch missed. */
+  readonly revision?: number;
+  /** The member that failed, if the rule is about one member. */
+  readonly member?: string;
+  /** The member's own words: its error, or its last log message. */
+  readonly message?: string;
+  /** Where a program failed: a place in its code, or which command ended in which way. */
+  readonly place?: string;
+  /** For a wrong answer: the part of the right answer that differs. */
+  readonly expected?: string;
+  /** The event that a watch lacks. `beforeProgress`: a progress notification revealed the gap. */
+  readonly missed?: { readonly type: "put" | "delete"; readonly beforeProgress?: true };
+  /** For a failed final read: a slow machine can cause its error. */
+  readonly isLate?: true;
   /** For the first violation of linearizability, unless the search for it reaches its limit. */
   readonly order?: LongestOrder;
 }
@@ -84,11 +98,8 @@ export function worstVerdict(words: readonly VerdictWord[]): VerdictWord {
   return words.length === 0 || words.includes("unknown") ? "unknown" : "holds";
 }
 
-/**
- * The first violated check and its rule, for example `linearizable: real-time`. Runs with the same text are taken to
- * fail for the same cause. Undefined if no check is violated.
- */
-export function causeOf({ checks }: { readonly checks: readonly CheckResult[] }): string | undefined {
+/** The first violated check and its rule, for example `linearizable: real-time`. Undefined if no check is violated. */
+export function firstRuleOf({ checks }: { readonly checks: readonly CheckResult[] }): string | undefined {
   const check = checks.find(({ verdict }) => verdict === "violated");
   return check === undefined ? undefined : `${check.name}: ${check.violations[0]?.rule ?? "violated"}`;
 }

@@ -96,6 +96,8 @@ class WatchReader {
   /** Revision up to which a progress notification covers all events. */
   #coveredUpTo = 0;
   #canceled = false;
+  /** The revision that is being read. A violation is about it, unless it names a missed one. */
+  #current = 0;
   readonly #delivered = new Set<number>();
 
   constructor(context: WatchContext, watch: Watch, log: WatchLog) {
@@ -110,6 +112,7 @@ class WatchReader {
 
   read(): void {
     for (const { at, reply } of this.#watch.replies) {
+      this.#current = reply.revision;
       if (at > this.#watch.endAt) this.#wrong("watch-after-end", `received a reply at position ${at} after its end`);
       if (this.#canceled) {
         this.#wrong("watch-after-cancel", `received a reply of revision ${reply.revision} after it was canceled`);
@@ -141,6 +144,7 @@ class WatchReader {
       const group = end - position === events.length ? events : events.slice(position, end);
       this.events += group.length;
       position = end;
+      this.#current = revision;
       if (revision < start) {
         this.#wrong(
           "watch-before-start",
@@ -195,7 +199,7 @@ class WatchReader {
       );
     }
     this.#coveredUpTo = Math.max(this.#coveredUpTo, revision);
-    this.#checkGap(revision, `received a progress notification of revision ${revision}`);
+    this.#checkGap(revision, `received a progress notification of revision ${revision}`, true);
     this.#checked = Math.max(this.#checked, revision + 1);
   }
 
@@ -216,7 +220,7 @@ class WatchReader {
   }
 
   /** Reports a matching change between the last compared revision and `upTo`. */
-  #checkGap(upTo: number, because: string): void {
+  #checkGap(upTo: number, because: string, beforeProgress?: true): void {
     if (this.#start === undefined) return;
     const { entries } = this.#log;
     for (let revision = this.#checked; revision <= upTo && revision < entries.length; revision++) {
@@ -224,7 +228,10 @@ class WatchReader {
       if (entry === undefined || this.#delivered.has(revision)) continue;
       const missing = this.#firstWanted(entry);
       if (missing === undefined) continue;
-      this.#wrong("watch-gap", `missed revision ${revision} (${changeText(missing)}), but ${because}`, entry);
+      this.#wrong("watch-gap", `missed revision ${revision} (${changeText(missing)}), but ${because}`, entry, {
+        revision,
+        missed: { ...missedOf(missing), ...(beforeProgress && { beforeProgress }) },
+      });
       return;
     }
   }
@@ -270,7 +277,9 @@ class WatchReader {
         return;
       }
       if (event === undefined) {
-        this.#wrong("watch-incomplete", `missed ${changeText(change)} of revision ${revision}`, entry);
+        this.#wrong("watch-incomplete", `missed ${changeText(change)} of revision ${revision}`, entry, {
+          missed: missedOf(change),
+        });
         return;
       }
       if (!entry.complete) continue;
@@ -290,6 +299,8 @@ class WatchReader {
         "watch-content",
         `received ${actual} at revision ${revision}; expected ${changeText(change, put)}`,
         entry,
+        // If the first of several events of a revision is missing, the others are taken for wrong ones.
+        change.kv === undefined ? { missed: missedOf(change) } : {},
       );
       return;
     }
@@ -347,7 +358,7 @@ class WatchReader {
       const missing = this.#firstWanted(entry);
       if (missing === undefined || this.#delivered.has(revision)) continue;
       const what = `did not receive revision ${revision} (${changeText(missing)})`;
-      this.#wrong("watch-behind", `${what} within ${endMs - quietMs} ms after healing`, entry);
+      this.#wrong("watch-behind", `${what} within ${endMs - quietMs} ms after healing`, entry, { revision });
       return;
     }
   }
@@ -376,12 +387,15 @@ class WatchReader {
     return mustDeliver(this.#request, change);
   }
 
-  #wrong(rule: string, what: string, entry?: LogEntry): void {
+  #wrong(rule: string, what: string, entry?: LogEntry, facts: Pick<Violation, "revision" | "missed"> = {}): void {
     const { watch, member } = this.#watch.open;
     const calls = entry?.op === undefined ? [] : [entry.op.id];
-    this.violations.push({ rule, text: `watch ${watch} at ${member} ${what}`, calls, watches: [watch] });
+    const text = `watch ${watch} at ${member} ${what}`;
+    this.violations.push({ rule, text, calls, watches: [watch], member, revision: this.#current, ...facts });
   }
 }
+
+const missedOf = ({ kv }: LogChange) => ({ type: kv === undefined ? "delete" : "put" }) as const;
 
 const changeText = (change: LogChange, other?: HistoryKeyValue): string =>
   change.kv === undefined ? `delete ${JSON.stringify(change.key)}` : kvText(change.kv, other);

@@ -2,8 +2,10 @@
  * Runs one plan against members that it reaches through clients. The phase schedule decides when clients, watches and
  * faults act; faults are made one after the other. The world supplies the time, the clients and the faults.
  */
+
 import { unreachable } from "../../core/index.ts";
 import { defaultCheckOptions } from "../check/context.ts";
+import type { Violation } from "../check/verdict.ts";
 import type { Later } from "../later.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
@@ -29,7 +31,7 @@ export interface PlanWorld extends FaultWorld, Pick<LinkOptions, "clientsOf"> {
 
 export interface PlanOutcome {
   /** Final reads without an answer. */
-  readonly missing: readonly string[];
+  readonly missing: readonly Violation[];
   readonly interrupted: boolean;
 }
 
@@ -50,7 +52,7 @@ export class PlanRunner {
   #pausedAtMs: number | undefined;
   /** Faults, and the final reads after them. The first one is in progress. */
   readonly #jobs: ((done: () => void) => void)[] = [];
-  #missing: readonly string[] = [];
+  #missing: readonly Violation[] = [];
   #isOpen = true;
 
   constructor(world: PlanWorld) {

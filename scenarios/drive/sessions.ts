@@ -2,7 +2,9 @@
  * Runs the sessions of a plan: its clients, its watches, and the reads at the end of the run. Sessions are the state
  * machines of scenarios/session; this file wakes them, sends what they ask for, and hands them the results.
  */
+
 import { unreachable } from "../../core/index.ts";
+import type { Violation } from "../check/verdict.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../session/client.ts";
 import { FinalSession } from "../session/final.ts";
@@ -22,7 +24,7 @@ export interface SessionsWorld {
   wakeAt(caller: CallerId, atMs: number): void;
   /** Whether the final reads include the member at that position. */
   servesClients(member: number): boolean;
-  finalFinished(missing: readonly string[]): void;
+  finalFinished(missing: readonly Violation[]): void;
 }
 
 export class PlannedSessions {

@@ -5,6 +5,7 @@
  * "holds" means that everything that was requested took place and was decided, and that no new violation was found.
  */
 import { missingViolations } from "../check/expected-violation.ts";
+import { flagsCheck } from "../check/flags.ts";
 import { type CheckResult, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
 
@@ -29,7 +30,7 @@ export interface Work<Run extends JudgedRun = JudgedRun> {
 
 /** A reason other than a failed run for which the command has not passed. */
 export interface Problem {
-  readonly name: "unseen" | "complete" | "all shards" | "faults";
+  readonly name: "unseen" | "complete" | "all shards" | "faults" | "flags";
   readonly verdict: "violated" | "unknown";
   readonly text: string;
 }
@@ -105,6 +106,11 @@ function problemsOf(
     add("complete", `${planned - total} of ${planned} runs did not take place, because the command ended early`);
   } else if (total === 0) add("complete", "no run took place");
   if (missingShards !== undefined && missingShards.numbers.length > 0) add("all shards", shardsText(missingShards));
+  // The run itself fails the command, unless it has a known cause.
+  const flags = runs
+    .flatMap(({ checks, causes }) => (causes === undefined ? [] : checks))
+    .find(({ name }) => name === flagsCheck);
+  if (flags !== undefined) add("flags", flags.detail);
   if (faultsMade === 0) add("faults", "faults were requested, but no seed made one; the program must run longer");
   return problems;
 }

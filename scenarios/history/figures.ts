@@ -1,7 +1,7 @@
 /*
  * The figures of a history that an overview shows. They stay in the summary of a run whose history is not kept.
  */
-import { isRepairName } from "../plan/faults.ts";
+import { flagText } from "./fault-text.ts";
 import type { HistoryEvent } from "./history.ts";
 
 /** How often each fault was made, by its name. Skipped faults do not count. */
@@ -13,7 +13,7 @@ export interface Latency {
   readonly p99Ms: number;
 }
 
-/** A fault or a setting that a run was to have and did not, with the reason. */
+/** A fault, a setting or a flag that a run was to have and did not, with the reason. */
 export interface Skipped {
   readonly text: string;
   readonly count: number;
@@ -28,28 +28,15 @@ export function sumSkipped(all: readonly Skipped[]): Skipped[] {
 
 export const skippedOf = (history: readonly HistoryEvent[]): Skipped[] =>
   sumSkipped(
-    history.flatMap((event) =>
-      event.type === "fault" && event.result === "skipped"
-        ? [{ text: `${event.fault}: ${event.detail}`, count: 1 }]
-        : [],
-    ),
+    history.flatMap((event) => {
+      if (event.type === "flag") return { text: `flag: ${flagText(event)}`, count: 1 };
+      return event.type === "fault" && event.result === "skipped"
+        ? { text: `${event.fault}: ${event.detail}`, count: 1 }
+        : [];
+    }),
   );
 
 export const skippedText = ({ text, count }: Skipped): string => (count > 1 ? `${text} (${count} times)` : text);
-
-/** These events announce a fault that has an event of its own, or prepare one. */
-const notFaults = ["setting", "interrupt", "copyDisk"];
-
-/** Counts the faults of a history, without repairs. An interrupt whose moment never came is a skipped fault. */
-export function faultTallyOf(history: readonly HistoryEvent[]): { readonly made: number; readonly skipped: number } {
-  const tally = { made: 0, skipped: 0 };
-  for (const event of history) {
-    if (event.type !== "fault" || isRepairName(event.fault)) continue;
-    if (!notFaults.includes(event.fault)) tally[event.result === "done" ? "made" : "skipped"] += 1;
-    else if (event.fault === "interrupt" && event.result === "skipped") tally.skipped += 1;
-  }
-  return tally;
-}
 
 export function faultCountsOf(history: readonly HistoryEvent[]): FaultCounts {
   const counts: { [fault: string]: number } = {};

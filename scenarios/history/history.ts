@@ -256,6 +256,8 @@ export interface FaultEvent {
   readonly fault: string;
   readonly members: readonly string[];
   readonly result: "done" | "skipped";
+  /** In a drill: the members also lost the data that they had not synced. */
+  readonly powerLoss?: true;
   /** For a fault of a program's client or process: its name. */
   readonly detail: string;
 }
@@ -299,6 +301,8 @@ export interface IncarnationEvent {
   readonly atMs: number;
   readonly member: string;
   readonly event: "started" | "ended";
+  /** The process of a real member ended without a signal from the run. */
+  readonly byItself?: true;
   readonly detail: string;
 }
 /** The start of a phase of the run. */

@@ -1,7 +1,9 @@
 /*
  * The result of one run of a program, and the decision whether and how it has failed.
  */
-import type { CheckResult } from "../check/verdict.ts";
+
+import type { CheckResult, Violation } from "../check/verdict.ts";
+import { causeOf } from "../findings/causes.ts";
 import type { RunResult } from "../run.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
@@ -20,18 +22,15 @@ export interface TrialResult<Result> {
 }
 
 /** An error of a program. `kind` tells errors with different causes apart, and `rule` names it in reports. */
-export interface ErrorDescription {
-  readonly rule: string;
-  readonly kind: string;
-  readonly text: string;
-}
+export type ErrorDescription = Pick<Violation, "rule" | "text" | "place">;
 
 export interface Failure extends Omit<TrialResult<unknown>, "outcome"> {
-  /** Tells failures with different causes apart, so that shrinking keeps the cause. */
-  readonly kind: string;
   readonly text: string;
   readonly cause: unknown;
 }
+
+export const hasSameCause = (first: Failure, other: Failure | undefined): other is Failure =>
+  other !== undefined && causeOf(other.run) === causeOf(first.run);
 
 /** Returns undefined when the program returned and all checks hold. An error becomes the first check of the run. */
 export function failureOf(
@@ -41,15 +40,14 @@ export function failureOf(
   if ("result" in outcome) {
     const check = run.checks.find(({ verdict }) => verdict !== "holds" && verdict === run.verdict);
     if (check === undefined) return undefined;
-    const [violation] = check.violations;
-    const heading = `the check ${check.name} is ${check.verdict}`;
-    const text = `${heading}: ${violation?.text ?? check.detail}`;
-    return { kind: `${heading}: ${violation?.rule}`, text, cause: undefined, run, ...rest };
+    const text = `the check ${check.name} is ${check.verdict}: ${check.violations[0]?.text ?? check.detail}`;
+    return { text, cause: undefined, run, ...rest };
   }
-  const { rule, kind, text } = describe(outcome.error);
-  const violations = [{ rule, text, calls: [], watches: [] }];
+  const described = describe(outcome.error);
+  const { text } = described;
+  const violations = [{ ...described, calls: [], watches: [] }];
   const [detail = ""] = text.split("\n");
   const own: CheckResult = { name: programCheck, verdict: "violated", detail, violations, judged: 1 };
   const failed = { ...run, checks: [own, ...run.checks], verdict: "violated" } as const;
-  return { kind, text, cause: outcome.error, run: failed, ...rest };
+  return { text, cause: outcome.error, run: failed, ...rest };
 }

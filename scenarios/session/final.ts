@@ -5,7 +5,9 @@
  * Refused and failed requests are repeated until a time limit. If the revision for the hashes was compacted in the
  * meantime, all steps start again.
  */
+
 import { refusals } from "../../core/index.ts";
+import type { Violation } from "../check/verdict.ts";
 import type { OperationAnswer, RangeOperation } from "../history/history.ts";
 import {
   type ClientInput,
@@ -23,10 +25,27 @@ import { WakeTimer } from "./wake-timer.ts";
 export type FinalOutput =
   | ClientOutput
   /** `missing` describes each step that failed until its time limit. Empty if all succeeded. */
-  | { readonly type: "finished"; readonly missing: readonly string[] };
+  | { readonly type: "finished"; readonly missing: readonly Violation[] };
 
 /** Time limit of one attempt, pause before the next, and time limit of all attempts of one step. */
 const attemptMs = 5_000;
+const noAnswer = `no answer within ${attemptMs} ms`;
+/** The errors that a slow machine can cause. */
+const lateErrors = [
+  ...[noAnswer, "connection refused", "connection lost"],
+  ...(
+    [
+      "timedOut",
+      "timedOutLeaderFailed",
+      "timedOutConnectionLost",
+      "timedOutLeaderTransfer",
+      "timedOutApplying",
+      "noLeader",
+      "leaderChanged",
+      "tooManyRequests",
+    ] as const
+  ).map((name) => refusals[name].text),
+];
 const pauseMs = 200;
 export const stepBoundMs = 15_000;
 const lagMsMax = 1_000;
@@ -54,7 +73,7 @@ export class FinalSession {
   readonly #wakeTimer = new WakeTimer();
   readonly #steps: readonly Step[];
   readonly #isAsked: (member: number) => boolean;
-  readonly #missing: string[] = [];
+  readonly #missing: Violation[] = [];
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
   readonly #fallenBack = new Set<number>();
   #client: number;
@@ -138,7 +157,7 @@ export class FinalSession {
   #giveUp(outputs: FinalOutput[], attempt: Attempt, nowMs: number): void {
     const member = this.#steps[this.#position]?.member ?? 0;
     outputs.push({ type: "abandon", callId: attempt.callId, member });
-    this.#handleOutcome(attempt, { kind: "unknown", error: `no answer within ${attemptMs} ms`, moveOn: true }, nowMs);
+    this.#handleOutcome(attempt, { kind: "unknown", error: noAnswer, moveOn: true }, nowMs);
   }
 
   #handleOutcome(attempt: Attempt, outcome: Outcome, nowMs: number): void {
@@ -180,8 +199,12 @@ export class FinalSession {
 
   #skip(error: string): void {
     const step = this.#steps[this.#position];
-    if (step !== undefined && this.#isAsked(step.member))
-      this.#missing.push(`${step.kind} through ${this.#nameOf(step)}: ${error}`);
+    if (step !== undefined && this.#isAsked(step.member)) {
+      const member = this.#nameOf(step);
+      const text = `${step.kind} through ${member}: ${error}`;
+      const late = lateErrors.includes(error) && ({ isLate: true } as const);
+      this.#missing.push({ rule: "final-reads", text, calls: [], watches: [], member, message: error, ...late });
+    }
     this.#advance();
   }
 

@@ -9,7 +9,7 @@
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
-import { causeOf } from "../../scenarios/check/verdict.ts";
+import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
@@ -82,6 +82,6 @@ export class FailureExchange {
 }
 
 function signatureOf(result: RunResult<unknown>): string | undefined {
-  const failure = causeOf(result);
+  const failure = firstRuleOf(result);
   return failure === undefined ? undefined : fileNameOf(`${result.scenario}.${failure.replace(": ", ".")}`);
 }

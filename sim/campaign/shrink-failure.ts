@@ -2,8 +2,8 @@
  * Shrinks the plan of a failed run of any scope, as long as it fails for the same cause.
  */
 
-import { groupOf } from "../../reports/explain/causes.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
+import { causeOf } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -43,7 +43,7 @@ export async function shrinkFailure(
     if (result === undefined) break;
     tries += 1;
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    attempt.fails = groupOf(result) === groupOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+    attempt.fails = causeOf(result) === causeOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
   }
   return { plan: smallest.plan, tries };
 }

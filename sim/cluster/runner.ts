@@ -127,7 +127,7 @@ function invariantsOf(world: World): CheckResult {
 /** After healing and a quiet time, every member must answer a read. */
 function finalOf(world: World): CheckResult {
   const name = "final-reads";
-  const missing = world.missing ?? ["the run ended before the final reads"];
+  const missing = world.missing?.map(({ text }) => text) ?? ["the run ended before the final reads"];
   const judged = world.hosts.length * 2;
   if (missing.length === 0) {
     const detail = "every member answered a final read and returned its hash";

@@ -21,7 +21,7 @@ import {
   type StreamReply,
   unreachable,
 } from "../../core/index.ts";
-import type { BrokenRule } from "../../scenarios/check/verdict.ts";
+import type { BrokenRule, Violation } from "../../scenarios/check/verdict.ts";
 import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/sessions.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
@@ -85,7 +85,7 @@ export class World implements HostWorld<MemberHost> {
   /** Calls made by clients. */
   operations = 0;
   /** Final reads that were not answered; undefined before the end. */
-  missing: readonly string[] | undefined;
+  missing: readonly Violation[] | undefined;
   readonly #options: WorldOptions;
   /** Connects callers to members: the plan's sessions, and the clients of a program under test. */
   readonly links: ClientLinks;
@@ -295,7 +295,7 @@ export class World implements HostWorld<MemberHost> {
     if (this.operator.mayHaveRemoved(host)) host.leave();
   }
 
-  finalFinished(missing: readonly string[]): void {
+  finalFinished(missing: readonly Violation[]): void {
     this.missing = missing;
     this.#carryOut(this.#phases.finalDone(this.#nowMs()));
   }

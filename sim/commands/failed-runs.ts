@@ -33,7 +33,7 @@ export class FailedRuns {
   readonly #out: string;
   readonly #mode: RunMode;
   readonly #progress: Progress;
-  readonly #groups = new Map<string | undefined, Group>();
+  readonly #groups = new Map<string, Group>();
   readonly runs: ListedRun[] = [];
 
   constructor({ out, mode, progress }: { readonly out: string; readonly mode: RunMode; readonly progress: Progress }) {

@@ -12,7 +12,7 @@ import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/fi
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import { causeOf } from "../../scenarios/check/verdict.ts";
+import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
 import { scopeOf } from "../scopes.ts";
@@ -42,7 +42,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const plan = readPlan(path);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const failed = scopeOf(plan).run(plan, mode);
-  const failure = causeOf(failed);
+  const failure = firstRuleOf(failed);
   if (failure === undefined) {
     throw new UsageError(`the plan in ${path} does not fail: shrinking needs a plan that violates a check`);
   }

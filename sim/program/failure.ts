@@ -3,11 +3,12 @@
  */
 import { inspect, stripVTControlCharacters, types } from "node:util";
 import type { ErrorDescription } from "../../scenarios/program/trial.ts";
-import { placeOf, placesOf } from "./sandbox/escapes.ts";
+import { ownPlaceOf, placesOf } from "./sandbox/escapes.ts";
 
 export function describeThrown(error: unknown): ErrorDescription {
   const isError = error instanceof Error || types.isNativeError(error);
   const rule = isError ? error.constructor.name : "thrown value";
   const text = isError ? stripVTControlCharacters(error.message).trim() || rule : `the program threw ${inspect(error)}`;
-  return { rule, text, kind: `${rule}${placeOf(placesOf((isError && error.stack) || ""))}` };
+  const place = ownPlaceOf(placesOf((isError && error.stack) || ""));
+  return { rule, text, ...(place !== undefined && { place }) };
 }

@@ -8,7 +8,7 @@
 import { shrinkFaults } from "../../scenarios/findings/shrink-plan.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-import type { Failure } from "../../scenarios/program/trial.ts";
+import { type Failure, hasSameCause } from "../../scenarios/program/trial.ts";
 
 /** Runs a seed with these faults, or with all of its own. Returns undefined if the run passes. */
 export type Rerun = (seed: number, faults?: readonly ProgramFault[]) => Promise<Failure | undefined>;
@@ -35,7 +35,7 @@ export async function shrinkFailure(
   const sameFailure: Rerun = async (seed, faults) => {
     runs += 1;
     const failure = await rerun(seed, faults);
-    return failure?.kind === first.kind ? failure : undefined;
+    return hasSameCause(first, failure) ? failure : undefined;
   };
   if ((await sameFailure(first.run.seed, first.faults)) === undefined) return undefined;
   let best = await shrinkSeed(first, sameFailure, mayGoOn);

@@ -4,15 +4,15 @@
 
 import { assert, type Request } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
+import { faultTallyOf } from "../../scenarios/findings/fault-tally.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import { basicFaultKinds } from "../../scenarios/generate/program-faults.ts";
-import { faultTallyOf } from "../../scenarios/history/figures.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import { asksForFaults, faultsOf, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seed-plans.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
-import { type Failure, failureOf } from "../../scenarios/program/trial.ts";
+import { type Failure, failureOf, hasSameCause } from "../../scenarios/program/trial.ts";
 import type { Users } from "../../scenarios/program/users.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
@@ -150,7 +150,7 @@ async function runSeeds<Result>(
 async function isPlainMisuse(failure: Failure, passed: number, rerun: Rerun | undefined): Promise<boolean> {
   if (failure.cause instanceof PlanError) return true;
   if (!(failure.cause instanceof MisuseError) || passed > 0) return false;
-  return failure.faults.length === 0 || (await rerun?.(failure.run.seed, []))?.kind === failure.kind;
+  return failure.faults.length === 0 || hasSameCause(failure, await rerun?.(failure.run.seed, []));
 }
 
 async function errorOf(environment: Environment, settings: Settings, first: Failure, rerun: Rerun): Promise<Error> {

@@ -7,7 +7,9 @@ import { markdownOf } from "../../reports/explain/ci-texts.ts";
 import { exitCodeOfJudgement } from "../../reports/explain/verdict.ts";
 import { junitOfCampaign } from "../../reports/page/junit.ts";
 import { overviewOf } from "../../reports/page/overview.ts";
+import { checkFlags } from "../../scenarios/check/flags.ts";
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
+import { skippedOf } from "../../scenarios/history/figures.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 
 function runOf(verdict: VerdictWord, name = "linearizable", judged = 1): RunSummary {
@@ -16,13 +18,15 @@ function runOf(verdict: VerdictWord, name = "linearizable", judged = 1): RunSumm
   return { ...origin, checks, verdict, wallMs: 1, operations: 1 };
 }
 
+const dropped = { type: "flag", atMs: 0, given: "--old", program: "etcd 3.7.5" } as const;
 const holds = runOf("holds");
 const violated = runOf("violated");
 const undecided = runOf("unknown");
 const busy = { ...undecided, tooBusy: "this machine was too busy" };
 const calm = runOf("unknown", "situations");
-const known = { ...violated, causes: [{ cause: "a", known: "a" }] };
-const knownAndNew = { ...violated, causes: [...known.causes, { cause: "b" }] };
+const known = { ...violated, causes: [{ cause: "a", check: "linearizable", position: 0, known: "a" }] };
+const knownAndNew = { ...violated, causes: [...known.causes, { cause: "b", check: "linearizable", position: 0 }] };
+const knownWithoutFlag = { ...known, checks: [...known.checks, ...checkFlags([dropped])] };
 const search = { isSearch: true };
 const gap = { missingShards: { numbers: [2], count: 2 } };
 
@@ -46,6 +50,7 @@ test.each<[string, RunSummary[], Omit<CampaignRuns, "runs">, VerdictWord, number
   ["a search that repeated a busy run", [{ ...busy, wasRepeated: true }, holds], search, "holds", 0],
   ["a search whose repeat was busy too", [{ ...busy, wasRepeated: true }, busy], search, "unknown", 3],
   ["a search with known causes only", [known, known], search, "holds", 0],
+  ["a search with known causes and a dropped flag", [knownWithoutFlag], search, "unknown", 3],
   ["a search with a known and a new cause in one run", [knownAndNew], search, "violated", 1],
 ])("%s: exit code, page and JUnit agree", (_what, runs, more, verdict, code) => {
   const campaign = campaignOf(runs, more);
@@ -58,6 +63,15 @@ test("a missing shard is neither a pass nor a failure, also in a search", () => 
   for (const more of [gap, { ...gap, ...search }]) {
     expect(exitCodeOfJudgement(campaignOf([holds], more).judgement)).toBe(2);
   }
+});
+
+test("a dropped flag makes a run unknown, and a renamed one is only listed", () => {
+  const renamed = { ...dropped, passed: "--new" };
+  expect(checkFlags([dropped])).toMatchObject([
+    { verdict: "unknown", detail: expect.stringContaining("without --old") },
+  ]);
+  expect(checkFlags([renamed])).toEqual([]);
+  expect(skippedOf([renamed])).toEqual([{ text: "flag: etcd 3.7.5 gets --new instead of --old", count: 1 }]);
 });
 
 test("an interruption hides no violation", () => {

@@ -15,56 +15,60 @@ export interface RealBug {
   readonly cause: RegExp;
 }
 
+/** Which rule a wrong store breaks first depends on the calls that meet it. */
+const wrongStore = (circumstance: string): RegExp =>
+  new RegExp(`^(?:linearizable|durable|replicas): .* ${circumstance}$`);
+
 export const realBugs: readonly RealBug[] = [
   {
     issue: 13766,
     what: "a crash skips an entry",
     since: "3.5.0",
     fixedIn: ["3.5.3"],
-    cause: /^store: wrong after a crash of one of several members$/,
+    cause: wrongStore("after a crash of one of several members"),
   },
   {
     issue: 14370,
     what: "a sole member loses a write",
     fixedIn: ["3.5.5"],
-    cause: /^store: wrong after a (?:crash|power loss) of the only member$/,
+    cause: wrongStore("after a (?:crash|power loss) of the only member"),
   },
   {
     issue: 14571,
     what: "wrong rights after a snapshot",
     fixedIn: ["3.4.22", "3.5.6"],
-    cause: /^store: wrong with changing rights$|^rights:/,
+    cause: / after a write that a member denied$|^rights:/,
   },
   {
     issue: 14685,
     what: "a crash after a defragmentation repeats entries",
     since: "3.5.0",
     fixedIn: ["3.5.6"],
-    cause: /^store: wrong after a crash that followed a defragmentation$/,
+    cause: wrongStore("after a crash that followed a defragmentation"),
   },
   {
     issue: 15220,
     what: "progress overtakes events",
     fixedIn: ["3.4.25", "3.5.8"],
-    cause: /^watch: progress out of order with events$/,
+    cause: /^watch: watch-(?:gap before a progress notification|after-progress|progress-back)$/,
   },
   {
     issue: 15271,
     what: "a watch goes back in time",
     fixedIn: ["3.4.25", "3.5.8"],
-    cause: /^watch: repeated events after a snapshot$/,
+    cause: /^watch: watch-(?:repeat|order) after a snapshot$/,
   },
   {
     issue: 17529,
     what: "a starved watch loses events",
     fixedIn: ["3.5.13"],
-    cause: /^watch: lost events of a slow watcher$/,
+    cause: /^watch: \S+ of a slow watcher$/,
   },
   {
     issue: 17780,
     what: "the revision falls after a crash",
     fixedIn: ["3.5.14"],
-    cause: /^store: wrong after a crash during a compaction$/,
+    cause: wrongStore("after a crash during a compaction"),
   },
   {
     issue: 18055,
@@ -76,13 +80,13 @@ export const realBugs: readonly RealBug[] = [
     issue: 18089,
     what: "a delete at the compaction revision is lost",
     fixedIn: ["3.4.34", "3.5.16"],
-    cause: /^watch: lost delete at the compaction revision$/,
+    cause: /^watch: \S+ of a delete at the compaction revision$/,
   },
   {
     issue: 18667,
     what: "a transaction reads a compacted revision",
     fixedIn: ["3.7.0"],
-    cause: /^store: wrong with writing transactions that read old revisions$/,
+    cause: wrongStore("after a writing transaction that read a compacted revision"),
   },
   {
     issue: 19179,
@@ -90,31 +94,31 @@ export const realBugs: readonly RealBug[] = [
     // Earlier releases lose it without a crash too.
     since: "3.5.16",
     fixedIn: ["3.5.18"],
-    cause: /^watch: lost delete at the compaction revision after a crash$/,
+    cause: /^watch: \S+ of a delete at the compaction revision after a crash$/,
   },
   {
     issue: 20221,
     what: "a future watch gets old events",
     fixedIn: ["3.4.38", "3.5.22", "3.6.2"],
-    cause: /^watch: events before the start revision/,
+    cause: /^watch: watch-before-start/,
   },
   {
     issue: 20221,
     what: "a future watch gets notifications",
     fixedIn: ["3.4.38", "3.5.22", "3.6.2"],
-    cause: /^watch: progress before the start revision$/,
+    cause: /^watch: watch-progress-early$/,
   },
   {
     issue: 20271,
     what: "panic after a defragmentation met a snapshot",
     fixedIn: ["3.5.23", "3.6.5"],
-    cause: /^members-stay-up: .*failed to recover v3 backend from snapshot/,
+    cause: /^members-stay-up: .*failed to recover N backend from snapshot/,
   },
   {
     issue: 20418,
     what: "stale read",
     fixedIn: ["3.4.42", "3.5.28", "3.6.9"],
-    cause: /^store: real-time without a crash$/,
+    cause: /^linearizable: real-time$/,
   },
 ];
 

@@ -30,7 +30,7 @@ function searchOf(binary: string): SearchSummary & { readonly release: string } 
     const flags = ["--target", "etcd", "--search-s", values["search-s"], "--shrink-s", "0", "--seed", "1"];
     const { command, args } = faultlineCommand("drill", ...flags, "--out", out);
     const { status } = spawnSync(command, args, { stdio: "inherit", env: { ...process.env, FAULTLINE_ETCD: binary } });
-    if (status !== 0 && status !== 1) throw new Error(`the search of ${binary} ended with ${status}`);
+    if (!existsSync(result)) throw new Error(`the search of ${binary} ended with ${status}`);
   }
   return { ...JSON.parse(readFileSync(result, "utf8")), release };
 }

@@ -234,7 +234,7 @@ describe("final reads", () => {
       if (call === undefined) talk.outputs = talk.session.step({ type: "wake", nowMs });
       else if (call.member !== 0) talk.answer(nowMs, call.request.type === "hashKv" ? hashOf(1) : readAt(9));
       else talk.outputs = talk.session.step({ type: "connectionRefused", nowMs, callId: call.callId });
-      missing = talk.outputs.find((output) => output.type === "finished")?.missing;
+      missing = talk.outputs.find((output) => output.type === "finished")?.missing.map(({ text }) => text);
     }
     expect(missing).toEqual(["read through n1: connection refused", "hash through n1: connection refused"]);
     expect(talk.recorder.history.filter((event) => event.type === "replica")).toHaveLength(1);
@@ -267,7 +267,7 @@ describe("final reads", () => {
         hashes += 1;
         talk.answer(nowMs, hashes < 3 ? { ok: false, refusal: "compacted" } : hashOf(1));
       }
-      missing = talk.outputs.find((output) => output.type === "finished")?.missing;
+      missing = talk.outputs.find((output) => output.type === "finished")?.missing.map(({ text }) => text);
     };
     for (let nowMs = 0; hashes < 3 && nowMs < 60_000; nowMs += 200) answer(nowMs);
     expect(hashes).toBe(3);
@@ -281,7 +281,7 @@ describe("final reads", () => {
       const { call } = never;
       if (call === undefined) never.outputs = never.session.step({ type: "wake", nowMs });
       else never.answer(nowMs, call.request.type === "hashKv" ? { ok: false, refusal: "compacted" } : readAt(9));
-      missing = never.outputs.find((output) => output.type === "finished")?.missing;
+      missing = never.outputs.find((output) => output.type === "finished")?.missing.map(({ text }) => text);
     }
     expect(missing).toHaveLength(2);
   });

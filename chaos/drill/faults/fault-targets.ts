@@ -10,6 +10,7 @@ export interface FaultResult {
   readonly members: readonly string[];
   readonly detail: string;
   readonly skipped?: boolean;
+  readonly powerLoss?: true;
   /** The fault was tried, and the member went on as before. */
   readonly wasIgnored?: boolean;
   /** The rule that the member broke in its reaction to the fault. */

@@ -113,7 +113,7 @@ export class Faults {
 
   #record(fault: Fault, result: FaultResult): void {
     const { nowMs, record } = this.#options;
-    const { members, detail } = result;
+    const { members, detail, powerLoss } = result;
     this.#outcomes.push({ fault, result });
     record({
       type: "fault",
@@ -121,6 +121,7 @@ export class Faults {
       fault: fault.fault,
       members,
       result: result.skipped ? "skipped" : "done",
+      ...(powerLoss && { powerLoss }),
       detail,
     });
   }

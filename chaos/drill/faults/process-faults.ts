@@ -55,7 +55,7 @@ async function kill(
   if (members.length === 0) return skipped(names.length === 1 ? "it is down already" : "all are down already", names);
   if (powerLoss) {
     const losses = await processes.losePower(members);
-    return ifSilent({ members, detail: `power lost${note}: ${losses.join("; ")}` }, context);
+    return ifSilent({ members, powerLoss, detail: `power lost${note}: ${losses.join("; ")}` }, context);
   }
   await Promise.all(members.map((name) => processes.kill(name)));
   return ifSilent({ members, detail: `SIGKILL${names.length === 1 ? note : " to all"}` }, context);

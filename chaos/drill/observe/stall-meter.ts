@@ -27,11 +27,9 @@ const timedRules: ReadonlySet<string> = new Set([
   "learner-behind",
   "response-stuck",
 ]);
-/** The errors of a final read that a slow machine can cause. */
-const slowAnswer = /no answer|timed out|no leader|leader changed|connection (?:refused|lost)|too many requests/;
 
-const isExplainedBySlowness = ({ rule, text }: Violation): boolean =>
-  timedRules.has(rule) || rule.endsWith("-when-healed") || (rule === "final-reads" && slowAnswer.test(text));
+const isExplainedBySlowness = ({ rule, isLate }: Violation): boolean =>
+  timedRules.has(rule) || rule.endsWith("-when-healed") || isLate === true;
 
 export class StallMeter {
   readonly #delays = monitorEventLoopDelay({ resolution: timerEveryMs });

@@ -6,20 +6,22 @@ import { rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { commitOf } from "../../../reports/cli/commit.ts";
 import type { Shard } from "../../../reports/cli/shard.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
 import { judgeCampaign } from "../../../reports/explain/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/causes.ts";
 import { exitCodeOfJudgement, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { writeBlob } from "../../../reports/files/blob.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { tellCi } from "../../../reports/files/ci.ts";
-import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
+import { KnownCauses } from "../../../reports/files/known-causes.ts";
+import { isSameFile, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts";
+import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../drill-plan-command.ts";
 import { targetName } from "../target.ts";
 import type { Search } from "./choose-search.ts";
-import { findingsOf } from "./findings.ts";
 import { reduce, sizeText } from "./reduce.ts";
 import { type CauseGroup, type SearchedRun, search } from "./search.ts";
 import { type CauseReport, lineOfSearchedRun, linesOfSummary, summaryOfSearch } from "./summary.ts";
@@ -35,16 +37,20 @@ export async function runSearch(
   options: Options,
   { json, flags }: { readonly json: boolean; readonly flags: readonly string[] },
 ): Promise<number> {
-  const { shard, known } = chosen;
+  const { shard } = chosen;
   const { out, signal } = options;
   requireWritableDirectory("--out", out);
-  const knownNames = new Set(known?.names());
-  const isKnown = (cause: string): boolean => knownNames.has(fileNameOf(cause));
+  if (chosen.known !== undefined && isSameFile(chosen.known.directoryOf("."), out)) {
+    throw new UsageError(`--known ${out} is also the directory of --out: give another one`);
+  }
+  const known = chosen.known && new KnownCauses(chosen.known);
+  const isKnown = ({ first }: CauseGroup): boolean => known?.nameOf(first) !== undefined;
   // An interrupted shard writes no new file. The file of an earlier search would then be merged as its result.
   if (shard !== undefined) rmSync(shardFileOf(out, shard), { force: true });
   const runs: SearchedRun[] = [];
   const groups: CauseGroup[] = [];
   const beganMs = performance.now();
+  const errors: unknown[] = [];
   await search(chosen, options, {
     onRun: (run) => {
       runs.push(run);
@@ -53,25 +59,28 @@ export async function runSearch(
     onCause: (group) => {
       groups.push(group);
       // Stored at once, so that a job that is killed later does not lose it.
-      if (!isKnown(group.first.cause)) chosen.known?.offer(fileNameOf(group.first.cause), group.plan);
+      if (!isKnown(group)) known?.offer(group.first, group.plan);
     },
-  });
+  }).catch((error: unknown) => errors.push(error));
+  // The runs before an error still get their reports.
+  if (errors.length > 0 && runs.length === 0) throw errors[0];
   const searchedMs = performance.now() - beganMs;
-  const listed = runs.map((run) => listedRunOf(run, isKnown));
-  const campaign = judgeCampaign({ runs: listed, isSearch: true });
+  const listed = runs.map((run) => listedRunOf(run, known));
+  const campaign = judgeCampaign({ runs: listed, planned: runs.length + errors.length, isSearch: true });
   // A job that is killed while it reduces plans must not count as a missing shard.
-  if (shard !== undefined && !signal.aborted) writeShard(listed, { ...chosen, shard }, { options, flags });
+  if (shard !== undefined && !signal.aborted && errors.length === 0)
+    writeShard(listed, { ...chosen, shard }, { options, flags });
   const untilMs = performance.now() + chosen.shrinkMs;
-  let unreduced = groups.filter(({ first }) => !isKnown(first.cause)).length;
+  let unreduced = groups.filter((group) => !isKnown(group)).length;
   const causes: CauseReport[] = [];
   for (const group of groups) {
-    const report = causeReportOf(group, isKnown(group.first.cause), options);
+    const report = causeReportOf(group, isKnown(group), options);
     const shareMs = report.isKnown ? 0 : (untilMs - performance.now()) / unreduced--;
-    if (shareMs <= 0 || options.signal.aborted) causes.push(report);
-    else causes.push({ ...report, ...(await reduceCause(group, { chosen, options, shareMs })) });
+    if (shareMs <= 0 || signal.aborted || errors.length > 0) causes.push(report);
+    else causes.push({ ...report, ...(await reduceCause(group, { known, options, shareMs })) });
   }
   // Other shards may still be writing, so the merge does both for them.
-  if (shard === undefined) known?.settle();
+  if (shard === undefined) chosen.known?.settle();
   if (shard === undefined) tellCi(out, campaign);
   const page = writeCampaign(out, campaign);
   for (const line of linesOfProblems(campaign.judgement)) process.stderr.write(`${line}\n`);
@@ -85,14 +94,20 @@ export async function runSearch(
   });
   replaceTextFile(join(options.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
   process.stdout.write(`${json ? JSON.stringify(summary) : linesOfSummary(summary).join("\n")}\n`);
+  if (errors.length > 0) throw errors[0];
   return exitCodeOfJudgement(campaign.judgement, signal.aborted);
 }
 
 function listedRunOf(
-  { summary, directory, causes, wasRepeated }: SearchedRun,
-  isKnown: (cause: string) => boolean,
+  { summary, directory, findings, wasRepeated }: SearchedRun,
+  knownCauses: KnownCauses | undefined,
 ): ListedRun {
-  const marked = causes.map((cause) => (isKnown(cause) ? { cause, known: fileNameOf(cause) } : { cause }));
+  const marked = findings.map((finding) => {
+    const { cause, check, violation } = finding;
+    const position = summary.checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
+    const known = knownCauses?.nameOf(finding);
+    return { cause, check, position, ...(known !== undefined && { known }) };
+  });
   return {
     summary: { ...summary, ...(marked.length > 0 && { causes: marked }), ...(wasRepeated && { wasRepeated }) },
     directory,
@@ -118,9 +133,14 @@ function causeReportOf({ first, foundAfterMs, runs }: CauseGroup, isKnown: boole
 
 /** Writes the reduced plan beside the first run of the cause. */
 async function reduceCause(
-  { first: { cause }, plan: found, runs }: CauseGroup,
-  { chosen, options, shareMs }: { readonly chosen: Search; readonly options: Options; readonly shareMs: number },
+  { first, plan: found, runs }: CauseGroup,
+  {
+    known,
+    options,
+    shareMs,
+  }: { readonly known: KnownCauses | undefined; readonly options: Options; readonly shareMs: number },
 ): Promise<Pick<CauseReport, "reduced" | "repeat">> {
+  const { cause } = first;
   process.stderr.write(`reducing ${cause}\n`);
   const untilMs = performance.now() + shareMs;
   const fails = async (attempt: Plan): Promise<boolean | undefined> => {
@@ -129,9 +149,9 @@ async function reduceCause(
   };
   const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());
   const { plan, repeats } = await reduce(found, fails, leftMs);
-  const file = join(runs[0].directory ?? options.out, `reduced-${fileNameOf(cause)}.json`);
+  const file = join(runs[0].directory ?? options.out, `reduced-${fileNameOf(cause).slice(0, 200)}.json`);
   replaceTextFile(file, serialisePlan(plan), { sync: true });
-  chosen.known?.offer(fileNameOf(cause), plan);
+  known?.offer(first, plan);
   return { reduced: { from: sizeText(found), to: sizeText(plan), ...repeats }, repeat: repeatCommandOf(file, options) };
 }
 

@@ -6,18 +6,18 @@
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
 import { explainedSummaryOf } from "../../../reports/files/run-directory.ts";
-import { faultTallyOf } from "../../../scenarios/history/figures.ts";
+import { type Finding, findingsOf } from "../../../scenarios/findings/causes.ts";
+import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../../scenarios/run.ts";
 import { type DrillOptions, drillOne } from "../drill-plan-command.ts";
 import type { Search } from "./choose-search.ts";
-import { type Finding, findingsOf } from "./findings.ts";
 
 export interface SearchedRun {
   readonly summary: RunSummary;
   /** undefined: it was not kept. */
   readonly directory: string | undefined;
-  readonly causes: readonly string[];
+  readonly findings: readonly Finding[];
   /** Faults that were made, without repairs, and those that were skipped. */
   readonly faults: { readonly made: number; readonly skipped: number };
   /** The search ran its plan again. */
@@ -134,5 +134,5 @@ function searchedRunOf(
   const faults = faultTallyOf(run.history);
   const healing = run.history.findLast((event) => event.type === "phase" && event.phase === "liveness");
   const loadMs = healing?.type === "phase" ? healing.atMs : 0;
-  return { summary: explainedSummaryOf(run), directory, causes: findings.map(({ cause }) => cause), faults, loadMs };
+  return { summary: explainedSummaryOf(run), directory, findings, faults, loadMs };
 }

@@ -75,10 +75,10 @@ export function summaryOfSearch(runs: readonly SearchedRun[], facts: SearchFacts
 const textMax = 300;
 
 /** The progress of a search: one line for each run. */
-export function lineOfSearchedRun({ summary, causes, faults }: SearchedRun, atMs: number): string {
+export function lineOfSearchedRun({ summary, findings, faults }: SearchedRun, atMs: number): string {
   const { verdict, scenario, seed, operations, checks } = summary;
   const undecided = checks.filter((check) => check.verdict === "unknown").map(({ name }) => name);
-  const notes = verdict === "unknown" ? undecided : causes;
+  const notes = verdict === "unknown" ? undecided : findings.map(({ cause }) => cause);
   const run = `${verdict.padEnd(8)} ${scenario} seed ${seed}: ${countText(operations)} calls, ${faults.made} faults`;
   return [`${String(Math.round(atMs / 1_000)).padStart(4)} s  ${run}`, ...notes].join("; ");
 }

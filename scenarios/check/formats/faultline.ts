@@ -6,6 +6,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../history/history.ts";
 import type { Fields } from "../../history/text/json-records.ts";
 import { FormatError } from "../../history/text/records.ts";
+import { upgradedEvent } from "../../history/upgrade.ts";
 import { describeValue, isRecord } from "../../shape.ts";
 
 type Kind = "number" | "whole number" | "string" | "decimal string" | "boolean" | "array" | "object";
@@ -135,7 +136,7 @@ export function eventOf(fields: Fields, line: number): HistoryEvent {
   if (type === "return") check.outcome(fields);
   if (type === "watchReply") check.watchEvents(fields["events"]);
   if (type === "alarms") for (const alarm of list(fields["alarms"])) check.has(alarm, forms.alarm);
-  return fields as unknown as HistoryEvent;
+  return upgradedEvent(fields as unknown as HistoryEvent);
 }
 
 class ShapeCheck {

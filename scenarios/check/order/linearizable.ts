@@ -166,6 +166,7 @@ function claimViolation(fault: ClaimFault): Violation {
         text: `${other === undefined ? otherClient : opText(other)} and ${opText(op)} both report that they wrote revision ${revision}, but a revision has only one write`,
         calls,
         watches: [],
+        revision,
       };
     case "revision-beyond-writes":
       return {
@@ -173,6 +174,7 @@ function claimViolation(fault: ClaimFault): Violation {
         text: `revision ${revision} was reported, but all writes of the history together reach at most revision ${limit}`,
         calls,
         watches: [],
+        revision,
       };
     case "revision-before-start":
       return {
@@ -180,6 +182,7 @@ function claimViolation(fault: ClaimFault): Violation {
         text: `${opText(op)} reports revision ${revision}; expected at least ${limit}`,
         calls,
         watches: [],
+        revision,
       };
     default:
       return unreachable(fault.rule);
@@ -190,14 +193,20 @@ function contradictionViolation(history: CompactHistory, found: Contradiction): 
   const { op, other, revision, expected, actual } = found;
   const calls = idsOf([other, op]);
   const tried = found.choices > 0 ? ", whatever the writes without a reply did" : "";
-  const violation = (text: string): Violation => ({ rule: found.rule, text: text + tried, calls, watches: [] });
+  const violation = (text: string): Violation => ({
+    rule: found.rule,
+    text: text + tried,
+    calls,
+    watches: [],
+    revision,
+  });
   switch (found.rule) {
     case "real-time":
       return violation(
         `${opText(op)} at revision ${op?.revision ?? revision} had returned before ${opText(other)} was called, but the later call reports the older revision ${other?.revision ?? "(none)"}`,
       );
     case "wrong-answer":
-      return violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`);
+      return { ...violation(`${opText(op)} at revision ${revision}: expected ${expected}, got ${actual}`), expected };
     case "wrong-revision":
       return violation(`${opText(op)}: expected ${expected}, got ${actual}`);
     case "seen-too-early": {

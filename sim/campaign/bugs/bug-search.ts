@@ -4,7 +4,7 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { causeOf } from "../../../scenarios/check/verdict.ts";
+import { causeOf } from "../../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { scopes } from "../../scopes.ts";

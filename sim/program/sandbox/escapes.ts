@@ -72,6 +72,9 @@ export const placesOf = (stack: string): readonly string[] =>
 
 /** Returns " at file:line:column", in the user's own code if possible; empty if there is no such place. */
 export function placeOf(places: readonly string[]): string {
-  const place = places.find((caller) => !caller.includes("node_modules")) ?? places[0];
+  const place = ownPlaceOf(places);
   return place === undefined ? "" : ` at ${place}`;
 }
+
+export const ownPlaceOf = (places: readonly string[]): string | undefined =>
+  places.find((caller) => !caller.includes("node_modules")) ?? places[0];

@@ -1,5 +1,5 @@
 /*
- * What a drill concludes from a run, on histories and logs written here: causes, situations and reduced plans.
+ * What a drill concludes from a run, on histories and logs written here: situations and reduced plans.
  */
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +9,6 @@ import { generateDrill } from "../../../chaos/drill/drill-plan-command.ts";
 import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { checkSituations, situationsOf } from "../../../chaos/drill/observe/situations.ts";
 import { withoutMissedLimits } from "../../../chaos/drill/observe/stall-meter.ts";
-import { findingsOf } from "../../../chaos/drill/search/findings.ts";
 import { reduce } from "../../../chaos/drill/search/reduce.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
@@ -37,72 +36,11 @@ const answer = (id: number): HistoryEvent => {
 };
 const compact = call(1, { op: "compact", revision: 7 });
 const plan = drillPlanOf([], 4_000);
-const causesOf = (history: readonly HistoryEvent[], ...checks: CheckResult[]): string[] =>
-  findingsOf({ plan, history, checks }).map(({ cause }) => cause);
-
-describe("causes", () => {
-  const diverged = [
-    violated("linearizable", ["revision-claimed-twice"]),
-    violated("watch", ["watch-content", "", 1]),
-    violated("durable", ["lost-write"]),
-  ];
-
-  test.each<[string, HistoryEvent[]]>([
-    ["revision-claimed-twice without a crash", []],
-    ["wrong after a crash of one of several members", [compact, answer(1), fault("kill")]],
-    ["wrong after a power loss of one of several members", [fault("killAll", "power lost: n1")]],
-    [
-      "wrong after a crash of one of several members",
-      [{ type: "life", atMs: 0, member: "n1", event: "ended", detail: "exit code 1, by itself" }],
-    ],
-    ["wrong after a crash during a compaction", [compact, fault("kill")]],
-    ["wrong after a crash that followed a defragmentation", [fault("defragment"), fault("kill")]],
-  ])("all violations of a wrong store are one finding: %s", (words, history) => {
-    expect(causesOf(history, ...diverged)).toEqual([`store: ${words}`]);
-  });
-
-  test("a crash explains a revision that one member used twice only if it lies between the two calls", () => {
-    const put = (id: number) => [call(id, { op: "put", key: "k", value: `v${id}` }), answer(id)];
-    const twice = { rule: "revision-claimed-twice", text: "", calls: [1, 2], watches: [] };
-    const check = { ...violated("linearizable"), violations: [twice] };
-    expect(causesOf([fault("kill"), ...put(1), ...put(2)], check)).toEqual([`store: ${twice.rule} without a crash`]);
-    expect(causesOf([...put(1), fault("kill"), ...put(2)], check)).toEqual([
-      "store: wrong after a crash of one of several members",
-    ]);
-  });
-
-  test("a wrong store does not hide progress that goes back", () => {
-    const back = violated("watch", ["watch-progress-back", "received a progress notification of revision 1", 2]);
-    expect(causesOf([], ...diverged, back)).toContain("watch: progress out of order with events");
-  });
-
-  test("two bugs that break the same rule have different causes, and later errors of a watch add none", () => {
-    const watch = violated(
-      "watch",
-      ["watch-gap", 'missed revision 3 ("k" = "v"), but received a progress notification of revision 4', 1],
-      ["watch-repeat", "received revision 3 twice", 1],
-      ["watch-gap", 'missed revision 7 (delete "k"), but received revision 8', 2],
-    );
-    expect(causesOf([compact], watch)).toEqual([
-      "watch: progress out of order with events",
-      "watch: lost delete at the compaction revision",
-    ]);
-  });
-
-  test("crashes that differ only in numbers and paths have the same cause", () => {
-    const crash = (text: string) => violated("members-stay-up", ["members-stay-up", text]);
-    const first = crash("n1 ended by itself at 5 ms (exit code 2); last log message: panic: 0x1f of /tmp/a/db is 17");
-    const second = crash("n3 ended by itself at 81 ms (exit code 2); last log message: panic: 0x2e of /tmp/b/db is 4");
-    expect(causesOf([], first, violated("progress", ["no-progress"]))).toEqual(causesOf([], second));
-    expect(causesOf([], first)).toEqual(["members-stay-up: panic: N of PATH is N"]);
-  });
-});
 
 test("a busy machine explains a final read without an answer, but not a member that lacks a revision", () => {
-  const verdictOf = (error: string) =>
-    withoutMissedLimits([violated("final-reads", ["final-reads", `hash through n1: ${error}`])], "busy")[0]?.verdict;
-  expect(verdictOf("no answer within 5000 ms")).toBe("unknown");
-  expect(verdictOf("etcdserver: mvcc: required revision is a future revision")).toBe("violated");
+  const failed = violated("final-reads", ["final-reads"]);
+  const late = { ...failed, violations: failed.violations.map((it) => ({ ...it, isLate: true as const })) };
+  expect(withoutMissedLimits([late, failed], "busy").map(({ verdict }) => verdict)).toEqual(["unknown", "violated"]);
 });
 
 describe("situations", () => {

@@ -2,12 +2,17 @@
  * `faultline drill --search-s` as users run it, and drills of programs that are no working etcd.
  */
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { SearchSummary } from "../../../chaos/drill/search/summary.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { programScenario } from "../../../scenarios/program/program-cluster.ts";
+import { raftScope } from "../../../sim/raft/scope.ts";
+import { runSeed } from "../../../sim/steps/run-steps.ts";
 import { builtProgram } from "../../kit/build.ts";
+import { quietPlan } from "../../sim/quiet-plan.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
 
 let directory: string;
@@ -45,10 +50,11 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   async () => {
     writeScenario();
     const first = await faultline(`${search} --target etcd --known known --shrink-s 2`);
-    expect(first.stdout).toContain("new      watch: progress before the start revision");
+    expect(first.stdout).toContain("new      watch: watch-progress-early");
     expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times/);
     expect(first.code).toBe(1);
-    expect(readdirSync(join(directory, "known", "watch-progress-before-the-start-revision"))).toEqual(["plan.json"]);
+    const [name = ""] = readdirSync(join(directory, "known"));
+    expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
 
     const second = await faultline(`${search} --target etcd --known known --json`);
     const { causes }: SearchSummary = JSON.parse(second.stdout);
@@ -82,6 +88,40 @@ test("a merge has the verdict of one search over all runs, and lists the unknown
     expect(readFileSync(join(directory, out, "junit.xml"), "utf8")).toContain('<error message="the run did not meet');
     expect(readFileSync(join(directory, out, "overview.html"), "utf8")).toMatch(/0 of (\d+) runs hold, \1 unknown/);
   }
+});
+
+test("the plans of a program and of a small scope are refused", async () => {
+  writeFileSync(join(directory, "plan.json"), serialisePlan({ ...quietPlan([]), scenario: programScenario }));
+  writeFileSync(join(directory, "steps.json"), serialisePlan(runSeed(raftScope, 1).plan));
+  for (const command of ["drill --plan plan.json", "drill --plan .", "replay plan.json", "shrink plan.json"]) {
+    expect(await faultline(command)).toMatchObject({ code: 2, stderr: expect.stringContaining("needs its program") });
+  }
+  expect(await faultline("drill --plan steps.json")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("use faultline replay"),
+  });
+});
+
+test("a damaged plan below --known is refused before the first run", async () => {
+  writeScenario();
+  mkdirSync(join(directory, "known", "old"), { recursive: true });
+  writeFileSync(join(directory, "known", "old", "plan.json"), "<<<<<<< HEAD\n");
+  const { code, stderr } = await faultline(`${search} --known known`);
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/^faultline: known\/old\/plan\.json: /)]);
+});
+
+// Seed 4 is the first that throws.
+test("a scenario that throws for a later seed ends the search with the reports of the earlier runs", async () => {
+  const scenario = `import { workload } from "faultline";
+    export default {
+      name: "late", cluster: { voters: 1, swarm: false, config: { tickMs: 20 } }, durationMs: 500, settleMs: 500,
+      workload: workload({ operations: { put: 1 } }),
+      faults: ({ random }) => { if (random.below(4) === 2) throw new Error("no plan"); return []; },
+    };`;
+  writeFileSync(join(directory, "late.ts"), scenario);
+  const { code, stderr } = await faultline("drill --search-s 600 --jobs 1 --from late.ts --seed 1 --out out");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("no plan")]);
+  expect(readFileSync(join(directory, "out", "junit.xml"), "utf8")).toContain("did not take place");
 });
 
 test.each([

@@ -1,0 +1,100 @@
+/*
+ * The causes of failed runs, in every world. Runs with the same cause are taken to show the same bug.
+ *
+ * A cause is a broken rule with its evidence, because many bugs break the same rule. One bug also breaks many rules: a
+ * member that lost a write gives wrong reads, events and hashes. Such consequences have no cause of their own.
+ */
+import type { CheckResult, Violation } from "../check/verdict.ts";
+import { type FailedRun, StoreOnset, watchCircumstanceOf, withoutValues } from "./circumstances.ts";
+
+export interface Finding {
+  /** For example "watch: watch-gap of a slow watcher". */
+  readonly cause: string;
+  readonly check: string;
+  readonly violation: Violation;
+  /** The end of the cause: what the history shows about the mechanism. May be empty. */
+  readonly circumstance: string;
+}
+
+type Checked = { readonly checks: readonly CheckResult[] };
+
+/**
+ * The cause of the first violation, or else the undecided checks. Undefined if the run holds. It has no circumstance, so
+ * it needs no history, and shrinking may remove the faults that the failure does not need.
+ */
+export function causeOf({ checks }: Checked): string | undefined {
+  const check = checks.find(({ verdict }) => verdict === "violated");
+  if (check !== undefined) return symptomOf(check.name, check.violations[0] ?? { rule: "violated", text: "" });
+  const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
+  return undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`;
+}
+
+/** The checks of the stored data, the most direct one first. */
+export const storeChecks = ["linearizable", "durable", "replicas"];
+/** Wrong stored data also violates these. A single wrong answer does not. */
+const dependentChecks = ["serializable", "watch", "leases", "locks", "final-reads"];
+/** These compare the replies of a watch only with its request and with each other. No other violation explains them. */
+const independentRules = [
+  ...["watch-progress-back", "watch-progress-early", "watch-before-start", "watch-before-created"],
+  ...["watch-range", "watch-filter", "watch-after-end", "watch-after-cancel"],
+];
+
+/** All causes of a run, with their circumstances. A wrong store comes first. */
+export function findingsOf(run: FailedRun & Checked): Finding[] {
+  const violated = run.checks.filter(({ verdict }) => verdict === "violated");
+  const all = violated.flatMap(({ name, violations }) => violations.map((violation) => ({ check: name, violation })));
+  const findings = new Map<string, Finding>();
+  const add = (check: string, violation: Violation, circumstance: string): void => {
+    const cause = `${symptomOf(check, violation)} ${circumstance}`.trimEnd();
+    if (!findings.has(cause)) findings.set(cause, { cause, check, violation, circumstance });
+  };
+  const [ofStore] = storeChecks.flatMap((name) => all.filter(({ check }) => check === name));
+  const onset = ofStore && new StoreOnset(run, ofStore.violation);
+  if (ofStore && onset) add(ofStore.check, ofStore.violation, onset.circumstance);
+  const isDataWrong = onset?.hasMechanism || all.some(({ check }) => check === "durable" || check === "replicas");
+  const hasCrashed = all.some(({ check }) => check === "members-stay-up");
+  const wrongWatches = new Set<number | undefined>();
+  for (const { check, violation } of all) {
+    const { rule, revision = Number.POSITIVE_INFINITY, watches } = violation;
+    if (!independentRules.includes(rule)) {
+      const isEarlier = check === "watch" && revision < (onset?.rightBelowRevision ?? 0);
+      if (storeChecks.includes(check) || (isDataWrong && dependentChecks.includes(check) && !isEarlier)) continue;
+      if (hasCrashed && (check === "progress" || check === "final-reads" || rule === "watch-behind")) continue;
+      // After its first wrong reply, the later replies of a watch are wrong too.
+      if (check === "watch" && wrongWatches.has(watches[0])) continue;
+    }
+    if (check === "watch" && rule !== "watch-progress-early") wrongWatches.add(watches[0]);
+    add(check, violation, check === "watch" ? watchCircumstanceOf(run, violation) : "");
+  }
+  return [...findings.values()];
+}
+
+/** Puts a violation first, where reports look for the one to explain. */
+export function withViolationFirst(checks: readonly CheckResult[], name: string, position: number): CheckResult[] {
+  const first = checks
+    .filter((check) => check.name === name)
+    .map((check) => {
+      const { violations } = check;
+      return {
+        ...check,
+        violations: [...violations.slice(position, position + 1), ...violations.toSpliced(position, 1)],
+      };
+    });
+  return [...first, ...checks.filter((check) => check.name !== name)];
+}
+
+/** These rules of the simulator say only that a member ended. Their text is the member's own message, then its values. */
+const generalRules = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
+const messageLengthMax = 200;
+
+function symptomOf(check: string, violation: Pick<Violation, "rule" | "text" | "message" | "place">): string {
+  const {
+    text,
+    place,
+    message = generalRules.includes(violation.rule) ? text.replace(/[\n(].*/s, "") : "",
+  } = violation;
+  // One stale read breaks either rule: that depends on whether a watch or a reply showed the newer revision first.
+  const rule = violation.rule === "seen-too-early" ? "real-time" : violation.rule;
+  const parts = [check, rule === check ? "" : rule, withoutValues(message).slice(0, messageLengthMax).trim()];
+  return `${parts.filter((part) => part !== "").join(": ")}${place === undefined ? "" : ` at ${place}`}`;
+}
