@@ -13,20 +13,34 @@ export interface KeyCensus {
   readonly keyBytes: number;
   /** Keys whose oldest stored revision has a lease. */
   readonly leasedKeys: number;
+  readonly keysWithTwoRevisions: number;
+  /** These count as keys with two revisions too. */
+  readonly keysWithMoreRevisions: number;
   /** Stored changes of all keys. */
   readonly revisions: number;
   readonly leases: number;
 }
 
 export function keyCensus(backend: Pick<BackendReader, "scanLent">): KeyCensus {
-  const census = { keys: 0, keyBytes: 0, leasedKeys: 0, revisions: 0, leases: 0 };
+  const census = {
+    keys: 0,
+    keyBytes: 0,
+    leasedKeys: 0,
+    keysWithTwoRevisions: 0,
+    keysWithMoreRevisions: 0,
+    revisions: 0,
+    leases: 0,
+  };
   const all = { from: new Uint8Array(1), to: undefined };
   const fields = new StoredFields();
-  const seen = new HashSet();
+  const seen = new HashCounts();
   backend.scanLent("key", all, (_revision, value) => {
     fields.read(value);
     census.revisions += 1;
-    if (!seen.add(hashOf(value, fields.keyFrom, fields.keyTo))) return true;
+    const count = seen.add(hashOf(value, fields.keyFrom, fields.keyTo));
+    if (count === 2) census.keysWithTwoRevisions += 1;
+    if (count === 3) census.keysWithMoreRevisions += 1;
+    if (count > 1) return true;
     census.keys += 1;
     census.keyBytes += fields.keyTo - fields.keyFrom;
     if (fields.lease !== noLease) census.leasedKeys += 1;
@@ -40,28 +54,37 @@ export function keyCensus(backend: Pick<BackendReader, "scanLent">): KeyCensus {
 }
 
 /** Open addressing; 0 is an empty slot. At least a quarter of the slots are empty. */
-class HashSet {
-  #slots = new Float64Array(1_024);
+class HashCounts {
+  #hashes = new Float64Array(1_024);
+  #counts = new Uint8ClampedArray(1_024);
   #size = 0;
 
-  /** @returns false if the hash was there already */
-  add(hash: number): boolean {
-    if (!insert(this.#slots, hash)) return false;
-    this.#size += 1;
-    if (4 * this.#size < 3 * this.#slots.length) return true;
-    const old = this.#slots;
-    this.#slots = new Float64Array(2 * old.length);
-    for (const other of old) if (other !== 0) insert(this.#slots, other);
-    return true;
+  /** Returns how often the hash was added, up to 255. */
+  add(hash: number): number {
+    if (4 * this.#size >= 3 * this.#hashes.length) this.#grow();
+    const slot = this.#place(hash);
+    if (this.#counts[slot] === 0) this.#size += 1;
+    (this.#counts[slot] as number) += 1;
+    return this.#counts[slot] as number;
   }
-}
 
-function insert(slots: Float64Array, hash: number): boolean {
-  const mask = slots.length - 1;
-  let slot = hash & mask;
-  for (; slots[slot] !== 0; slot = (slot + 1) & mask) if (slots[slot] === hash) return false;
-  slots[slot] = hash;
-  return true;
+  #place(hash: number): number {
+    const hashes = this.#hashes;
+    const mask = hashes.length - 1;
+    let slot = hash & mask;
+    while (hashes[slot] !== 0 && hashes[slot] !== hash) slot = (slot + 1) & mask;
+    hashes[slot] = hash;
+    return slot;
+  }
+
+  #grow(): void {
+    const [hashes, counts] = [this.#hashes, this.#counts];
+    this.#hashes = new Float64Array(2 * hashes.length);
+    this.#counts = new Uint8ClampedArray(2 * hashes.length);
+    hashes.forEach((hash, slot) => {
+      if (hash !== 0) this.#counts[this.#place(hash)] = counts[slot] as number;
+    });
+  }
 }
 
 /** Two independent multiplicative hashes, joined to a positive number. */

@@ -8,7 +8,14 @@ import { freeBelow, heapLimitBytes } from "./heap-limit.ts";
 const mib = 1024 * 1024;
 
 /** Bytes of heap at the end of a load, measured with Node 20. A key's text takes its length in addition. */
-const bytesPer = { key: 125, olderRevision: 24, keyWithHistory: 50, leasedKey: 150, lease: 400 } as const;
+const bytesPer = {
+  key: 125,
+  olderRevision: 16,
+  secondRevision: 48,
+  thirdRevision: 110,
+  leasedKey: 170,
+  lease: 350,
+} as const;
 /** The program itself. */
 const baseBytes = 20 * mib;
 /** V8 gives up before the heap is completely full. */
@@ -37,10 +44,11 @@ export function heapProblem(
   return `${content} need about ${needed} MiB of heap, and V8's heap limit of ${limit} MiB leaves too little room; set NODE_OPTIONS=--max-old-space-size=${advised}, and allow the process more memory than that; the data is intact`;
 }
 
-function heapBytesOf({ keys, keyBytes, leasedKeys, revisions, leases }: KeyCensus): number {
-  const older = revisions - keys;
-  const history = older * bytesPer.olderRevision + Math.min(keys, older) * bytesPer.keyWithHistory;
-  return (
-    baseBytes + keys * bytesPer.key + keyBytes + history + leasedKeys * bytesPer.leasedKey + leases * bytesPer.lease
-  );
+function heapBytesOf(census: KeyCensus): number {
+  const keys = census.keys * bytesPer.key + census.keyBytes;
+  const history =
+    (census.revisions - census.keys) * bytesPer.olderRevision +
+    census.keysWithTwoRevisions * bytesPer.secondRevision +
+    census.keysWithMoreRevisions * bytesPer.thirdRevision;
+  return baseBytes + keys + history + census.leasedKeys * bytesPer.leasedKey + census.leases * bytesPer.lease;
 }

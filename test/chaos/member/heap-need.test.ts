@@ -18,7 +18,15 @@ test("the census counts each key once, whatever its history", () => {
   member.do(putOf("leased", "", { lease }));
   for (let number = 0; number < 3_000; number++) member.do(putOf(`k${1_000 + (number % 2_000)}`));
   member.do(deleteOf("k1000"));
-  expect(keyCensus(backend)).toEqual({ keys: 2_001, keyBytes: 10_006, leasedKeys: 1, revisions: 3_002, leases: 1 });
+  expect(keyCensus(backend)).toEqual({
+    keys: 2_001,
+    keyBytes: 10_006,
+    leasedKeys: 1,
+    keysWithTwoRevisions: 1_000,
+    keysWithMoreRevisions: 1,
+    revisions: 3_002,
+    leases: 1,
+  });
 });
 
 test("a start with too small a heap names the keys and a size with which it works", async () => {
