@@ -12,9 +12,12 @@ const tailBytes = 256 * 1024;
  * @returns one line; undefined when the log is missing or empty
  */
 export function crashReason(logFile: string, offset = 0): string | undefined {
-  if (!existsSync(logFile)) return undefined;
-  return crashReasonIn(tailOf(logFile, offset).split("\n"));
+  return crashReasonIn(lastLinesOf(logFile, offset));
 }
+
+/** Empty if the log is missing. */
+export const lastLinesOf = (logFile: string, offset = 0): readonly string[] =>
+  existsSync(logFile) ? tailOf(logFile, offset).split("\n") : [];
 
 export const excerptLines = 12;
 
@@ -26,7 +29,7 @@ export function logExcerpt(lines: readonly string[]): string {
 
 /** The end of a log file as further lines of an error message. */
 export const lastLogLines = (logFile: string): string =>
-  `\nlast lines of its log:\n${logExcerpt(existsSync(logFile) ? tailOf(logFile).split("\n") : [])}`;
+  `\nlast lines of its log:\n${logExcerpt(lastLinesOf(logFile))}`;
 
 /** The end of a log, but nothing from before that offset. */
 export function tailOf(path: string, offset = 0, bytesMax = tailBytes): string {

@@ -10,7 +10,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { type ClusterCertificates, makeCertificates } from "../cluster/certificates.ts";
-import { crashReason, tailOf } from "../cluster/crash-reason.ts";
+import { crashReason, lastLinesOf, tailOf } from "../cluster/crash-reason.ts";
 import { freePorts } from "../cluster/link/free-ports.ts";
 import type { Links } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
@@ -206,6 +206,11 @@ export class MemberProcesses {
   /** How the member's last process ended, for example "exit code 1" or "SIGKILL". */
   lastEnd(name: string): string {
     return this.#supervisor.lastEndOf(name)?.how ?? "it was never started";
+  }
+
+  /** The end of what the member's last process has logged. */
+  lastLogLines(name: string): readonly string[] {
+    return lastLinesOf(this.logFileOf(name), this.#logOffsets.get(name));
   }
 
   /** The last panic or fatal line of the member's last process, or else its last line. */

@@ -6,6 +6,7 @@
 import type { Random } from "../../core/index.ts";
 import { checkFlags } from "../../scenarios/check/flags.ts";
 import { type CheckResult, resultOf, type Violation, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { crashViolation } from "../../scenarios/drive/member-log.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
@@ -223,8 +224,8 @@ class DrillRun {
     // A member must stop when the drill makes its disk fail, or at a failpoint.
     if (expected || this.#cluster?.processes?.isCausedByFault(end) === true) return;
     if (this.#faults?.repeatJoin(name) === true) return;
-    const words = this.#cluster?.processes?.crashReason(name);
-    this.#unexpectedEnds.push(crashViolation(name, `at ${Math.round(this.#nowMs())} ms (${how})`, words));
+    const log = this.#cluster?.processes?.lastLogLines(name) ?? [];
+    this.#unexpectedEnds.push(crashViolation(name, `at ${Math.round(this.#nowMs())} ms (${how})`, log));
     const voters = this.#cluster?.names.filter((_name, member) => this.#cluster?.servesClients(member)) ?? [];
     const crashed = voters.filter((voter) => this.#hasCrashed(voter));
     if (this.#busy.isHealing && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
@@ -402,11 +403,4 @@ async function emptyStoreRevision(cluster: Cluster): Promise<number> {
     );
   }
   return header.revision;
-}
-
-/** @param how the time and the exit code @param words the last log message of the member */
-export function crashViolation(member: string, how: string, words: string | undefined): Violation {
-  const message = words ?? "its log is empty";
-  const text = `${member} ended by itself ${how}; ${words === undefined ? "" : "last log message: "}${message}`;
-  return { rule: "members-stay-up", text, calls: [], watches: [], member, message };
 }

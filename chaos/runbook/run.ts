@@ -6,6 +6,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
+import { crashViolation } from "../../scenarios/drive/member-log.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -20,10 +21,9 @@ import {
 } from "../../scenarios/runbooks/runbook.ts";
 import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import { crashReason } from "../cluster/crash-reason.ts";
+import { lastLinesOf } from "../cluster/crash-reason.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
-import { crashViolation } from "../drill/world.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
 
@@ -213,7 +213,7 @@ export class RunbookRun {
   #handleEnd({ name, how, expected }: ProcessEnd): void {
     this.#recordLife(name, "ended", how);
     if (expected) return;
-    this.crashes.push(crashViolation(name, `(${how})`, crashReason(this.#options.logFileOf(name))));
+    this.crashes.push(crashViolation(name, `(${how})`, lastLinesOf(this.#options.logFileOf(name))));
   }
 
   /** Returns the checks of the history so far. After the last step, it ends the load with the final reads first. */

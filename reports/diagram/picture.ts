@@ -44,15 +44,17 @@ const verdictMarks = { holds: "✓", violated: "✗", unknown: "?" } as const;
 export const verdictBadge = (verdict: VerdictWord): Markup =>
   element("span", { class: `badge ${verdict}` }, `${verdictMarks[verdict]} ${verdict}`);
 
-/** The verdict and the harm, then the broken rule with one sentence, and the origin of a divergence. */
+/** The verdict and the harm, then the broken rule with one sentence, and the origin of a divergence or the stack of a panic. */
 export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
   const explanation = explanationOf(run);
   const { name, sentence } = explanation ?? outcomeOf(run);
+  const stack = firstViolationOf(run)?.stack;
   const rule = explanation && element("span", { class: "quiet" }, ` ${explanation.cause}`);
   return [
     element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name), rule),
     element("p", { class: "sentence" }, sentence),
     explanation?.origin !== undefined && element("p", { class: "finding" }, explanation.origin),
+    stack !== undefined && element("pre", { class: "stack" }, stack),
   ];
 }
 

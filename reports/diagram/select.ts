@@ -103,14 +103,15 @@ function lastAct(events: readonly RunEvent[], { text }: Violation): ReadonlySet<
   return new Set(index < 0 || placeOf(events[index]) === "" ? [] : [index]);
 }
 
-/** The calls of the violation. Of its watches, the replies with a revision that the violation names, or else the last. */
+/** The calls of the violation. Of its watches, the replies with the revision of the violation, or else the last. */
 function evidenceOf(events: readonly RunEvent[], violation: Violation | undefined): Set<number> {
   if (violation === undefined) return new Set();
   const evidence = new Set(eventsOfCalls(events, violation.calls.slice(-12)));
-  const named = new Set(violation.text.match(/(?<!watch |call |\w)\d+/g)?.map(Number));
   for (const watch of violation.watches.slice(0, 3)) {
     const own = [...events.keys()].filter((index) => events[index]?.watch === watch);
-    const replies = own.filter((index) => events[index]?.revisions?.some((revision) => named.has(revision)));
+    const replies = own.filter((index) =>
+      events[index]?.revisions?.some((revision) => revision === violation.revision),
+    );
     for (const index of [...own.slice(0, 1), ...(replies.length > 0 ? replies.slice(0, 4) : own.slice(-1))]) {
       evidence.add(index);
     }

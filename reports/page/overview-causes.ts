@@ -3,6 +3,7 @@ import { type Cause, seedsText } from "../explain/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
+import { causeAnchor } from "./cause-sections.ts";
 import { commandBox, findingNote, warning } from "./notes.ts";
 
 export interface PicturedCause extends Cause {
@@ -24,7 +25,9 @@ export function causeSection(causes: readonly PicturedCause[]): string {
 function sectionOf({ example: { summary }, runs, pictured, link, excuse }: PicturedCause, position: number): string {
   const shown = pictured ?? { ...summary, history: [] };
   const hasPicture = summary.verdict === "violated" && position < picturesMax && (pictured ?? summary.explanation);
-  const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}">open its report</a>`;
+  const [own] = summary.causes ?? [];
+  const anchor = own === undefined ? "" : `#${causeAnchor(own.cause)}`;
+  const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}${anchor}">open its report</a>`;
   return [
     '<section class="cause">',
     markupText(verdictHeading(shown, "h3")),

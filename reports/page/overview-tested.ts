@@ -16,8 +16,7 @@ export const testedStyle = `
 .tiles { display: flex; flex-wrap: wrap; gap: 10px; } .tiles div { flex: 1 1 140px; background: var(--panel); border: 1px solid var(--line); border-radius: 8px; padding: 8px 14px; color: var(--quiet); }
 .tiles b { display: block; font-size: 22px; color: var(--text); font-variant-numeric: tabular-nums; }
 .bars { columns: 300px; column-gap: 36px; font-size: 12.5px; } .bars div { display: grid; grid-template-columns: 120px 1fr 56px; gap: 8px; align-items: center; break-inside: avoid; }
-.bars i { height: 9px; min-width: 2px; border-radius: 2px; background: var(--leader); } .bars span:last-child { text-align: right; font-variant-numeric: tabular-nums; }
-.cause { border-top: 1px solid var(--line); padding: 12px 0; } .cause h3 { font-size: 17px; }`;
+.bars i { height: 9px; min-width: 2px; border-radius: 2px; background: var(--leader); } .bars span:last-child { text-align: right; font-variant-numeric: tabular-nums; }`;
 
 export function testedSection(rows: readonly OverviewRow[], { unlisted = [], coverage }: CampaignRuns): string {
   const summaries = rows.map(({ summary }) => summary);

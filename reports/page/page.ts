@@ -2,6 +2,7 @@
  * One run as one HTML page. It begins with the picture of the shrunk run and its replay; the sections about the whole run
  * follow. A section is left out if the run has no data for it. Texts from users pass through html.ts or markup.ts.
  */
+
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
@@ -15,6 +16,7 @@ import { timelineOf } from "../explain/timeline.ts";
 import { countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { aboutSection, eventSection } from "./about-section.ts";
+import { causePartsOf } from "./cause-sections.ts";
 import { checkSection } from "./check-section.ts";
 import { documentOf } from "./document.ts";
 import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
@@ -62,14 +64,17 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     extras.steps === undefined ? "" : eventSection(extras.steps),
   ].join("\n");
   const origin = extras.file?.origin ?? originOf(run, pictured);
+  const causes = causePartsOf({ ...run, shownHistory: history });
   const body = [
-    `<div class="origin"><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
+    `<div class="origin"${causes.topAnchor === undefined ? "" : ` id="${causes.topAnchor}"`}><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
     markupText(verdictHeading(pictured, "h1")),
+    causes.note,
     ...notesOf(run, extras),
     extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
     commandBox(["repeat", repeatLine(pictured)]),
     markupText(pictureOf(pictured)),
     clusterNote(run),
+    causes.sections,
     sections,
   ].join("\n");
   const title = `${explanation?.name ?? run.verdict}: ${origin}`;

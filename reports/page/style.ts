@@ -57,6 +57,8 @@ nav { display: flex; flex-wrap: wrap; gap: 0 14px; }
 .facts div { display: flex; gap: 7px; } dt { color: var(--quiet); } dd { margin: 0; font-variant-numeric: tabular-nums; overflow-wrap: anywhere; }
 .finding { border-left: 4px solid var(--violated); background: var(--panel); padding: 5px 12px; margin: 6px 0; }
 .repeat { background: var(--panel); border: 1px solid var(--line); border-radius: 6px; padding: 3px 10px; margin: 6px 0 0; }
+.cause { border-top: 1px solid var(--line); padding: 12px 0; } .cause h3 { font-size: 17px; }
+.stack { max-height: 240px; margin: 6px 0; }
 .repeat code { user-select: all; }
 .scroll { overflow-x: auto; }
 table { border-collapse: collapse; width: 100%; }

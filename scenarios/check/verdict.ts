@@ -26,6 +26,8 @@ export interface Violation extends BrokenRule {
   readonly member?: string;
   /** The member's own words: its error, or its last log message. */
   readonly message?: string;
+  /** The stack that the member logged with a panic, as lines. */
+  readonly stack?: string;
   /** Where a program failed: a place in its code, or which command ended in which way. */
   readonly place?: string;
   /** For a wrong answer: the part of the right answer that differs. */

@@ -2,8 +2,11 @@
  * Recognises events in the log of a member: moments, roles, alarming lines and the reason of a crash. etcd 3.4 to 3.7
  * and Faultline's member use the same messages. A line is JSON with a level, or plain text of Go or Node.
  */
+
+import type { Violation } from "../check/verdict.ts";
 import type { Belief } from "../history/trace.ts";
 import type { LogMoment } from "../plan/moments.ts";
+import { isRecord } from "../shape.ts";
 
 /**
  * Alternatives are the messages of different releases. etcd 3.7 logs the compaction of its log only at the level debug,
@@ -63,9 +66,44 @@ export const alarmingLines = [
 
 /** The last panic or fatal line, or else the last line. Undefined for an empty log. */
 export function crashReasonIn(log: readonly string[]): string | undefined {
-  const lines = log.map((line) => line.trim()).filter((line) => line !== "");
-  const telling = lines.findLast((line) => plainFailure.test(line) || jsonFailure.test(line)) ?? lines.at(-1);
-  return telling === undefined ? undefined : shortened(logMessageOf(telling));
+  const [telling] = fromCrashReason(log);
+  return telling === undefined ? undefined : shortened(logMessageOf(telling.trim()));
+}
+
+function fromCrashReason(log: readonly string[]): readonly string[] {
+  const failure = log.findLastIndex((line) => plainFailure.test(line.trim()) || jsonFailure.test(line.trim()));
+  const start = failure >= 0 ? failure : log.findLastIndex((line) => line.trim() !== "");
+  return start < 0 ? [] : log.slice(start);
+}
+
+/**
+ * The violation of a member that ended by itself.
+ *
+ * @param how the time and the exit code
+ * @param log the last lines that its process wrote
+ */
+export function crashViolation(member: string, how: string, log: readonly string[]): Violation {
+  const words = crashReasonIn(log);
+  const message = words ?? "its log is empty";
+  const text = `${member} ended by itself ${how}; ${words === undefined ? "" : "last log message: "}${message}`;
+  const stack = stackFrom(fromCrashReason(log));
+  return { rule: "members-stay-up", text, calls: [], watches: [], member, message, ...(stack && { stack }) };
+}
+
+const stackLinesMax = 60;
+
+/**
+ * The stack in a field of the first line, or else in the plain lines that follow it. Of a Go program it is that of the
+ * goroutine that failed. Undefined if there is none.
+ */
+export function stackFrom([first = "", ...rest]: readonly string[]): string | undefined {
+  const { stacktrace, stack = stacktrace } = fieldsOf(first);
+  const following = rest.slice(0, stackLinesMax);
+  const goroutine = following.findIndex((line) => line.startsWith("goroutine "));
+  const end = following.findIndex((line, at) => line.startsWith("{") || (at > goroutine && line.trim() === ""));
+  const frames = typeof stack === "string" ? stack.split("\n") : following.slice(0, end < 0 ? undefined : end);
+  if (frames.length === 0) return undefined;
+  return [logMessageOf(first), ...frames.slice(0, stackLinesMax)].map(shortened).join("\n");
 }
 
 const quotedMax = 300;
@@ -76,13 +114,18 @@ const jsonFailure = /^\{"level":"(panic|fatal)"/;
 
 /** The message of a line, with its error. */
 export function logMessageOf(line: string): string {
-  if (!line.startsWith("{")) return line;
+  const { msg, error } = fieldsOf(line);
+  if (typeof msg !== "string") return line;
+  return typeof error === "string" ? `${msg}: ${error}` : msg;
+}
+
+/** Empty for a plain line. */
+function fieldsOf(line: string): { readonly [field: string]: unknown } {
+  if (!line.startsWith("{")) return {};
   try {
     const fields: unknown = JSON.parse(line);
-    const isText = typeof fields === "object" && fields !== null && "msg" in fields && typeof fields.msg === "string";
-    if (!isText) return line;
-    return "error" in fields && typeof fields.error === "string" ? `${fields.msg}: ${fields.error}` : `${fields.msg}`;
+    return isRecord(fields) ? fields : {};
   } catch {
-    return line; // The process died while writing this line; a part of it is better than nothing.
+    return {}; // The process died while writing this line, so it counts as plain: a part of it is better than nothing.
   }
 }

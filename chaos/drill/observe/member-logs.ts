@@ -5,7 +5,7 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { alarmingLines, rolesIn } from "../../../scenarios/drive/member-log.ts";
+import { alarmingLines, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { tailOf } from "../../cluster/crash-reason.ts";
 
@@ -14,6 +14,7 @@ const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
 const quotedMax = 400;
+const stackBytesMax = 32 * 1024;
 
 export class MemberLogs {
   readonly #files: ReadonlyMap<string, string>;
@@ -33,14 +34,17 @@ export class MemberLogs {
 
   read(): { readonly check: CheckResult; readonly snapshots: number } {
     const violations: Violation[] = [];
-    const report = (rule: string, text: string) => violations.push({ rule, text, calls: [], watches: [] });
+    const report = (rule: string, text: string, stack?: string) =>
+      violations.push({ rule, text, calls: [], watches: [], ...(stack && { stack }) });
     let snapshots = 0;
     for (const [member, file] of this.#files) {
       const log = sizeOf(file) === 0 ? "" : readFileSync(file, "latin1");
       snapshots += log.match(installedSnapshot)?.length ?? 0;
       for (const { rule, pattern } of alarmingLines) {
-        const line = pattern.exec(log)?.[0];
-        if (line !== undefined) report(rule, `${member} logged ${line.slice(0, quotedMax)}`);
+        const match = pattern.exec(log);
+        if (match === null) continue;
+        const stack = stackFrom(log.slice(match.index, match.index + stackBytesMax).split("\n"));
+        report(rule, `${member} logged ${match[0].slice(0, quotedMax)}`, stack);
       }
       const lost = log.slice(this.#calmFrom.get(member), this.#calmUntil?.get(member)).match(lostConnection) ?? [];
       if (lost.length > lostConnectionsMax) {

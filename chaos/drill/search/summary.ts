@@ -3,6 +3,7 @@
  */
 
 import { countText } from "../../../reports/html.ts";
+import { causeAnchor } from "../../../reports/page/cause-sections.ts";
 import type { VerdictWord } from "../../../scenarios/check/verdict.ts";
 import { skippedText, sumSkipped } from "../../../scenarios/history/figures.ts";
 import { testedByAll, testedText } from "../../../scenarios/history/tested.ts";
@@ -89,7 +90,7 @@ function linesOfCause(report: CauseReport): string[] {
   return [
     `${isKnown ? "known   " : "new     "} ${cause} (after ${foundAfterS} s${count})`,
     `  ${rule}: ${text.length > textMax ? `${text.slice(0, textMax)}…` : text}`,
-    `  report   ${report.run}/report.html (${scenario} seed ${seed})`,
+    `  report   ${report.run}/report.html#${causeAnchor(cause)} (${scenario} seed ${seed})`,
     ...(reduced === undefined || reduced.from === reduced.to
       ? []
       : [`  reduced  from ${reduced.from} to ${reduced.to}`]),

@@ -1,0 +1,55 @@
+/*
+ * One run can show several bugs. The top of its page explains the first violation, and each other cause has a section.
+ */
+import { createHash } from "node:crypto";
+import { type Finding, findingsOf } from "../../scenarios/findings/causes.ts";
+import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
+import { firstViolationOf } from "../explain/explanation.ts";
+import { escapeHtml } from "../html.ts";
+import { markupText } from "../markup.ts";
+import { quietNote } from "./notes.ts";
+
+/** Further causes have only their sentence. */
+const picturesMax = 6;
+
+/** The id of a cause on the page of a run. */
+export const causeAnchor = (cause: string): string =>
+  `cause-${createHash("sha256").update(cause).digest("hex").slice(0, 8)}`;
+
+export interface CauseParts {
+  /** The id for the top of the page. Undefined if its violation is only a consequence of another cause. */
+  readonly topAnchor: string | undefined;
+  /** For the first screen: the cause of the top, and links to the others. */
+  readonly note: string;
+  readonly sections: string;
+}
+
+export function causePartsOf(run: PicturedRun): CauseParts {
+  const plan = run.plan !== undefined && "watches" in run.plan ? run.plan : undefined;
+  const findings = run.history.length === 0 ? [] : findingsOf({ ...run, plan });
+  const top = findings.find(({ violation }) => violation === firstViolationOf(run));
+  const others = findings.filter((finding) => finding !== top);
+  const links = others.map(({ cause }) => `<a href="#${causeAnchor(cause)}">${escapeHtml(cause)}</a>`);
+  return {
+    topAnchor: top && causeAnchor(top.cause),
+    note: [
+      top?.circumstance ? quietNote(`Cause: ${top.cause}`) : "",
+      links.length === 0 ? "" : `<p class="finding"><b>This run also shows:</b> ${links.join(" · ")}</p>`,
+    ].join(""),
+    sections: others.map((finding, position) => sectionOf(run, finding, position < picturesMax)).join("\n"),
+  };
+}
+
+function sectionOf(run: PicturedRun, { cause, check, violation }: Finding, hasPicture: boolean): string {
+  // These three explain the first violation only.
+  const { explanation: _explanation, story: _story, lastStep: _lastStep, ...rest } = run;
+  const checks = run.checks.filter(({ name }) => name === check).map((it) => ({ ...it, violations: [violation] }));
+  const shown = { ...rest, checks };
+  return [
+    `<section class="cause" id="${causeAnchor(cause)}">`,
+    markupText(verdictHeading(shown, "h3")),
+    quietNote(`Cause: ${cause}`),
+    hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",
+    "</section>",
+  ].join("\n");
+}
