@@ -2,6 +2,7 @@
  * Counts what the index of a backend would hold, without building it. Its own table is outside V8's heap, so it works
  * when the heap is too small for the index.
  */
+import { textBetween } from "../bytes/bytes.ts";
 import { noLease } from "../ids.ts";
 import type { BackendReader } from "../ports.ts";
 import { StoredFields } from "./key-value.ts";
@@ -19,6 +20,8 @@ export interface KeyCensus {
   /** Stored changes of all keys. */
   readonly revisions: number;
   readonly leases: number;
+  /** The keys were first written in ascending order, so that a load need not sort them. */
+  readonly isInOrder: boolean;
 }
 
 export function keyCensus(backend: Pick<BackendReader, "scanLent">): KeyCensus {
@@ -30,10 +33,12 @@ export function keyCensus(backend: Pick<BackendReader, "scanLent">): KeyCensus {
     keysWithMoreRevisions: 0,
     revisions: 0,
     leases: 0,
+    isInOrder: true,
   };
   const all = { from: new Uint8Array(1), to: undefined };
   const fields = new StoredFields();
   const seen = new HashCounts();
+  let lastText = "";
   backend.scanLent("key", all, (_revision, value) => {
     fields.read(value);
     census.revisions += 1;
@@ -44,6 +49,10 @@ export function keyCensus(backend: Pick<BackendReader, "scanLent">): KeyCensus {
     census.keys += 1;
     census.keyBytes += fields.keyTo - fields.keyFrom;
     if (fields.lease !== noLease) census.leasedKeys += 1;
+    if (!census.isInOrder) return true;
+    const text = textBetween(value, fields.keyFrom, fields.keyTo);
+    census.isInOrder = lastText < text;
+    lastText = text;
     return true;
   });
   backend.scanLent("lease", all, () => {

@@ -10,6 +10,7 @@ const mib = 1024 * 1024;
 /** Bytes of heap at the end of a load, measured with Node 20. A key's text takes its length in addition. */
 const bytesPer = {
   key: 125,
+  sortedKey: 16,
   olderRevision: 16,
   secondRevision: 48,
   thirdRevision: 110,
@@ -45,7 +46,7 @@ export function heapProblem(
 }
 
 function heapBytesOf(census: KeyCensus): number {
-  const keys = census.keys * bytesPer.key + census.keyBytes;
+  const keys = census.keys * (bytesPer.key + (census.isInOrder ? 0 : bytesPer.sortedKey)) + census.keyBytes;
   const history =
     (census.revisions - census.keys) * bytesPer.olderRevision +
     census.keysWithTwoRevisions * bytesPer.secondRevision +

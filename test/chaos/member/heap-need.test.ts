@@ -26,6 +26,7 @@ test("the census counts each key once, whatever its history", () => {
     keysWithMoreRevisions: 1,
     revisions: 3_002,
     leases: 1,
+    isInOrder: false,
   });
 });
 
