@@ -6,8 +6,8 @@
 import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
-import { probeMachine } from "./chaos/drill/probe-machine.ts";
-import { parseTarget } from "./chaos/drill/target.ts";
+import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
+import { probeMachine } from "./chaos/drill/targets/target.ts";
 import { tableLines } from "./core/text.ts";
 import { Progress, runVerb, wholeNumber } from "./reports/cli/command.ts";
 import { type JudgedCampaign, judgeCampaign } from "./reports/explain/campaign.ts";

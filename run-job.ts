@@ -8,7 +8,7 @@ import { basename, dirname, join } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { Supervisor } from "./chaos/cluster/supervisor.ts";
-import { parseTarget } from "./chaos/drill/target.ts";
+import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import type { CommandTrial } from "./chaos/program/command-run.ts";
 import { runCommandSeeds } from "./chaos/program/command-seeds.ts";
 import { launch } from "./chaos/program/commands/launch.ts";

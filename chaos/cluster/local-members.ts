@@ -1,142 +1,111 @@
 /*
- * The processes, files and links of a temporary cluster. It sends no requests; `readiness.ts` does.
+ * The members of a cluster on this machine: their directory, addresses, certificates, links, processes and logs.
+ * `startCluster`, drills and runbooks all start their members here. It sends no requests.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, join } from "node:path";
-import { type Certificates, makeCertificates } from "./certificates.ts";
-import { ClusterError } from "./cluster-error.ts";
-import { logExcerpt } from "./crash-reason.ts";
-import { whySendersAreUnknown } from "./link/connection-owner.ts";
-import { freePorts } from "./link/free-ports.ts";
-import type { Link, MemberEndpoints } from "./link/links.ts";
-import { type LinkState, linkName } from "./link/proxy.ts";
-import { ProxyLinks } from "./link/proxy-links.ts";
-import { jsonLogFlags, type MemberAddresses, memberFlags } from "./member-flags.ts";
-import type { ClusterSettings } from "./options.ts";
-import { etcdCommand, memberEnvironment } from "./programs.ts";
-import { Supervisor } from "./supervisor.ts";
+import { type ClusterCertificates, makeCertificates } from "./certificates.ts";
+import { crashReason, lastLinesOf } from "./crash-reason.ts";
+import type { Command } from "./link/links.ts";
+import type { ProxyLinks } from "./link/proxy-links.ts";
+import type { InitialCluster, MemberAddresses } from "./member-flags.ts";
+import { type ProcessStart, Supervisor, type SupervisorOptions } from "./supervisor.ts";
 
-export interface LocalMember extends MemberAddresses {
-  readonly flags: readonly string[];
-  readonly logFile: string;
+export interface LocalOptions extends SupervisorOptions {
+  readonly names: readonly string[];
+  /** Begins the name of the temporary directory. */
+  readonly prefix: string;
+  readonly linksOf: (directory: string) => ProxyLinks;
+  /** Default: a file in the temporary directory. */
+  readonly logFileOf?: (name: string) => string;
 }
 
-export class LocalMembers {
-  readonly supervisor = new Supervisor();
-  readonly directory = this.supervisor.temporaryDirectory("faultline-cluster-");
-  readonly all: LocalMember[] = [];
-  certificates: Certificates | undefined;
-  readonly #settings: ClusterSettings;
-  readonly #linkStates = new Map<string, LinkState>();
-  #proxies: ProxyLinks | undefined;
+export class LocalMembers extends Supervisor {
+  readonly names: readonly string[];
+  /** It is deleted with the members. */
+  readonly directory: string;
+  readonly links: ProxyLinks;
+  readonly logFileOf: (name: string) => string;
+  /** In the order of the names. */
+  readonly addresses: MemberAddresses[] = [];
+  /** Those of the members and their clients; undefined: no TLS. */
+  certificates: ClusterCertificates | undefined;
+  /** The length of each member's log when its process started. */
+  readonly #logOffsets = new Map<string, number>();
 
-  constructor(settings: ClusterSettings) {
-    this.#settings = settings;
+  /** The caller calls `close`, also after an error. */
+  constructor(options: LocalOptions) {
+    super(options);
+    this.names = options.names;
+    this.directory = this.temporaryDirectory(options.prefix);
+    this.links = options.linksOf(this.directory);
+    this.logFileOf = options.logFileOf ?? ((name) => join(this.directory, `${name}.log`));
   }
 
-  /** Creates the addresses and starts all processes. The caller calls `close`, also after an error. */
-  async open(): Promise<void> {
-    const { members, tls, linkFaults } = this.#settings;
-    if (linkFaults && members.length > 1) this.#proxies = new ProxyLinks();
-    const urlOf = (address: string): string => `${tls ? "https" : "http"}://${address}`;
-    if (tls) {
-      const { caFile, certFile, keyFile } = await makeCertificates(this.directory, ["127.0.0.1"]);
-      this.certificates = { caFile, certFile, keyFile };
-    }
-    const endpoints =
-      (await this.#proxies?.open(members.map(({ name }) => name))) ?? (await directEndpoints(members.length));
-    for (const [position, { client, peerListen, peer }] of endpoints.entries()) {
-      const { name = "", flags = [] } = members[position] ?? {};
-      this.all.push({
+  /**
+   * Creates the addresses. Starts no process.
+   *
+   * @param options.users each gets a certificate of its own
+   */
+  async open(options: {
+    readonly tls?: boolean;
+    readonly users?: readonly string[];
+    readonly dataDirOf?: (name: string) => Promise<string>;
+  }): Promise<void> {
+    const endpoints = await this.links.open(this.names);
+    const urlOf = (address: string): string => `${options.tls === true ? "https" : "http"}://${address}`;
+    for (const { name, client, peerListen, peer } of endpoints) {
+      const dataDir = (await options.dataDirOf?.(name)) ?? join(this.directory, name);
+      this.addresses.push({
         name,
-        flags,
-        dataDir: join(this.directory, name),
-        logFile: join(this.directory, `${name}.log`),
+        dataDir,
         clientUrl: urlOf(client),
         peerListenUrl: urlOf(peerListen),
         peerUrl: urlOf(peer),
       });
     }
-    await Promise.all(this.all.map((member) => this.start(member)));
+    const urls = this.addresses.flatMap(({ clientUrl, peerListenUrl }) => [clientUrl, peerListenUrl]);
+    const hosts = new Set(urls.map((url) => new URL(url).hostname));
+    if (options.tls === true) this.certificates = await makeCertificates(this.directory, [...hosts], options.users);
   }
 
-  async start(member: LocalMember): Promise<void> {
-    const { name, logFile, flags } = member;
-    const { all: members, certificates, supervisor } = this;
-    const place = memberFlags(member, { members, state: "new", token: basename(this.directory), certificates });
-    const { program } = this.#settings;
-    const plain = etcdCommand(program, [...place, ...jsonLogFlags, ...flags]);
-    const command = this.#proxies?.commandAt(name, plain) ?? plain;
-    await supervisor.start({ name, ...command, env: memberEnvironment(program), logFile });
-    this.#proxies?.noteProcess(name, supervisor.pidOf(name));
+  addressOf(name: string): MemberAddresses {
+    const member = this.addresses.find((candidate) => candidate.name === name);
+    if (member === undefined) throw new Error(`no member ${name}`);
+    return member;
   }
 
-  get names(): readonly string[] {
-    return this.all.map(({ name }) => name);
+  /** What a member must know about the cluster of these members. */
+  clusterOf(names: readonly string[], state: InitialCluster["state"]): InitialCluster {
+    const members = names.map((name) => this.addressOf(name));
+    return { members, state, token: basename(this.directory), certificates: this.certificates };
   }
 
-  get running(): readonly LocalMember[] {
-    return this.all.filter(({ name }) => this.supervisor.stateOf(name) === "running");
+  /** Starts the member's process, connected to its links and its log. */
+  async launch(name: string, start: Command & Pick<ProcessStart, "env" | "cwd" | "onGone">): Promise<void> {
+    const logFile = this.logFileOf(name);
+    this.#logOffsets.set(name, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
+    const onGone = (pid: number): void => {
+      this.links.noteProcess(name, undefined);
+      start.onGone?.(pid);
+    };
+    await this.start({ ...start, ...this.links.commandAt(name, start), name, logFile, onGone });
+    this.links.noteProcess(name, this.pidOf(name));
   }
 
-  linkState({ from, to }: Link): LinkState {
-    return this.#linkStates.get(linkName(from, to)) ?? "up";
+  /** The last panic or fatal line of the member's last process, or else its last line. */
+  crashReason(name: string): string | undefined {
+    return crashReason(this.logFileOf(name), this.#logOffsets.get(name));
   }
 
-  /** @throws ClusterError if the links cannot be broken */
-  async setLinks(links: readonly Link[], state: LinkState): Promise<void> {
-    const problem = state === "up" ? undefined : this.#whyNoLinkFaults();
-    if (problem !== undefined) throw new ClusterError(`links cannot be broken: ${problem}`);
-    for (const { from, to } of links) this.#linkStates.set(linkName(from, to), state);
-    await this.#proxies?.set(links, state);
+  /** The end of what the member's last process has logged. */
+  lastLog(name: string): readonly string[] {
+    return lastLinesOf(this.logFileOf(name), this.#logOffsets.get(name));
   }
 
-  #whyNoLinkFaults(): string | undefined {
-    if (this.all.length === 1) return "a single member has none; start more members, or use pause()";
-    return this.#proxies === undefined
-      ? "the cluster was started with linkFaults: false"
-      : whySendersAreUnknown(this.#settings.program.kind === "faultline");
+  override async close(): Promise<void> {
+    await this.killAll();
+    await this.links.close();
+    await super.close();
   }
-
-  /**
-   * The members that are certain to serve: a running majority with working links among itself and none to another
-   * running member. In a partial partition, it depends on the leader which members serve, and the result is empty.
-   */
-  get connectedMajority(): readonly LocalMember[] {
-    const { running } = this;
-    const isUp = (from: LocalMember, to: LocalMember) => this.linkState({ from: from.name, to: to.name }) === "up";
-    const isSeparate = (group: readonly LocalMember[]): boolean =>
-      group.every((a) => running.every((b) => isUp(a, b) === group.includes(b) && isUp(b, a) === group.includes(b)));
-    const groups = running.map((member) => running.filter((other) => isUp(member, other)));
-    return groups.find((group) => 2 * group.length > this.all.length && isSeparate(group)) ?? [];
-  }
-
-  logOf({ logFile }: LocalMember): string {
-    return existsSync(logFile) ? readFileSync(logFile, "utf8") : "";
-  }
-
-  /** An error with the state and the log of each member, because the files are deleted with the cluster. */
-  failure(problem: string): ClusterError {
-    const broken = [...this.#linkStates].filter(([, state]) => state !== "up").map((entry) => entry.join(" "));
-    const logs = this.all.map((member) => {
-      const state = this.supervisor.stateOf(member.name);
-      const how = state === "down" ? `, ${this.supervisor.lastEndOf(member.name)?.how ?? "never started"}` : "";
-      return `log of ${member.name} (${state}${how}):\n${logExcerpt(this.logOf(member).split("\n"))}`;
-    });
-    return new ClusterError(
-      [problem, ...(broken.length > 0 ? [`links: ${broken.join(", ")}`] : []), ...logs].join("\n\n"),
-    );
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([this.supervisor.close(), this.#proxies?.close()]);
-  }
-}
-
-async function directEndpoints(count: number): Promise<MemberEndpoints[]> {
-  const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
-  return Array.from({ length: count }, () => {
-    const [client = "", peer = ""] = addresses.splice(0, 2);
-    return { client, peerListen: peer, peer };
-  });
 }

@@ -29,7 +29,8 @@ export interface ClusterOptions {
 
 export interface ClusterSettings {
   readonly program: MemberProgram;
-  readonly members: readonly { readonly name: string; readonly flags: readonly string[] }[];
+  /** The further flags of each member, by its name. */
+  readonly members: ReadonlyMap<string, readonly string[]>;
   readonly tls: boolean;
   readonly users: Users | undefined;
   readonly linkFaults: boolean;
@@ -54,12 +55,11 @@ export function settingsOf(options: ClusterOptions): ClusterSettings {
     // The passwords of a temporary cluster need no slow hash.
     ...(users === undefined ? [] : ["--bcrypt-cost=4"]),
   ];
+  const names = Array.from({ length: members }, (_none, position) => `m${position + 1}`);
+  const flagsOf = typeof flags === "function" ? flags : () => flags;
   return {
     program: programOf(options.target ?? "faultline"),
-    members: Array.from({ length: members }, (_none, position) => {
-      const name = `m${position + 1}`;
-      return { name, flags: [...common, ...checkedFlags(typeof flags === "function" ? flags(name, position) : flags)] };
-    }),
+    members: new Map(names.map((name, position) => [name, [...common, ...checkedFlags(flagsOf(name, position))]])),
     tls,
     users,
     linkFaults,

@@ -7,6 +7,7 @@ import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundledPrograms, isCurrent } from "../../reports/cli/bundles.ts";
 import { OptionError } from "./cluster-error.ts";
+import { hasSocketTable } from "./link/connection-owner.ts";
 import type { Command } from "./link/links.ts";
 
 export interface StockEtcd {
@@ -36,6 +37,23 @@ export function etcdCommand(program: MemberProgram, flags: readonly string[] = [
   if (program.kind === "etcd") return { command: program.binary, args: flags };
   const script = process.env["FAULTLINE_MEMBER"];
   return script ? { command: process.execPath, args: [script, ...flags] } : faultlineCommand("etcd", ...flags);
+}
+
+/** Why proxies cannot break the links of this program, or of any other server; undefined if they can. */
+export const whyNoLinkFaults = (program: MemberProgram | undefined): string | undefined =>
+  program?.kind === "faultline" || hasSocketTable()
+    ? undefined
+    : "this system has no /proc/net/tcp, which shows the sender of a connection of a stock etcd";
+
+/** Whether a leader keeps the proposals that arrive while it transfers its leadership. etcd drops them. */
+export const keepsProposalsInTransfer = (program: MemberProgram): boolean => program.kind === "faultline";
+
+/** The program and the tools that belong to it, by their usual names. Empty for Faultline, whose tools are its commands. */
+export function toolsOf(program: MemberProgram): { readonly [name: string]: string | undefined } {
+  if (program.kind === "faultline") return {};
+  const find = (name: string) => [join(dirname(program.binary), name)].find(existsSync) ?? programNamed(name);
+  // Before 3.5, etcdctl has the commands of etcdutl.
+  return { etcd: program.binary, etcdctl: find("etcdctl"), etcdutl: find("etcdutl") ?? find("etcdctl") };
 }
 
 export const faultlineCommand = (...args: readonly string[]): Command => ({

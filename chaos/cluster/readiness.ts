@@ -7,21 +7,20 @@ import { setTimeout as pause } from "node:timers/promises";
 import { plainRange } from "../client/plain-range.ts";
 import { AdminClient, CallError, within } from "./admin-client.ts";
 import { ClusterError } from "./cluster-error.ts";
-import { crashReason } from "./crash-reason.ts";
-import type { LocalMember, LocalMembers } from "./local-members.ts";
 import type { ClusterSettings } from "./options.ts";
+import type { TemporaryMembers } from "./temporary-members.ts";
 import { requestsFor, type Users } from "./users.ts";
 
 const read = { ...plainRange, key: Buffer.from("health"), countOnly: true };
 const askEveryMs = 25;
 
 export class Readiness {
-  readonly #members: LocalMembers;
+  readonly #members: TemporaryMembers;
   readonly #client: AdminClient;
   readonly #timeoutMs: number;
   readonly #closing = new AbortController();
 
-  constructor(members: LocalMembers, { users, timeoutMs }: ClusterSettings) {
+  constructor(members: TemporaryMembers, { users, timeoutMs }: ClusterSettings) {
     this.#members = members;
     this.#timeoutMs = timeoutMs;
     const user = users === undefined ? undefined : { name: "root", password: users.root.password };
@@ -30,25 +29,29 @@ export class Readiness {
   }
 
   /** Fails immediately when one of these members ends. */
-  async serving(awaited: readonly LocalMember[]): Promise<void> {
+  async serving(awaited = this.#members.names): Promise<void> {
     await this.#wait("a member does not serve", (signal) =>
       Promise.all(
-        awaited.map((member) =>
-          this.#client.call(read, { endpoints: [member.clientUrl], signal, onRetry: () => this.#checkAlive(member) }),
+        awaited.map((name) =>
+          this.#client.call(read, {
+            endpoints: [this.#members.addressOf(name).clientUrl],
+            signal,
+            onRetry: () => this.#checkAlive(name),
+          }),
         ),
       ),
     );
   }
 
   /** Asks each member separately, so that a paused member does not delay the answer. */
-  leader(): Promise<LocalMember> {
+  leader(): Promise<string> {
     return this.#wait("the cluster has no leader", (signal) =>
-      Promise.race(this.#members.all.map((member) => this.#untilLeader(member, signal))),
+      Promise.race(this.#members.names.map((name) => this.#untilLeader(name, signal))),
     );
   }
 
   async createUsers(users: Users): Promise<void> {
-    const endpoints = this.#members.all.map(({ clientUrl }) => clientUrl);
+    const endpoints = this.#members.addresses.map(({ clientUrl }) => clientUrl);
     await this.#wait("the users cannot be created", async (signal) => {
       for (const request of requestsFor(users)) {
         await this.#client.call(request, { endpoints, signal }).catch((error: unknown) => {
@@ -58,7 +61,7 @@ export class Readiness {
       }
     });
     // After its read, each member has applied the last request.
-    await this.serving(this.#members.all);
+    await this.serving();
   }
 
   checkOpen(): void {
@@ -71,8 +74,8 @@ export class Readiness {
     this.#client.close();
   }
 
-  async #untilLeader(member: LocalMember, signal: AbortSignal): Promise<LocalMember> {
-    const retrying = { endpoints: [member.clientUrl], signal };
+  async #untilLeader(name: string, signal: AbortSignal): Promise<string> {
+    const retrying = { endpoints: [this.#members.addressOf(name).clientUrl], signal };
     const leads = async (): Promise<boolean> => {
       const { leaderId, header } = await this.#client.call({ type: "status" }, retrying);
       return leaderId === header.memberId;
@@ -80,13 +83,13 @@ export class Readiness {
     for (; ; await pause(askEveryMs)) {
       if (!(await leads())) continue;
       await this.#client.call(read, retrying);
-      if (await leads()) return member;
+      if (await leads()) return name;
     }
   }
 
-  #checkAlive({ name, logFile }: LocalMember): void {
-    if (this.#members.supervisor.stateOf(name) !== "down") return;
-    throw this.#members.failure(`member ${name} ended: ${crashReason(logFile) ?? "its log is empty"}`);
+  #checkAlive(name: string): void {
+    if (this.#members.stateOf(name) !== "down") return;
+    throw this.#members.failure(`member ${name} ended: ${this.#members.crashReason(name) ?? "its log is empty"}`);
   }
 
   #wait<Result>(problem: string, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {

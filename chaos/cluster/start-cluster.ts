@@ -7,9 +7,9 @@ import { OptionError } from "./cluster-error.ts";
 import { retryTakenPorts } from "./link/free-ports.ts";
 import { type Link, linksBetween } from "./link/links.ts";
 import type { LinkState } from "./link/proxy.ts";
-import { type LocalMember, LocalMembers } from "./local-members.ts";
 import { type ClusterOptions, type ClusterSettings, settingsOf } from "./options.ts";
 import { Readiness } from "./readiness.ts";
+import { TemporaryMembers } from "./temporary-members.ts";
 
 /**
  * Starts a cluster on free ports and in a temporary directory. It resolves when every member serves. The processes and
@@ -20,9 +20,10 @@ import { Readiness } from "./readiness.ts";
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const settings = settingsOf(options);
   return retryTakenPorts(async () => {
-    const local = new LocalMembers(settings);
+    const local = new TemporaryMembers(settings);
     try {
-      await local.open();
+      await local.open({ tls: settings.tls });
+      await local.startDown();
       return clusterOf({ settings, local, readiness: await firstReadiness(local, settings, options.signal) });
     } catch (error) {
       await local.close();
@@ -33,7 +34,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 }
 
 async function firstReadiness(
-  local: LocalMembers,
+  local: TemporaryMembers,
   settings: ClusterSettings,
   signal?: AbortSignal,
 ): Promise<Readiness> {
@@ -42,7 +43,7 @@ async function firstReadiness(
   const close = (): void => readiness.close();
   signal?.addEventListener("abort", close);
   try {
-    await readiness.serving(local.all);
+    await readiness.serving();
     if (settings.users !== undefined) await readiness.createUsers(settings.users);
     return readiness;
   } catch (error) {
@@ -55,14 +56,14 @@ async function firstReadiness(
 
 interface Parts {
   readonly settings: ClusterSettings;
-  readonly local: LocalMembers;
+  readonly local: TemporaryMembers;
   readonly readiness: Readiness;
 }
 
 function clusterOf(parts: Parts): Cluster {
   const { local, readiness } = parts;
-  const { supervisor, names } = local;
-  const members = local.all.map((each) => memberOf(each, parts));
+  const { names, certificates: files } = local;
+  const members = names.map((name) => memberOf(name, parts));
   const member = (wanted: MemberOrName): ClusterMember => {
     const found = members.find((each) => each === wanted || each.name === wanted);
     if (found !== undefined) return found;
@@ -77,10 +78,10 @@ function clusterOf(parts: Parts): Cluster {
     members,
     endpoints: members.map(({ endpoint }) => endpoint),
     directory: local.directory,
-    certificates: local.certificates,
+    certificates: files && { caFile: files.caFile, certFile: files.certFile, keyFile: files.keyFile },
     clientOptions: (user) => clientOptionsOf(parts, user),
     member,
-    leader: async () => member((await readiness.leader()).name),
+    leader: async () => member(await readiness.leader()),
     async ready() {
       const majority = local.connectedMajority;
       await (majority.length > 0 ? readiness.serving(majority) : readiness.leader());
@@ -98,52 +99,50 @@ function clusterOf(parts: Parts): Cluster {
     },
     async heal() {
       await linkOf(linksBetween(names), parts).heal();
-      for (const name of names) supervisor.resume(name);
-      const down = local.all.filter(({ name }) => supervisor.stateOf(name) === "down");
-      await Promise.all(down.map((each) => local.start(each)));
-      await readiness.serving(local.all);
+      for (const name of names) local.resume(name);
+      await local.startDown();
+      await readiness.serving();
     },
     close,
     [Symbol.asyncDispose]: close,
   };
 }
 
-function memberOf(member: LocalMember, parts: Parts): ClusterMember {
+function memberOf(name: string, parts: Parts): ClusterMember {
   const { local, readiness } = parts;
-  const { supervisor } = local;
-  const { name, clientUrl, peerUrl, dataDir, logFile } = member;
+  const { clientUrl, peerUrl, dataDir } = local.addressOf(name);
   const ownLinks = linksBetween(local.names, (from, to) => from === name || to === name);
   const { isolate, heal } = linkOf(ownLinks, parts);
   const signal = async (verb: "pause" | "resume"): Promise<void> => {
     readiness.checkOpen();
-    if (supervisor.stateOf(name) === "down") throw local.failure(`${name} cannot ${verb}: it is down; use restart()`);
-    supervisor[verb](name);
+    if (local.stateOf(name) === "down") throw local.failure(`${name} cannot ${verb}: it is down; use restart()`);
+    local[verb](name);
   };
   return {
     name,
     endpoint: clientUrl,
     peerUrl,
     dataDir,
-    logFile,
+    logFile: local.logFileOf(name),
     get pid() {
-      return supervisor.pidOf(name);
+      return local.pidOf(name);
     },
     get state() {
-      return supervisor.stateOf(name);
+      return local.stateOf(name);
     },
     get log() {
-      return local.logOf(member);
+      return local.logOf(name);
     },
-    ended: async () => (await supervisor.ended(name)).how,
-    kill: () => supervisor.kill(name),
-    stop: () => supervisor.stop(name),
+    ended: async () => (await local.ended(name)).how,
+    kill: () => local.kill(name),
+    stop: async () => void (await local.stop(name)),
     pause: () => signal("pause"),
     resume: () => signal("resume"),
     async restart() {
-      await supervisor.kill(name);
+      await local.kill(name);
       readiness.checkOpen();
-      await local.start(member);
-      if (local.connectedMajority.includes(member)) await readiness.serving([member]);
+      await local.startDown([name]);
+      if (local.connectedMajority.includes(name)) await readiness.serving([name]);
     },
     isolate,
     heal,
@@ -179,7 +178,7 @@ function clientOptionsOf({ settings, local }: Parts, user: string | undefined): 
     privateKey: readFileSync(certificates.keyFile),
   };
   return {
-    hosts: local.all.map(({ clientUrl }) => clientUrl),
+    hosts: local.addresses.map(({ clientUrl }) => clientUrl),
     ...(credentials === undefined ? {} : { credentials }),
     ...(password === undefined ? {} : { auth: { username, password } }),
   };

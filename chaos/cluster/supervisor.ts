@@ -7,6 +7,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
 import { groupEnded, signalGroup } from "./process-group.ts";
@@ -43,6 +44,13 @@ interface ProcessRun {
   endSignal?: "SIGTERM" | "SIGKILL";
 }
 
+export interface SupervisorOptions {
+  /** Called when a process ends for any reason. */
+  readonly onEnd?: (end: ProcessEnd) => void;
+  /** Time between SIGTERM and SIGKILL; default 5 s. */
+  readonly gracefulMs?: number;
+}
+
 export class Supervisor {
   readonly #runs = new Map<string, ProcessRun>();
   readonly #lastEnds = new Map<string, ProcessEnd>();
@@ -52,11 +60,7 @@ export class Supervisor {
   readonly #directories: string[] = [];
   readonly #guard = new ExitGuard();
 
-  /**
-   * @param options.onEnd called when a process ends for any reason
-   * @param options.gracefulMs time between SIGTERM and SIGKILL; default 5 s
-   */
-  constructor(options: { readonly onEnd?: (end: ProcessEnd) => void; readonly gracefulMs?: number } = {}) {
+  constructor(options: SupervisorOptions = {}) {
     this.#onEnd = options.onEnd ?? (() => {});
     this.#gracefulMs = options.gracefulMs ?? 5_000;
   }
@@ -154,16 +158,16 @@ export class Supervisor {
     await run.ended;
   }
 
-  /** Sends SIGTERM, and SIGKILL if the process does not end in time. Waits for the end of the process. */
-  async stop(name: string): Promise<void> {
+  /** Sends SIGTERM, and SIGKILL if the process does not end in time. Waits for its end. Returns false after SIGKILL. */
+  async stop(name: string, withinMs = this.#gracefulMs): Promise<boolean> {
     const run = this.#runs.get(name);
-    if (run === undefined) return;
+    if (run === undefined) return true;
     run.endExpected = true;
-    if (run.paused) send(run, "SIGCONT");
+    this.resume(name);
     send(run, "SIGTERM");
-    const timer = setTimeout(() => send(run, "SIGKILL"), this.#gracefulMs);
-    await run.ended;
-    clearTimeout(timer);
+    const isInTime = await Promise.race([run.ended.then(() => true), delay(withinMs, false, { ref: false })]);
+    if (!isInTime) await this.kill(name);
+    return isInTime;
   }
 
   /** Sets whether an end of the process is expected from now on. */

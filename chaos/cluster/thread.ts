@@ -27,6 +27,11 @@ export class Thread<Api extends Functions> {
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
+  /** Does not wait. If the call fails, the next one reports that error. */
+  tell<Name extends keyof Api>(name: Name, ...args: Parameters<Api[Name]>): void {
+    this.call(name, ...args).catch(() => undefined);
+  }
+
   async close(): Promise<void> {
     await this.#worker.terminate();
   }

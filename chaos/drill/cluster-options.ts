@@ -1,25 +1,22 @@
 /*
- * What a drill chooses for its cluster: the members and their program, and the machine they run on.
+ * What a drill chooses for its cluster: the members, and the machine they run on.
  */
 
 import type { Random } from "../../core/index.ts";
 import type { FlagEvent } from "../../scenarios/history/history.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
-import type { Ability, Capabilities } from "./machine/abilities.ts";
-import type { NetworkKind } from "./machine/capabilities.ts";
-import type { Target } from "./target.ts";
+import type { Ability, Capabilities, NetworkKind } from "./machine/abilities.ts";
 
 export interface ClusterOptions {
   readonly planned: readonly PlannedMember[];
-  readonly target: Target;
   /** Users that authenticate by certificates, including root. With any, the cluster uses TLS. */
   readonly users?: readonly string[];
   readonly random: Random;
   readonly logFileOf: (member: string) => string;
   /** The run directory, if the run has one. */
   readonly directory?: string | undefined;
-  readonly onEnd: (end: ProcessEnd) => void;
+  readonly onEnd?: (end: ProcessEnd) => void;
   /** Called at each start of a member, for each setting or flag that it does not get as planned. */
   readonly onSetting?: (note: SettingNote) => void;
   readonly signal: AbortSignal;

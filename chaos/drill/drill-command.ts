@@ -4,13 +4,14 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { basename } from "node:path";
+import { existsSync, mkdirSync } from "node:fs";
+import { basename, join } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { ToldCauses } from "../../reports/explain/causes.ts";
 import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../reports/explain/verdict.ts";
+import { replaceTextFile } from "../../reports/files/output.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
@@ -28,24 +29,20 @@ import {
   exitCodeOfDrillError,
   generateDrill,
   writeOverview,
+  writing,
 } from "./drill-plan-command.ts";
 import { isPromised } from "./faults/unpromised.ts";
-import { capabilityLines, type NetworkKind } from "./machine/capabilities.ts";
+import { capabilityLines, type NetworkKind } from "./machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "./machine/enter-namespaces.ts";
-import { addingMemberFlags, type MemberOptions, withMemberOptions } from "./member-options-command.ts";
-import { planOnNodes } from "./nodes/node-plan.ts";
-import { probeMachine } from "./probe-machine.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "./search/choose-search.ts";
 import { profileOf } from "./search/drill-profile.ts";
 import { runSearch } from "./search/search-command.ts";
-import { apiLines, plansOnServer, probeServer, searchOnServer } from "./server-command.ts";
-import { overTls, parseTarget, type Target, targetName } from "./target.ts";
+import { parseTarget, type TargetOptions } from "./targets/parse-target.ts";
+import { probeMachine, type Target } from "./targets/target.ts";
 
-interface DrillFlags extends SearchFlags, MemberOptions {
+interface DrillFlags extends SearchFlags, TargetOptions {
   readonly target: string;
   readonly seed?: number;
-  readonly tls?: boolean;
-  readonly memberFlag?: readonly string[];
   readonly probe?: boolean;
   readonly out: string;
   readonly json?: boolean;
@@ -142,24 +139,19 @@ Examples:
 type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
 
 async function drill(names: readonly string[], flags: DrillFlags): Promise<number> {
-  const parsed = parseTarget(flags.target);
-  const named = flags.tls === true && !("problem" in parsed) ? overTls(parsed) : parsed;
-  if ("problem" in named) throw new UsageError(named.problem);
-  const target = withMemberOptions(named, flags);
+  const target = parseTarget(flags.target, flags);
+  if ("problem" in target) throw new UsageError(target.problem);
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
   const { from = [], network } = flags;
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
   const search = await chooseSearch(names, { ...flags, seed }, (scenario) => whyNotDrilled(scenario, target));
-  if (search !== undefined && target.kind === "endpoints") {
+  if (search !== undefined && !target.startsMembers) {
     throw new UsageError("--search-s starts a new cluster for each run; give a --target that the drill starts itself");
   }
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
-  if (runsAll && "nodes" in target) {
-    throw new UsageError("name the scenarios for your own nodes, for example leader-killed: some stop every node");
-  }
-  const withFlags = addingMemberFlags(flags.memberFlag ?? [], target);
+  if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const json = flags.json === true;
   let work: Work;
   if (search === undefined) {
@@ -167,13 +159,12 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
       flags.plan === undefined
         ? await plansOf({ names, from, runsAll }, target, seed)
         : [readPlan(flags.plan, [...names, ...from])];
-    const fitted = flags.probe === true ? [] : fittedPlans(plans, target).map(withFlags);
-    work = (options) => reportDrills(plansOnServer(fitted, options.target, runsAll), options, json);
+    work = (options) => reportDrills(fittedPlans(plans, options.target, runsAll), options, json);
   } else {
     const how = { json, flags: flagsOfShards(flags) };
     work = (options) => {
       const begun = search(profileOf(options));
-      const planOf = searchOnServer((run) => withFlags(begun.planOf(run)), options.target);
+      const planOf = fittedSearch(begun.planOf, options.target);
       return runSearch({ ...begun, planOf }, options, how);
     };
   }
@@ -213,24 +204,41 @@ async function plansOf(
     if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
   }
   return [
-    ...builtIn.map((scenario) => generateDrill(scenario, seed)).filter((plan) => !runsAll || isPromised(plan, target)),
+    ...builtIn
+      .map((scenario) => generateDrill(scenario, seed))
+      .filter((plan) => !runsAll || target.facilities.includes("ownMember") || isPromised(plan)),
     ...files.map(({ compiled }) => verifiedPlanOfFile(compiled, seed, generateDrill)),
   ];
 }
 
-function fittedPlans(plans: readonly Plan[], target: Target): readonly Plan[] {
-  const nodes = target.kind === "endpoints" ? target.nodes : undefined;
-  if (nodes === undefined) return plans;
-  return plans.map((plan) => {
-    const fitted = planOnNodes(plan, nodes);
-    if ("problem" in fitted) throw new UsageError(fitted.problem);
-    return fitted;
+/** @param maySkip the user named no scenario, so one that does not fit is left out */
+const fittedPlans = (plans: readonly Plan[], target: Target, maySkip: boolean): Plan[] =>
+  plans.flatMap((plan) => {
+    const fitted = target.fit(plan);
+    if (!("problem" in fitted)) return [fitted];
+    if (!maySkip) throw new UsageError(fitted.problem);
+    process.stderr.write(`faultline: left out: ${fitted.problem}\n`);
+    return [];
   });
+
+/** More than a search has scenarios. */
+const unfitPlansMax = 100;
+
+/** Leaves out those of the endless plans of a search that do not fit. */
+function fittedSearch(planOf: (run: number) => Plan, target: Target): (run: number) => Plan {
+  let skipped = 0;
+  return (run) => {
+    for (let attempt = 1; ; attempt++, skipped++) {
+      const fitted = target.fit(planOf(run + skipped));
+      if (!("problem" in fitted)) return fitted;
+      if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
+    }
+  };
 }
 
 function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: Target): string | undefined {
   if (!worlds.includes("real")) return `runs only in the simulator${worldsWhy === undefined ? "" : `: ${worldsWhy}`}`;
-  if (ownMembersWhy === undefined || target.kind === "faultline") return undefined;
+  if (ownMembersWhy === undefined || target.facilities.includes("ownMember")) return undefined;
   return `works with --target faultline only: ${ownMembersWhy}`;
 }
 
@@ -251,7 +259,7 @@ async function chooseNetwork(
   target: Target,
 ): Promise<{ readonly network: NetworkKind } | { readonly exitCode: number }> {
   if (asked === "proxy") return { network: "proxy" };
-  if (target.kind === "endpoints") {
+  if (!target.startsMembers) {
     if (asked === "auto") return { network: "proxy" };
     throw new UsageError(
       "--network netns does not work with a running cluster, whose members cannot be moved into another network",
@@ -283,19 +291,22 @@ async function runDrills(
   const interruption = new Interruption();
   whenOuterEnds(interruption.interrupt);
   try {
-    const api = given.kind === "server" ? await probeServer(given, flags.out, interruption.signal) : undefined;
-    const target = given.kind === "server" && api !== undefined ? { ...given, api } : given;
+    const { signal } = interruption;
+    const logFile = join(flags.out, "server-probe.log");
+    if (given.examine !== undefined) {
+      writing(flags.out, () => mkdirSync(flags.out, { recursive: true }));
+      replaceTextFile(logFile, "");
+    }
+    const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
     const machine = await probeMachine(target, network);
-    const lines = [`faults supported with --target ${shellWord(targetName(target))} --network ${network}:`];
-    const text = [...lines, ...capabilityLines(machine.capabilities), ...(api === undefined ? [] : apiLines(api))].join(
-      "\n",
-    );
+    const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
+    const text = [title, ...capabilityLines(machine.capabilities), ...lines].join("\n");
     if (flags.probe === true) {
       process.stdout.write(`${flags.json === true ? JSON.stringify({ ...machine, api }) : text}\n`);
       return exitCodes.passed;
     }
     process.stderr.write(`${text}\n`);
-    return await work({ target, machine, out: flags.out, signal: interruption.signal });
+    return await work({ target, machine, out: flags.out, signal });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);
   } finally {

@@ -21,13 +21,10 @@ import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import { environmentOfProgram } from "../cluster/tested.ts";
 import { seededRandom } from "../member/random.ts";
 import type { Machine } from "./cluster-options.ts";
 import { ToolError } from "./machine/tools.ts";
-import { memberOptionsOf } from "./member-options-command.ts";
-import { testedTarget } from "./observe/tested.ts";
-import { type Target, targetName } from "./target.ts";
+import type { Target } from "./targets/target.ts";
 import { runDrill } from "./world.ts";
 
 export interface DrilledRun {
@@ -132,9 +129,7 @@ export async function drillOne(
   hooks: { readonly keeps?: (run: RunResult) => boolean; readonly onFinalReads?: () => void } = {},
 ): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
   const { target, machine, out, signal } = options;
-  const name = fileNameOf(
-    `${plan.scenario}-${plan.seed}-${target.kind === "server" ? "command" : targetName(target)}${networkSuffix(machine)}`,
-  );
+  const name = fileNameOf(`${plan.scenario}-${plan.seed}-${target.shortName ?? target.name}${networkSuffix(machine)}`);
   const { directory, history } = writing(out, () => {
     const made = RunDirectory.create(pathBesideFailures(join(out, name)), plan);
     return { directory: made, history: made.openHistory() };
@@ -216,8 +211,8 @@ async function runOrFail(
       scenario: plan.scenario,
       seed: plan.seed,
       world: "real",
-      target: targetName(options.target),
-      tested: await testedTarget(options.target, plan.members),
+      target: options.target.name,
+      tested: await options.target.tested(plan.members, []),
       ...(options.network === "netns" ? { network: options.network } : {}),
       plan,
       history: [],
@@ -249,8 +244,8 @@ function drillLine(
 ): string {
   const network = machine.network === "netns" ? ["--network", "netns"] : [];
   return faultlineLine(
-    ["drill", ...source, "--target", targetName(target), ...seed, ...network, ...memberOptionsOf(target)],
-    target.kind === "faultline" || target.kind === "etcd" ? environmentOfProgram(target) : {},
+    ["drill", ...source, "--target", target.name, ...seed, ...network, ...(target.selection?.options ?? [])],
+    target.selection?.environment,
   );
 }
 

@@ -1,45 +1,54 @@
 /*
- * Processes, disks and links of the members that the drill started: addresses, data directories, disk copies, and which
- * members belong to the cluster. `close` leaves no process and no file behind.
+ * The members that a drill has started: their disks, disk copies and clocks, and which of them belong to the cluster.
+ * `close` leaves no process and no file behind.
  */
 
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../core/index.ts";
+import type { FileSystemKind } from "../../scenarios/disk/file-tree.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
-import { type ClusterCertificates, makeCertificates } from "../cluster/certificates.ts";
-import { crashReason, lastLinesOf, tailOf } from "../cluster/crash-reason.ts";
 import { freePorts } from "../cluster/link/free-ports.ts";
-import type { Links } from "../cluster/link/links.ts";
+import type { Command } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
-import type { MemberAddresses } from "../cluster/member-flags.ts";
-import { type MemberProgram, memberEnvironment } from "../cluster/programs.ts";
-import { failpointVariable, type Release, releasesOf, titleOf } from "../cluster/releases.ts";
-import { settingsOf } from "../cluster/settings.ts";
-import { type ProcessEnd, type ProcessState, Supervisor } from "../cluster/supervisor.ts";
+import { LocalMembers } from "../cluster/local-members.ts";
+import type { InitialCluster, MemberAddresses } from "../cluster/member-flags.ts";
+import type { Environment } from "../cluster/programs.ts";
+import { failpointVariable } from "../cluster/releases.ts";
+import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { disguiseAsOriginal } from "../member/bootstrap/original-mark.ts";
-import type { ClusterOptions } from "./cluster-options.ts";
+import type { ClusterOptions, SettingNote } from "./cluster-options.ts";
 import type { Disks } from "./disk/disks.ts";
 import { FaultPointFiles } from "./disk/fault-point-files.ts";
 import { openDisks } from "./disk/open-disks.ts";
 import { ServedDisks } from "./disk/served-disks.ts";
 import { NamespaceLinks } from "./link/namespace-links.ts";
-import type { Ability } from "./machine/abilities.ts";
-import { whyNot } from "./machine/capabilities.ts";
+import { type Ability, whyNot } from "./machine/abilities.ts";
 import { WallClocks } from "./machine/wall-clock.ts";
-import { type ServerTarget, serverEnvironment } from "./server/template.ts";
-import { commandOf, type Target } from "./target.ts";
 
 /** Exit code of Faultline's own member when its disk fails. */
 const diskExitCode = 74;
 /** What other programs log when they stop because of their disk. */
 const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
 
-type Program = MemberProgram | ServerTarget;
+/** Returns the command that starts a member, and the settings that this command lacks. */
+export type Launcher = (
+  member: MemberAddresses & Pick<PlannedMember, "config" | "flags">,
+  cluster: InitialCluster,
+) => Promise<Command & { readonly env: Environment; readonly notes: readonly SettingNote[] }>;
 
-export type OwnClusterOptions = ClusterOptions & { readonly target: Exclude<Target, { kind: "endpoints" }> };
+/** What the members run. */
+export interface MemberSetup {
+  readonly launcher: Launcher;
+  /** The binaries that members can change to. */
+  readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
+  /** The program makes disk faults at the drill's request, and reports a failed disk by its exit code. */
+  readonly hasFaultPoints?: boolean;
+  readonly tls?: boolean | undefined;
+  readonly fileSystem?: FileSystemKind | undefined;
+}
 
 /**
  * Whether a member belongs to the cluster: not yet, now, or no longer. A drill does not start processes of the first
@@ -56,41 +65,20 @@ const lastSyncMsMax = 60;
  */
 const logCreatedWithinMs = 60_000;
 
-interface Parts {
-  readonly root: string;
-  readonly addresses: readonly MemberAddresses[];
-  readonly links: Links;
-  readonly disks: Disks;
-  readonly points: FaultPointFiles;
+export class MemberProcesses extends LocalMembers {
+  readonly setup: MemberSetup;
+  readonly points = new FaultPointFiles(this.directory);
+  readonly clocks = new WallClocks(this.directory);
+  readonly #options: ClusterOptions;
+  #disks: Disks | undefined;
   /** `host:port` by member. Empty if the plan sets no failpoint. */
-  readonly failpointAddresses: ReadonlyMap<string, string>;
-  readonly clocks: WallClocks;
-  readonly supervisor: Supervisor;
-  readonly certificates: ClusterCertificates | undefined;
-}
-
-export class MemberProcesses {
-  readonly names: readonly string[];
-  readonly initialMembers: readonly string[];
-  readonly addresses: readonly MemberAddresses[];
-  readonly links: Links;
-  readonly #options: OwnClusterOptions;
-  readonly #supervisor: Supervisor;
-  readonly #root: string;
-  readonly disks: Disks;
-  readonly points: FaultPointFiles;
-  readonly #failpointAddresses: ReadonlyMap<string, string>;
-  readonly #clocks: WallClocks;
-  /** Certificates of the members and their clients; undefined: no TLS. */
-  readonly certificates: ClusterCertificates | undefined;
+  readonly #failpointAddresses = new Map<string, string>();
   /** Members whose disk fails or is full until its repair. */
   readonly #brokenDisks = new Set<string>();
   /** Members whose disk has been broken since their process started. */
   readonly #failingDisks = new Set<string>();
-  /** The length of each member's log when its process started. */
-  readonly #logOffsets = new Map<string, number>();
   /** Members that have changed to another release. */
-  readonly #programs = new Map<string, Program>();
+  readonly #launchers = new Map<string, Launcher>();
   /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
   readonly #turns = new Map<string, Promise<unknown>>();
   readonly #wiped = new Set<string>();
@@ -106,120 +94,33 @@ export class MemberProcesses {
   readonly #copies = new Map<string, { readonly owner: string; readonly path: string }>();
   #isClosed = false;
 
-  private constructor(options: OwnClusterOptions, parts: Parts) {
+  /** The caller calls `close`, also after an error. */
+  constructor(setup: MemberSetup, options: ClusterOptions) {
+    const names = options.planned.map(({ name }) => name);
+    super({ ...options, names, prefix: "faultline-drill-", linksOf: (directory) => linksOf(options, directory) });
+    this.setup = setup;
     this.#options = options;
-    this.#root = parts.root;
-    this.certificates = parts.certificates;
-    this.#supervisor = parts.supervisor;
-    this.disks = parts.disks;
-    this.points = parts.points;
-    this.#failpointAddresses = parts.failpointAddresses;
-    this.#clocks = parts.clocks;
-    this.addresses = parts.addresses;
-    this.links = parts.links;
-    this.names = parts.addresses.map(({ name }) => name);
     for (const { name, joins } of options.planned) this.#membership.set(name, joins === true ? "later" : "now");
-    this.initialMembers = this.names.filter((name) => this.membershipOf(name) === "now");
   }
 
-  /**
-   * Creates addresses, disks and certificates. Starts no process. @throws ToolError when this machine does not allow it
-   */
-  static async open(options: OwnClusterOptions): Promise<MemberProcesses> {
-    const supervisor = new Supervisor({ onEnd: options.onEnd });
-    const root = supervisor.temporaryDirectory("faultline-drill-");
-    const links = linksOf(options, root);
-    const points = new FaultPointFiles(root);
-    let disks: Disks | undefined;
-    try {
-      const names = options.planned.map(({ name }) => name);
-      const { kind, fileSystem } = options.target;
-      disks = await openDisks({
-        names,
-        isOurs: kind === "faultline",
-        fileSystem,
-        directory: root,
-        points,
-        machine: options.machine,
-      });
-      const endpoints = await links.open(names);
-      const hosts = endpoints.flatMap(({ client, peerListen }) => [client, peerListen].map(hostOf));
-      const { users = [] } = options;
-      const hasTls = options.target.tls === true || users.length > 0;
-      const certificates = hasTls ? await makeCertificates(root, [...new Set(hosts)], users) : undefined;
-      const scheme = certificates === undefined ? "http" : "https";
-      const addresses: MemberAddresses[] = [];
-      for (const [position, { client, peerListen, peer }] of endpoints.entries()) {
-        const name = names[position] ?? "";
-        addresses.push({
-          name,
-          dataDir: await disks.create(name),
-          clientUrl: `${scheme}://${client}`,
-          peerListenUrl: `${scheme}://${peerListen}`,
-          peerUrl: `${scheme}://${peer}`,
-        });
-      }
-      const clocks = new WallClocks(root);
-      if (uses(options, "clockJump"))
-        for (const { name, clockOffsetMs } of options.planned) clocks.jump(name, clockOffsetMs);
-      const ports = await freePorts(uses(options, "failpoints") ? names.length : 0);
-      const failpointAddresses = new Map(
-        ports.map((port, position) => [names[position] ?? "", `${hostOf(endpoints[position]?.client ?? "")}:${port}`]),
-      );
-      return new MemberProcesses(options, {
-        root,
-        addresses,
-        links,
-        disks,
-        points,
-        failpointAddresses,
-        clocks,
-        supervisor,
-        certificates,
-      });
-    } catch (error) {
-      await links.close();
-      await disks?.close();
-      await supervisor.close();
-      throw error;
+  /** Creates disks, addresses and clocks. Starts no process. @throws ToolError when this machine does not allow it */
+  async prepare(): Promise<void> {
+    const { names, directory, points } = this;
+    const { hasFaultPoints: isOurs = false, fileSystem, tls } = this.setup;
+    const { machine, planned, users = [] } = this.#options;
+    const uses = (ability: Ability) =>
+      machine?.needs.has(ability) && whyNot(machine.capabilities[ability]) === undefined;
+    this.#disks = await openDisks({ names, isOurs, fileSystem, directory, points, machine });
+    await this.open({ tls: tls === true || users.length > 0, users, dataDirOf: (name) => this.disks.create(name) });
+    if (uses("clockJump")) for (const { name, clockOffsetMs } of planned) this.clocks.jump(name, clockOffsetMs);
+    for (const { name, clientUrl } of uses("failpoints") ? this.addresses : []) {
+      this.#failpointAddresses.set(name, `${new URL(clientUrl).hostname}:${await freePorts(1)}`);
     }
   }
 
-  stateOf(name: string): ProcessState {
-    return this.#supervisor.stateOf(name);
-  }
-
-  /** The processes of the members that are not down. */
-  get pids(): readonly number[] {
-    return this.names.flatMap((name) => this.#supervisor.pidOf(name) ?? []);
-  }
-
-  /** Returns the member's flags, and reports those that its program does not get as planned. */
-  async #flagsOf(member: PlannedMember, program: Program): Promise<readonly string[]> {
-    if (program.kind === "server") return [];
-    const { flags, lacking, changed } = await settingsOf(program, member);
-    for (const detail of lacking) this.#options.onSetting?.({ detail });
-    for (const flag of changed) this.#options.onSetting?.({ ...flag, program: await titleOf(program) });
-    return flags;
-  }
-
-  /** How the member's last process ended, for example "exit code 1" or "SIGKILL". */
-  lastEnd(name: string): string {
-    return this.#supervisor.lastEndOf(name)?.how ?? "it was never started";
-  }
-
-  /** The end of what the member's last process has logged. */
-  lastLogLines(name: string): readonly string[] {
-    return lastLinesOf(this.logFileOf(name), this.#logOffsets.get(name));
-  }
-
-  /** The last panic or fatal line of the member's last process, or else its last line. */
-  crashReason(name: string): string | undefined {
-    return crashReason(this.logFileOf(name), this.#logOffsets.get(name));
-  }
-
-  get target(): OwnClusterOptions["target"]["kind"] {
-    return this.#options.target.kind;
+  get disks(): Disks {
+    if (this.#disks === undefined) throw new Error("the members are not prepared");
+    return this.#disks;
   }
 
   membershipOf(name: string): MembershipStatus {
@@ -244,7 +145,7 @@ export class MemberProcesses {
     this.#joinedAmong.set(name, how.among);
     this.#wiped.delete(name);
     if (how.asLearner) this.#learners.add(name);
-    await this.start(name);
+    await this.startMember(name);
   }
 
   /** Updates the member list for the next start of a member that could not join. It refuses to start with an old list. */
@@ -264,26 +165,23 @@ export class MemberProcesses {
     this.#learners.add(name);
   }
 
-  /** Whether the member's process may end by itself. */
-  expectEnd(name: string, isExpected: boolean): void {
-    this.#supervisor.expectEnd(name, isExpected);
-  }
-
   /** Notes that the member was removed from the cluster: its process may end, and is never started again. */
   leave(name: string): void {
     this.#membership.set(name, "nevermore");
-    this.#supervisor.expectEnd(name);
+    this.expectEnd(name);
   }
 
   /** Whether the member ended because the drill made its disk fail, or set a failpoint. A member must stop then. */
   isCausedByFault({ name, exitCode }: ProcessEnd): boolean {
     if (this.endedAtFailpoint(name)) return true;
     if (!this.#failingDisks.has(name)) return false;
-    return this.#options.target.kind === "faultline" ? exitCode === diskExitCode : diskErrors.test(this.#lastLog(name));
+    return this.setup.hasFaultPoints
+      ? exitCode === diskExitCode
+      : this.lastLog(name).some((line) => diskErrors.test(line));
   }
 
   endedAtFailpoint = (name: string): boolean =>
-    this.#failpointAddresses.has(name) && this.#lastLog(name).includes("panic: failpoint panic");
+    this.#failpointAddresses.has(name) && this.lastLog(name).some((line) => line.includes("panic: failpoint panic"));
   mayEndByDisk = (name: string): boolean => this.#failingDisks.has(name) && this.stateOf(name) !== "down";
 
   /** Call this before the member's disk is made to fail. */
@@ -308,35 +206,23 @@ export class MemberProcesses {
     throw new Error("a fault needs the ability fileCalls, which the plan did not announce");
   }
 
-  logFileOf = (name: string): string => this.#options.logFileOf(name);
   failpointUrlOf = (name: string): string => `http://${this.#failpointAddresses.get(name)}/`;
-  programOf = (name: string): Program => this.#programs.get(name) ?? this.#options.target;
-
-  /** The binaries that members can change to. */
-  async releases(): Promise<readonly Release[]> {
-    const { target } = this.#options;
-    return target.kind === "etcd" ? releasesOf(target) : [];
-  }
-
-  /** For temporary files; `close` removes it. */
-  get directory(): string {
-    return this.#root;
-  }
+  launcherOf = (name: string): Launcher => this.#launchers.get(name) ?? this.setup.launcher;
 
   /**
    * Does nothing if the member runs.
    *
-   * @param program from now on; default: the one that it ran last
+   * @param launcher from now on; default: the one that started it last
    * @param flags for this start only
    */
-  start(name: string, program = this.programOf(name), flags: readonly string[] = []): Promise<void> {
-    this.#programs.set(name, program);
+  startMember(name: string, launcher = this.launcherOf(name), flags: readonly string[] = []): Promise<void> {
+    this.#launchers.set(name, launcher);
     return this.#inTurn([name], async () => {
-      if (this.stateOf(name) === "down" && !this.#isClosed) await this.#start(name, program, flags);
+      if (this.stateOf(name) === "down" && !this.#isClosed) await this.#start(name, launcher, flags);
     });
   }
 
-  async #start(name: string, program: Program, flags: readonly string[]): Promise<void> {
+  async #start(name: string, launcher: Launcher, flags: readonly string[]): Promise<void> {
     if (!this.#brokenDisks.has(name)) this.#failingDisks.delete(name);
     const member = this.addressOf(name);
     const planned = this.#options.planned.find((candidate) => candidate.name === name);
@@ -345,52 +231,30 @@ export class MemberProcesses {
       await this.disks.access(name, async () => mkdirSync(member.dataDir, { recursive: true, mode: 0o700 }));
     }
     const among = this.#joinedAmong.get(name);
-    const command = commandOf(program, member, {
-      members: (among ?? this.initialMembers).map((other) => this.addressOf(other)),
-      state: among === undefined ? "new" : "existing",
-      token: `drill-${this.#root.split("-").at(-1) ?? ""}`,
-      settings: [...(await this.#flagsOf(planned, program)), ...flags],
-      certificates: this.certificates,
-    });
-    const logFile = this.logFileOf(name);
-    this.#logOffsets.set(name, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
+    const initial = this.#options.planned.flatMap((other) => (other.joins === true ? [] : other.name));
+    const cluster = among === undefined ? this.clusterOf(initial, "new") : this.clusterOf(among, "existing");
+    const { notes, env, command, args } = await launcher({ ...planned, ...member }, cluster);
+    for (const note of notes) this.#options.onSetting?.(note);
     await this.disks.beforeStart(name);
-    await this.#supervisor.start({
-      name,
-      ...this.links.commandAt(name, command),
+    await this.launch(name, {
+      command,
+      args: [...args, ...flags],
       env: {
-        ...(program.kind === "server" ? serverEnvironment(this.addresses) : memberEnvironment(program)),
+        ...env,
         ...this.points.environmentOf(name),
-        ...this.#clocks.environmentOf(name),
+        ...this.clocks.environmentOf(name),
         [failpointVariable]: this.#failpointAddresses.get(name),
       },
-      logFile,
-      onGone: (pid) => {
-        this.#clocks.forget(pid);
-        this.links.noteProcess(name, undefined);
-      },
+      onGone: (pid) => this.clocks.forget(pid),
     });
-    this.links.noteProcess(name, this.#supervisor.pidOf(name));
   }
 
-  kill = (name: string): Promise<void> => this.#inTurn([name], () => this.#kill(name));
-  pause = (name: string): boolean => this.#supervisor.pause(name);
-  resume = (name: string): boolean => this.#supervisor.resume(name);
-  /** Waits for the end of the member's current process. */
-  ended = (name: string): Promise<ProcessEnd> => this.#supervisor.ended(name);
+  override kill(name: string): Promise<void> {
+    return this.#inTurn([name], () => this.#kill(name));
+  }
 
   async #kill(name: string): Promise<void> {
-    await Promise.all([this.#supervisor.kill(name), this.disks.afterKill(name)]);
-  }
-
-  /** Asks the member to shut down. Returns its end, or undefined if it took too long and was killed. */
-  async terminate(name: string, withinMs: number): Promise<ProcessEnd | undefined> {
-    this.expectEnd(name, true);
-    this.resume(name);
-    this.#supervisor.signal(name, "SIGTERM");
-    const end = await Promise.race([this.ended(name), pause(withinMs, undefined, { ref: false })]);
-    if (end === undefined) await this.kill(name);
-    return end;
+    await Promise.all([super.kill(name), this.#disks?.afterKill(name)]);
   }
 
   /**
@@ -406,11 +270,6 @@ export class MemberProcesses {
       await Promise.all(names.map((name) => this.#kill(name)));
       return Promise.all(names.map(async (name) => `${name}: ${await this.disks.losePower(name, random.fork(name))}`));
     });
-  }
-
-  /** Moves the member's wall clock by that time. */
-  jumpClock(name: string, byMs: number): void {
-    this.#clocks.jump(name, byMs);
   }
 
   /** Lets `change` work on the member's data directory. No process of the member starts meanwhile. */
@@ -431,7 +290,7 @@ export class MemberProcesses {
    */
   copyDisk(name: string, label: string): Promise<void> {
     return this.changeFiles(name, { kills: false }, async (dataDir) => {
-      const path = join(this.#root, "copies", `${this.#copies.size}`);
+      const path = join(this.directory, "copies", `${this.#copies.size}`);
       const paused = this.pause(name);
       try {
         mkdirSync(path, { recursive: true });
@@ -479,7 +338,7 @@ export class MemberProcesses {
    * Waits for a wiped member that was started. Returns false if it ended by itself, as it must if its cluster knows it.
    */
   async servesAfterWipe(name: string): Promise<boolean> {
-    this.#supervisor.expectEnd(name);
+    this.expectEnd(name);
     const log = join(this.addressOf(name).dataDir, "member", "wal");
     for (const untilMs = performance.now() + logCreatedWithinMs; performance.now() < untilMs; await pause(50)) {
       if (this.stateOf(name) === "down") return false;
@@ -487,18 +346,16 @@ export class MemberProcesses {
     }
     // It has created a log, so no peer reported that the cluster knows it. It finds its cluster by itself.
     this.#wiped.delete(name);
-    this.#supervisor.expectEnd(name, false);
+    this.expectEnd(name, false);
     return true;
   }
 
-  async close(): Promise<void> {
+  override async close(): Promise<void> {
     this.#isClosed = true;
     // A copy in progress would create its directory again. Its fault reports its error.
     await this.#inTurn(this.names, () => Promise.all(this.names.map((name) => this.#kill(name))));
-    await this.#supervisor.killAll();
-    await this.links.close();
-    await this.disks.close();
-    await this.#supervisor.close();
+    await this.#disks?.close();
+    await super.close();
   }
 
   /** Returns a separate random stream for each fault, so that one fault does not change the others. */
@@ -507,33 +364,20 @@ export class MemberProcesses {
     return this.#options.random.fork(`fault/${this.#randomFaults}`);
   }
 
-  addressOf(name: string): MemberAddresses {
-    const member = this.addresses.find((candidate) => candidate.name === name);
-    if (member === undefined) throw new Error(`no member ${name}`);
-    return member;
-  }
-
   /** Begins the work when all earlier work on these members has ended. */
   #inTurn<Result>(names: readonly string[], work: () => Promise<Result>): Promise<Result> {
     const turn = Promise.allSettled(names.map((name) => this.#turns.get(name))).then(work);
     for (const name of names) this.#turns.set(name, turn);
     return turn;
   }
-
-  /** The end of what the member's last process has logged. */
-  #lastLog(name: string): string {
-    return tailOf(this.logFileOf(name), this.#logOffsets.get(name));
-  }
 }
 
-function linksOf({ machine, random }: OwnClusterOptions, root: string): Links {
+function linksOf({ machine, random, planned }: ClusterOptions, directory: string): ProxyLinks {
   const own = random.fork("links");
-  if (machine?.network !== "netns") return new ProxyLinks(own);
-  return new NamespaceLinks({ directory: join(root, "networks"), capabilities: machine.capabilities, random: own });
+  if (machine?.network !== "netns") return new ProxyLinks({ random: own, isDirect: planned.length === 1 });
+  return new NamespaceLinks({
+    directory: join(directory, "networks"),
+    capabilities: machine.capabilities,
+    random: own,
+  });
 }
-
-/** Whether the plan needs the ability and the machine has it. */
-const uses = ({ machine }: OwnClusterOptions, ability: Ability): boolean =>
-  machine?.needs.has(ability) === true && whyNot(machine.capabilities[ability]) === undefined;
-
-const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(":"));

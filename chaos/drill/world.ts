@@ -17,27 +17,25 @@ import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
-import { Cluster } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
 import type { SettingNote } from "./cluster-options.ts";
 import { beginExercises, type ExerciseRun } from "./exercise/exercise-run.ts";
+import { exercisedClusterOf } from "./exercise/exercised-cluster.ts";
 import { Faults } from "./faults/faults.ts";
 import { withoutUnpromised } from "./faults/unpromised.ts";
 import { Contenders } from "./load/contenders.ts";
-import type { Ability, Capabilities } from "./machine/abilities.ts";
-import type { NetworkKind } from "./machine/capabilities.ts";
-import { effectChecks } from "./nodes/fault-effect.ts";
-import { withoutOtherWriters } from "./nodes/other-writers.ts";
+import type { Ability, Capabilities, NetworkKind } from "./machine/abilities.ts";
 import { AlarmObserver } from "./observe/alarm-observer.ts";
-import { BusyMachine } from "./observe/busy-machine.ts";
+import { excuseMissedLimits, whyTooBusy } from "./observe/busy-machine.ts";
 import { checkHistory } from "./observe/check-history.ts";
 import { checkLearners } from "./observe/learners.ts";
+import { LostTime } from "./observe/lost-time.ts";
 import { MemberLogs } from "./observe/member-logs.ts";
 import { checkResponses, responseSilenceMs } from "./observe/responses.ts";
 import { RoleObserver } from "./observe/roles.ts";
 import { checkSituations, situationsOf } from "./observe/situations.ts";
-import { testedTarget } from "./observe/tested.ts";
 import { type PlanOutcome, runPlan } from "./plan-runner.ts";
-import { type Target, targetName } from "./target.ts";
+import type { Aftermath, OpenTarget, Target } from "./targets/target.ts";
 
 /** A running drill, for code that makes its own calls and faults. */
 export interface DrillStage {
@@ -72,10 +70,7 @@ export interface DrillOptions {
  *
  * @throws ClusterError when the cluster does not start
  */
-export async function runDrill(options: DrillOptions): Promise<RunResult> {
-  const run = new DrillRun(options);
-  return run.run();
-}
+export const runDrill = (options: DrillOptions): Promise<RunResult> => new DrillRun(options).run();
 
 class DrillRun {
   readonly #options: DrillOptions;
@@ -87,7 +82,9 @@ class DrillRun {
   readonly #unexpectedEnds: Violation[] = [];
   #roles: RoleObserver | undefined;
   #alarms: AlarmObserver | undefined;
-  readonly #busy: BusyMachine;
+  readonly #lostTime = new LostTime();
+  /** On the clock of `#lostTime`. */
+  #healedMs: number | undefined;
   #logs: MemberLogs | undefined;
   /** The checks that need the running cluster. */
   readonly #liveChecks: CheckResult[] = [];
@@ -100,82 +97,71 @@ class DrillRun {
   /** The history is complete. Exercises stop and start members afterwards. */
   #isRecorded = false;
   #closing = false;
-  #cluster: Cluster | undefined;
+  #open: OpenTarget | undefined;
 
   constructor(options: DrillOptions) {
     this.#options = options;
     this.#plan = options.plan;
-    this.#busy = new BusyMachine(options.plan);
     this.#recorder = new Recorder({ plan: options.plan, sink: options.sink });
   }
 
   async run(): Promise<RunResult> {
-    try {
-      return await this.#run();
-    } catch (error) {
-      const { problem } = this.#busy;
-      // A busy machine explains only a missed time limit.
-      if (!(error instanceof LateStartError) || problem === undefined) throw error;
-      throw new ClusterError(`${error.message}\n${problem}`);
-    } finally {
-      this.#busy.close();
-    }
-  }
-
-  async #run(): Promise<RunResult> {
-    const { target, random, logFileOf, signal, network, capabilities } = this.#options;
-    const cluster = await Cluster.open({
-      planned: this.#plan.members,
-      users: usersOf(this.#plan),
-      target,
-      random,
-      logFileOf,
-      directory: this.#options.directory,
-      signal,
-      machine: { network, capabilities, needs: needsOf(this.#options) },
-      onEnd: (end) => this.#handleEnd(end),
-      onSetting: (note) => this.#settings.set(JSON.stringify(note), note),
-    });
-    this.#cluster = cluster;
+    const { target, network, capabilities } = this.#options;
+    const open = await target
+      .open({
+        ...this.#options,
+        planned: this.#plan.members,
+        users: usersOf(this.#plan),
+        machine: { network, capabilities, needs: needsOf(this.#options) },
+        onEnd: (end) => this.#handleEnd(end),
+        onSetting: (note) => this.#settings.set(JSON.stringify(note), note),
+      })
+      .catch((error: unknown) => {
+        this.#lostTime.close();
+        // A busy machine explains only a missed time limit.
+        const busy = whyTooBusy(this.#lostTime.samples);
+        throw error instanceof LateStartError && busy !== undefined
+          ? new ClusterError(`${error.message}\n${busy}`)
+          : error;
+      });
+    this.#open = open;
+    const { cluster } = open;
     let outcome: PlanOutcome;
     let tested: Tested;
     try {
       const startRevision = await emptyStoreRevision(cluster);
       const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
-      tested = await testedTarget(target, this.#plan.members, running);
+      tested = await target.tested(this.#plan.members, running);
       this.#zeroMs = performance.now();
-      const { processes } = cluster;
-      if (processes !== undefined) {
-        // A command template may only start a container, whose processes are not its descendants.
-        if (target.kind !== "server") this.#busy.observeMembers(() => processes.pids);
-        this.#logs = new MemberLogs(new Map(cluster.names.map((name) => [name, logFileOf(name)])));
-      }
+      const { names, logFileOf } = cluster;
+      this.#logs = logFileOf && new MemberLogs(new Map(names.map((name) => [name, logFileOf(name)])));
+      // Reading the waits of members costs time, so it begins with the first limit that needs them.
+      if (open.pids && this.#plan.faults.some(({ fault }) => fault.fault === "shutDown"))
+        this.#lostTime.observe(open.pids);
       this.#recordMeta(cluster, startRevision, tested);
       this.#recordSettings();
-      outcome = await this.#drive(cluster);
+      outcome = await this.#drive(open);
     } catch (error) {
       // If the cluster cannot be closed either, the user needs both errors.
-      await this.#close(cluster).catch((later: Error) => {
+      await this.#close(open).catch((later: Error) => {
         throw error instanceof ClusterError ? new ClusterError(`${error.message}\n${later.message}`) : later;
       });
       throw error;
     }
-    await this.#close(cluster);
-    return { ...(await this.#resultOf(outcome)), tested };
+    return { ...(await this.#resultOf(outcome, await this.#close(open))), tested };
   }
 
-  async #close(cluster: Cluster): Promise<void> {
+  async #close(open: OpenTarget): Promise<Aftermath> {
     this.#closing = true;
-    this.#busy.close();
+    this.#lostTime.close();
     this.#logs?.endCalm();
     this.#roles?.close();
     this.#alarms?.close();
-    try {
+    const endWork = async (): Promise<void> => {
       if (this.#exercises !== undefined) this.#liveChecks.push(await this.#exercises.close());
       await this.#faults?.close();
-    } finally {
-      await cluster.close();
-    }
+    };
+    return endWork().then(open.close, (error: unknown) => open.close().then(() => Promise.reject(error)));
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
@@ -188,12 +174,12 @@ class DrillRun {
       scenario: this.#plan.scenario,
       seed: this.#plan.seed,
       world: "real",
-      target: targetName(this.#options.target),
+      target: this.#options.target.name,
       tested,
       members: cluster.names,
       startRevision,
     });
-    for (const member of cluster.initialMembers) {
+    for (const member of cluster.names.filter(cluster.isMember)) {
       this.#recorder.record({ type: "life", atMs: this.#nowMs(), member, event: "started", detail: "serves clients" });
     }
   }
@@ -221,18 +207,17 @@ class DrillRun {
       ...(!expected && { byItself: true }),
     });
     this.#roles?.note(name, "down");
-    // A member must stop when the drill makes its disk fail, or at a failpoint.
-    if (expected || this.#cluster?.processes?.isCausedByFault(end) === true) return;
-    if (this.#faults?.repeatJoin(name) === true) return;
-    const log = this.#cluster?.processes?.lastLogLines(name) ?? [];
+    if (expected || this.#faults?.explains(end) === true) return;
+    const log = this.#open?.processes?.lastLog(name) ?? [];
     this.#unexpectedEnds.push(crashViolation(name, `at ${Math.round(this.#nowMs())} ms (${how})`, log));
-    const voters = this.#cluster?.names.filter((_name, member) => this.#cluster?.servesClients(member)) ?? [];
+    const voters = this.#open?.cluster.names.filter((_name, member) => this.#open?.cluster.servesClients(member)) ?? [];
     const crashed = voters.filter((voter) => this.#hasCrashed(voter));
-    if (this.#busy.isHealing && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
+    if (this.#healedMs !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
   }
 
   /** Runs the plan and records roles and alarms meanwhile. */
-  async #drive(cluster: Cluster): Promise<PlanOutcome> {
+  async #drive(target: OpenTarget): Promise<PlanOutcome> {
+    const { cluster } = target;
     const record = (event: HistoryEvent) => this.#recorder.record(event);
     this.#roles = new RoleObserver({ cluster, nowMs: this.#nowMs, record });
     this.#roles.begin();
@@ -240,16 +225,15 @@ class DrillRun {
       this.#alarms = new AlarmObserver({ cluster, nowMs: this.#nowMs, record });
       this.#alarms.begin();
     }
-    const { target } = this.#options;
-    const makeFault = (fault: Fault) => this.#makeFault(fault, cluster);
+    const makeFault = (fault: Fault) => this.#makeFault(fault, target);
     const { capabilities } = this.#options;
-    this.#faults = new Faults({ cluster, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
+    this.#faults = new Faults({ target, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
     const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
     const contending = new AbortController();
     const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
     const { contenders } = this.#plan;
     const contended = contenders && new Contenders(contenders, { ...world, signal: contending.signal }).run();
-    this.#exercises = beginExercises(this.#plan, cluster, {
+    this.#exercises = beginExercises(this.#plan, exercisedClusterOf(target, this.#options.target.facilities), {
       random: this.#options.random.fork("exercises"),
       signal: this.#options.signal,
       defragment: (member) => makeFault({ fault: "defragment", target: member }),
@@ -263,7 +247,7 @@ class DrillRun {
       clientsOf: (user) => cluster.clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
       servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),
-      withoutHashes: target.kind === "server" && target.api?.lacking.hashes !== undefined,
+      withoutHashes: target.withoutHashes === true,
       nowMs: this.#nowMs,
       makeFault,
       skipFault: (fault, reason) => this.#faults?.skip(fault, reason),
@@ -284,13 +268,16 @@ class DrillRun {
   }
 
   #hasCrashed(name: string): boolean {
-    return this.#cluster?.stateOf(name) === "down" && this.#unexpectedEnds.some(({ member }) => member === name);
+    return this.#open?.cluster.stateOf(name) === "down" && this.#unexpectedEnds.some(({ member }) => member === name);
   }
 
-  async #makeFault(fault: Fault, cluster: Cluster): Promise<void> {
+  async #makeFault(fault: Fault, { cluster, pids }: OpenTarget): Promise<void> {
     if (this.#closing) return;
     this.#logs?.endCalm();
-    if (fault.fault === "healAll" || fault.fault === "healCore") this.#busy.noteHealing();
+    if (fault.fault === "healAll" || fault.fault === "healCore") {
+      if (pids !== undefined) this.#lostTime.observe(pids);
+      this.#healedMs ??= performance.now();
+    }
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await this.#faults?.make(fault);
     this.#recordSettings();
@@ -300,40 +287,38 @@ class DrillRun {
         const detail = "process started";
         this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "started", detail });
       }
-      if (cluster.nodes !== undefined && before.get(name) !== "down" && state === "down") {
-        this.#handleEnd({ name, how: "the command kill", exitCode: null, signal: null, expected: true });
-      }
       if (state === "paused") this.#roles?.note(name, "paused");
     }
   }
 
-  async #resultOf(outcome: PlanOutcome): Promise<RunResult> {
-    const others = this.#cluster?.nodes?.otherWrites;
-    if (others !== undefined && others.revisions.length > 0) {
+  async #resultOf(outcome: PlanOutcome, { otherRevisions = [], revise }: Aftermath): Promise<RunResult> {
+    if (otherRevisions.length > 0) {
       // The checks take the time of the last event as the end of the run.
       const atMs = this.#recorder.history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
-      this.#recorder.record({ type: "otherWrites", atMs, revisions: others.revisions });
+      this.#recorder.record({ type: "otherWrites", atMs, revisions: otherRevisions });
     }
     const { history } = this.#recorder;
     const logs = this.#logs?.read();
     const situations = situationsOf(history, logs?.snapshots);
-    const planned = withoutOtherWriters(await checkHistory(history, this.#plan, this.#options.signal), others?.problem);
-    const { meets } = this.#plan;
+    const planned = await checkHistory(history, this.#plan, this.#options.signal);
+    const { meets, faults, phases } = this.#plan;
     const all = [
-      ...planned,
+      ...(revise?.(planned) ?? planned),
       ...this.#ownChecks(outcome),
       ...checkFlags(history),
       ...this.#liveChecks,
       ...(logs === undefined ? [] : [logs.check]),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
-    const { checks, tooBusy } = this.#busy.excuse(withoutUnpromised(all, history, this.#options.target));
+    const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
+    const measured = { ...phases, faults, samples: this.#lostTime.samples, healedMs: this.#healedMs };
+    const { checks, tooBusy } = excuseMissedLimits(promised, measured);
     const verdict = worstVerdict(checks.map((check) => check.verdict));
     return {
       scenario: this.#plan.scenario,
       seed: this.#plan.seed,
       world: "real",
-      target: targetName(this.#options.target),
+      target: this.#options.target.name,
       ...(this.#options.network === "netns" ? { network: this.#options.network } : {}),
       plan: this.#plan,
       history,
@@ -353,9 +338,7 @@ class DrillRun {
   #ownChecks({ missing, interrupted }: PlanOutcome): CheckResult[] {
     const success = "no member's process ended by itself";
     const stayUp = resultOf("members-stay-up", this.#unexpectedEnds, this.#plan.members.length, success);
-    // The drill does not see the processes on an operator's nodes.
-    const results =
-      this.#cluster?.nodes === undefined ? [stayUp] : effectChecks(this.#cluster.nodes.faultsWithoutEffect);
+    const results = this.#open?.processes === undefined ? [] : [stayUp];
     if (interrupted) {
       const why = this.#quorumLost.signal.aborted ? "ended early, because its members crashed" : "was interrupted";
       const detail = `the run ${why}; the other checks cover what happened before`;

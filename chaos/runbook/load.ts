@@ -42,7 +42,13 @@ export class Load {
     });
     const status = (member: number, timeoutMs: number) => statusOf(observers[member], timeoutMs);
     this.#roles = new RoleObserver({
-      cluster: { names, clients: observers, status, stateOf: (name) => processes.stateOf(name) },
+      cluster: {
+        logFileOf: processes.logFileOf,
+        names,
+        clients: observers,
+        status,
+        stateOf: (name) => processes.stateOf(name),
+      },
       nowMs,
       record: (event) => recorder.record(event),
     });

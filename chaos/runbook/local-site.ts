@@ -12,7 +12,8 @@ import type { Launch, LocalAction } from "../../scenarios/runbooks/runbook.ts";
 import { type Machine, machinesOf, type Site, standardSize } from "../../scenarios/runbooks/site.ts";
 import { linksBetween, type MemberEndpoints } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
-import { type ProcessEnd, Supervisor } from "../cluster/supervisor.ts";
+import { LocalMembers } from "../cluster/local-members.ts";
+import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { commandOfLaunch } from "./launch.ts";
 import { type Programs, Shell } from "./shell.ts";
 
@@ -29,27 +30,26 @@ const names = ["m1", "m2", "m3", "m4", "m5", "m6"];
 const gracefulMs = 90_000;
 
 export class LocalSite {
-  readonly processes: Supervisor;
+  readonly processes: LocalMembers;
   /** The working directory of all commands and members. The paths of the site are relative to it. */
   readonly directory: string;
   readonly shell: Shell;
   readonly #options: LocalSiteOptions;
-  readonly #links: ProxyLinks;
   /** The members that a step has started and no step has stopped. */
   readonly #wanted = new Map<string, Launch>();
 
   constructor(options: LocalSiteOptions) {
     this.#options = options;
-    this.processes = new Supervisor({ onEnd: options.onEnd, gracefulMs });
-    this.directory = this.processes.temporaryDirectory("faultline-runbook-");
+    const linksOf = () => new ProxyLinks(options);
+    this.processes = new LocalMembers({ ...options, names, prefix: "faultline-runbook-", linksOf, gracefulMs });
+    this.directory = this.processes.directory;
     this.shell = new Shell(this.directory, options);
-    this.#links = new ProxyLinks(options.random);
   }
 
   async open(): Promise<Site> {
     const { target, tls } = this.#options;
-    const endpoints = await this.#links.open(names);
-    const machines = machinesOf(standardSize, (position) => this.#createMachine(names[position], endpoints[position]));
+    const endpoints = await this.processes.links.open(names);
+    const machines = machinesOf(standardSize, (position) => this.#createMachine(endpoints[position]));
     const user = String(process.getuid?.() ?? 0);
     return {
       machines,
@@ -63,12 +63,12 @@ export class LocalSite {
     };
   }
 
-  #createMachine(name: string | undefined, endpoints: MemberEndpoints | undefined): Machine {
-    assert(name !== undefined && endpoints !== undefined, "each machine has a name and ports");
+  #createMachine(endpoints: MemberEndpoints | undefined): Machine {
+    assert(endpoints !== undefined, "each machine has a name and ports");
+    const { name } = endpoints;
     mkdirSync(join(this.directory, name));
     return {
       ...endpoints,
-      name,
       host: "127.0.0.1",
       clientListen: endpoints.client,
       dataDir: `${name}/data`,
@@ -98,15 +98,18 @@ export class LocalSite {
       case "stop":
       case "kill":
         this.#wanted.delete(action.member);
-        return this.processes[action.type](action.member);
+        await this.processes[action.type](action.member);
+        return;
       case "pause":
       case "resume":
         this.processes[action.type](action.member);
         return;
       case "isolate":
-        return this.#links.cut(linksBetween(names, (from, to) => from === action.member || to === action.member));
+        return this.processes.links.cut(
+          linksBetween(names, (from, to) => from === action.member || to === action.member),
+        );
       case "heal":
-        return this.#links.heal();
+        return this.processes.links.heal();
       case "copy":
         return copyFileSync(join(this.directory, action.from), join(this.directory, action.to));
       default:
@@ -119,21 +122,7 @@ export class LocalSite {
     if (this.processes.stateOf(name) !== "down") return;
     const { line, variables } = commandOfLaunch(launch, this.directory);
     this.#wanted.set(name, launch);
-    await this.processes.start({
-      name,
-      command: "/bin/sh",
-      args: ["-c", `exec ${line}`],
-      cwd: this.directory,
-      env: this.shell.environmentWith(variables),
-      logFile: this.#options.logFileOf(name),
-      onGone: () => this.#links.noteProcess(name, undefined),
-    });
-    this.#links.noteProcess(name, this.processes.pidOf(name));
-  }
-
-  /** Ends all members and deletes the directory. */
-  async close(): Promise<void> {
-    await this.processes.close();
-    await this.#links.close();
+    const env = this.shell.environmentWith(variables);
+    await this.processes.launch(name, { command: "/bin/sh", args: ["-c", `exec ${line}`], cwd: this.directory, env });
   }
 }

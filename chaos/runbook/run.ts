@@ -21,7 +21,7 @@ import {
 } from "../../scenarios/runbooks/runbook.ts";
 import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import { lastLinesOf } from "../cluster/crash-reason.ts";
+import { keepsProposalsInTransfer } from "../cluster/programs.ts";
 import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
 import { Load } from "./load.ts";
@@ -213,7 +213,7 @@ export class RunbookRun {
   #handleEnd({ name, how, expected }: ProcessEnd): void {
     this.#recordLife(name, "ended", how);
     if (expected) return;
-    this.crashes.push(crashViolation(name, `(${how})`, lastLinesOf(this.#options.logFileOf(name))));
+    this.crashes.push(crashViolation(name, `(${how})`, this.#local.processes.lastLog(name)));
   }
 
   /** Returns the checks of the history so far. After the last step, it ends the load with the final reads first. */
@@ -229,8 +229,7 @@ export class RunbookRun {
       ...(await checkHistory(this.history, plan, this.#options.signal)),
       resultOf("members-stay-up", this.crashes, plan.members.length, "no member's process ended by itself"),
     ];
-    // etcd drops proposals while it transfers leadership.
-    if (runbook.failsNoRequest === true && target.kind === "faultline")
+    if (runbook.failsNoRequest === true && keepsProposalsInTransfer(target))
       checks.push(checkNoFailedRequest(this.history, plan));
     if (outcome?.interrupted === false) {
       return [
@@ -244,6 +243,6 @@ export class RunbookRun {
 
   async close(): Promise<void> {
     this.#load?.close();
-    await this.#local.close();
+    await this.#local.processes.close();
   }
 }

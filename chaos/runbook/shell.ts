@@ -3,12 +3,12 @@
  * inherit no `ETCDCTL_` variable or proxy that could direct them to another cluster.
  */
 
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
 import type { Command } from "../cluster/link/links.ts";
-import { basicEnvironment, faultlineCommand, type MemberProgram, programNamed } from "../cluster/programs.ts";
+import { basicEnvironment, faultlineCommand, type MemberProgram, toolsOf } from "../cluster/programs.ts";
 import { runProgram } from "../cluster/run-program.ts";
 
 export interface Programs {
@@ -65,16 +65,8 @@ function commandsOf({ target, etcdctl }: Programs): ReadonlyMap<string, Command>
     ["faultline-etcdutl", faultlineCommand("etcdutl")],
     ["etcdctl", faultlineCommand("etcdctl")],
   ]);
-  const add = (name: string, command: string | undefined): void => {
+  for (const [name, command] of [...Object.entries(toolsOf(target)), ["etcdctl", etcdctl] as const]) {
     if (command !== undefined) commands.set(name, { command, args: [] });
-  };
-  if (target.kind === "etcd") {
-    const find = (name: string) => [join(dirname(target.binary), name)].find(existsSync) ?? programNamed(name);
-    add("etcd", target.binary);
-    add("etcdctl", find("etcdctl"));
-    // Before 3.5, etcdctl has the commands of etcdutl.
-    add("etcdutl", find("etcdutl") ?? find("etcdctl"));
   }
-  add("etcdctl", etcdctl);
   return commands;
 }

@@ -17,12 +17,6 @@ export interface DialledConnection {
 
 export const hasSocketTable = (): boolean => existsSync("/proc/net/tcp");
 
-/** Why this machine cannot identify the sender of a connection; undefined if it can. */
-export const whySendersAreUnknown = (areOurMembers: boolean): string | undefined =>
-  areOurMembers || hasSocketTable()
-    ? undefined
-    : "this system has no /proc/net/tcp, which shows the sender of a connection of a stock etcd";
-
 /**
  * @param processes members without a process are skipped
  * @returns the name of the member that owns the socket; undefined if no member does, or its process has ended

@@ -1,7 +1,5 @@
 /*
- * The links between the members of a drill, and how they are broken. There are two implementations: `proxy-links.ts`
- * puts a TCP proxy in front of each member, and `namespace-links.ts` gives each member a network namespace. A link is
- * one direction between two members.
+ * The links between members. A link is one direction between two members.
  */
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 
@@ -17,6 +15,7 @@ export function linksBetween(names: readonly string[], isChosen = (_from: string
 
 /** Addresses as `host:port`. */
 export interface MemberEndpoints {
+  readonly name: string;
   readonly client: string;
   /** Where the process listens for peers, and the address that it advertises. */
   readonly peerListen: string;
@@ -33,29 +32,6 @@ export interface Slowness {
   readonly delayMs: number;
   /** 0: unlimited. */
   readonly bytesPerSecond: number;
-}
-
-export interface Links {
-  /** Creates the addresses of the members, in the order of their names. Called once, before all other methods. */
-  open(names: readonly string[]): Promise<readonly MemberEndpoints[]>;
-  /** Returns the command that runs the given command for that member. */
-  commandAt(name: string, command: Command): Command;
-  /** Call it after each start and each end of the member's process. */
-  noteProcess(name: string, pid: number | undefined): void;
-  /** Cuts these links: they lose all data. */
-  cut(links: readonly Link[]): Promise<void>;
-  /** Clogs the links from and to that member: they hold data back, up to a limit. */
-  clog(name: string): Promise<void>;
-  /** Delays and limits the links from and to these members. */
-  slow(names: readonly string[], slowness: Slowness): Promise<void>;
-  /** Sets delay and loss of all links. Returns the part that this implementation supports, as a phrase. */
-  setParameters(parameters: LinkParameters): Promise<string>;
-  /** Repairs all links. */
-  heal(): Promise<void>;
-  /** Repairs the links between these members and leaves the others as they are. */
-  healAmong(members: readonly string[]): Promise<void>;
-  /** Removes everything that `open` created. All members must be down. */
-  close(): Promise<void>;
 }
 
 /** Describes the parameters that have no equivalent on a TCP connection. */

@@ -7,83 +7,87 @@ import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { Thread } from "../thread.ts";
 import { hasSocketTable } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
-import { type Command, type Link, type Links, type MemberEndpoints, type Slowness, unsupportedParts } from "./links.ts";
+import { type Command, type Link, type MemberEndpoints, type Slowness, unsupportedParts } from "./links.ts";
 import type { LinkState } from "./proxy.ts";
 import type { Proxies } from "./proxy-worker.ts";
 
 const loopback = "127.0.0.1";
 
-export class ProxyLinks implements Links {
-  protected readonly proxies = new Thread<Proxies>("proxy-worker");
+export class ProxyLinks {
+  protected readonly proxies: Thread<Proxies> | undefined;
   readonly #dialFlags = new Map<string, string>();
 
-  /** @param random decides delays and losses */
-  constructor(random?: Random) {
-    if (random !== undefined) this.#tell(this.proxies.call("seed", random.below(2 ** 31)));
+  /**
+   * @param options.random decides delays and losses
+   * @param options.isDirect the members connect without proxies, and faults have no effect
+   */
+  constructor({ random, isDirect }: { readonly random?: Random; readonly isDirect?: boolean }) {
+    this.proxies = isDirect === true ? undefined : new Thread("proxy-worker");
+    if (random !== undefined) this.proxies?.tell("seed", random.below(2 ** 31));
   }
 
+  /** Creates the addresses of the members. Called once, before all other methods. */
   async open(names: readonly string[]): Promise<readonly MemberEndpoints[]> {
     const endpoints: MemberEndpoints[] = [];
-    const ports = await freePorts(names.length * 2);
+    const at = (port: number): string => `${loopback}:${port}`;
     for (const name of names) {
-      const [client, port = 0] = ports.splice(0, 2);
-      const proxy = await this.proxies.call("addMember", name, { at: loopback, to: { host: loopback, port } });
-      endpoints.push({
-        client: `${loopback}:${client}`,
-        peerListen: `${loopback}:${port}`,
-        peer: `${loopback}:${proxy}`,
-      });
+      const [client = 0, port = 0] = await freePorts(2);
+      const proxy = await this.proxies?.call("addMember", name, { at: loopback, to: { host: loopback, port } });
+      endpoints.push({ name, client: at(client), peerListen: at(port), peer: at(proxy ?? port) });
     }
-    if (!hasSocketTable())
-      for (const name of names) this.#dialFlags.set(name, await this.proxies.call("addSender", name));
+    if (this.proxies === undefined || hasSocketTable()) return endpoints;
+    for (const name of names) this.#dialFlags.set(name, await this.proxies.call("addSender", name));
     return endpoints;
   }
 
-  commandAt(name: string, command: Command): Command {
-    const flag = command.command === process.execPath ? this.#dialFlags.get(name) : undefined;
-    return flag === undefined ? command : { ...command, args: [...command.args, flag] };
+  /** Returns the command that runs the given command for that member. */
+  commandAt(name: string, { command, args }: Command): Command {
+    const flag = command === process.execPath ? this.#dialFlags.get(name) : undefined;
+    return { command, args: args.concat(flag ?? []) };
   }
 
+  /** Call it after each start and each end of the member's process. */
   noteProcess(name: string, pid: number | undefined): void {
-    this.#tell(this.proxies.call("noteProcess", name, pid));
+    this.proxies?.tell("noteProcess", name, pid);
   }
 
-  set(links: readonly Link[], state: LinkState): Promise<void> {
-    return this.proxies.call("setLinks", links, state);
+  async set(links: readonly Link[], state: LinkState): Promise<void> {
+    await this.proxies?.call("setLinks", links, state);
   }
 
+  /** These links lose all data. */
   cut(links: readonly Link[]): Promise<void> {
     return this.set(links, "cut");
   }
 
-  clog(name: string): Promise<void> {
-    return this.proxies.call("clog", name);
+  /** The links from and to that member hold data back, up to a limit. */
+  async clog(name: string): Promise<void> {
+    await this.proxies?.call("clog", name);
   }
 
+  /** Delays and limits the links from and to these members. */
   async slow(names: readonly string[], slowness: Slowness): Promise<void> {
-    await Promise.all(names.map((name) => this.proxies.call("slow", name, slowness)));
+    await Promise.all(names.map((name) => this.proxies?.call("slow", name, slowness)));
   }
 
+  /** Sets delay and loss of all links. Returns the part that these links support, as a phrase. */
   async setParameters(parameters: LinkParameters): Promise<string> {
     const { minDelayMs, maxDelayMs, lossPpm } = parameters;
-    await this.proxies.call("setParameters", { minDelayMs, maxDelayMs, resetPpm: lossPpm });
+    await this.proxies?.call("setParameters", { minDelayMs, maxDelayMs, resetPpm: lossPpm });
     return `delay ${minDelayMs}..${maxDelayMs} ms, ${lossPpm} ppm of chunks lost as resets${unsupportedParts(parameters)}`;
   }
 
-  heal(): Promise<void> {
-    return this.proxies.call("heal");
+  async heal(): Promise<void> {
+    await this.proxies?.call("heal");
   }
 
-  healAmong(members: readonly string[]): Promise<void> {
-    return this.proxies.call("healAmong", members);
+  /** Repairs the links between these members and leaves the others as they are. */
+  async healAmong(members: readonly string[]): Promise<void> {
+    await this.proxies?.call("healAmong", members);
   }
 
-  close(): Promise<void> {
-    return this.proxies.close();
-  }
-
-  /** Calls take effect in order, and the next one fails with the same error. */
-  #tell(call: Promise<void>): void {
-    call.catch(() => undefined);
+  /** All members must be down. */
+  async close(): Promise<void> {
+    await this.proxies?.close();
   }
 }

@@ -5,7 +5,7 @@
 
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import type { Ability, Capabilities } from "../machine/abilities.ts";
-import { type NetworkKind, whyNot } from "../machine/capabilities.ts";
+import { type NetworkKind, whyNot } from "../machine/abilities.ts";
 import type { Disks } from "./disks.ts";
 import type { FaultPointFiles } from "./fault-point-files.ts";
 import { PlainDisks } from "./plain-disks.ts";

@@ -12,10 +12,9 @@ import { type CheckResult, resultOf, type Violation } from "../../../scenarios/c
 import { type ExerciseName, exercises, type PlannedExercises } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { someOf, withProbability } from "../../../scenarios/random-values.ts";
-import type { Cluster } from "../cluster.ts";
 import { administration, disarmAlarms } from "./administration.ts";
 import { backups, download } from "./backups.ts";
-import { type ExercisedCluster, exercisedClusterOf } from "./exercised-cluster.ts";
+import type { ExercisedCluster } from "./exercised-cluster.ts";
 import { keys } from "./keys.ts";
 import { leases } from "./leases.ts";
 import { type ApiOptions, MemberApi } from "./member-api.ts";
@@ -64,10 +63,9 @@ export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
 /** Starts the exercises of a plan. Returns undefined if it has none, or if the cluster allows none. */
 export function beginExercises(
   plan: Plan,
-  given: Cluster,
+  cluster: ExercisedCluster | undefined,
   options: Omit<ExerciseOptions, "plan" | "cluster">,
 ): ExerciseRun | undefined {
-  const cluster = exercisedClusterOf(given);
   if (plan.exercises === undefined || cluster === undefined) return undefined;
   const run = new ExerciseRun({ ...options, cluster, plan: { ...plan, exercises: plan.exercises } });
   run.begin();

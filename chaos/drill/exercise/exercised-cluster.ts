@@ -4,7 +4,7 @@
 
 import type { Certificates } from "../../cluster/certificates.ts";
 import type { MemberAddresses } from "../../cluster/member-flags.ts";
-import type { Cluster } from "../cluster.ts";
+import type { OpenTarget, Target } from "../targets/target.ts";
 
 export interface ExercisedCluster {
   readonly addresses: readonly MemberAddresses[];
@@ -30,21 +30,24 @@ export interface ExercisedCluster {
 const shutdownMs = 10_000;
 
 /** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
-export function exercisedClusterOf(cluster: Cluster): ExercisedCluster | undefined {
-  const { processes, names, target } = cluster;
-  if (processes === undefined || target === "server") return undefined;
+export function exercisedClusterOf(
+  { cluster, processes }: OpenTarget,
+  facilities: Target["facilities"],
+): ExercisedCluster | undefined {
+  const { names } = cluster;
+  if (processes === undefined || !facilities.includes("exercises")) return undefined;
   return {
     addresses: processes.addresses,
     certificates: processes.certificates,
-    isOwn: target === "faultline",
+    isOwn: facilities.includes("ownMember"),
     directory: processes.directory,
     running: () =>
       names.filter((name) => processes.stateOf(name) === "running" && processes.membershipOf(name) === "now"),
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
     stopDisarming: () => cluster.stopDisarming(),
-    kill: processes.kill,
-    shutDown: (name) => processes.terminate(name, shutdownMs),
-    start: (name, flags) => processes.start(name, undefined, flags),
+    kill: (name) => processes.kill(name),
+    shutDown: async (name) => ((await processes.stop(name, shutdownMs)) ? processes.ended(name) : undefined),
+    start: (name, flags) => processes.startMember(name, undefined, flags),
     replaceDisk: async (name, create) => {
       await processes.wipeDisk(name);
       await processes.changeFiles(name, { kills: false }, () => create(processes.addressOf(name)));

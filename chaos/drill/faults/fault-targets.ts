@@ -1,7 +1,7 @@
 /*
  * Finds the members that a fault names at the moment of the fault, and describes its result.
  */
-import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
+import type { Fault, FaultTarget } from "../../../scenarios/plan/faults.ts";
 import type { Cluster } from "../cluster.ts";
 import type { MemberProcesses } from "../member-processes.ts";
 
@@ -34,8 +34,9 @@ const isRole = (target: FaultTarget): target is "leader" | "follower" => target 
 /** The end of a detail: the role that the fault named. */
 export const roleNote = (target: FaultTarget): string => (isRole(target) ? ` to the ${target}` : "");
 
-/** The members that a fault names, for a fault that was not made. */
-export const namesIn = (target: FaultTarget): string[] => (isRole(target) ? [] : [target]);
+/** The result of a fault that is not tried. */
+export const skippedFault = (fault: Fault, reason: string): FaultResult =>
+  skipped(reason, "target" in fault && !isRole(fault.target) ? [fault.target] : []);
 
 /** The member that has the role or the name now. */
 export async function nameOf(target: FaultTarget, cluster: Cluster): Promise<string | undefined> {

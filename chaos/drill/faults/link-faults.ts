@@ -1,9 +1,11 @@
 /*
  * Link faults: which members cannot reach each other, and how links delay and lose data.
  */
+
 import { unreachable } from "../../../core/index.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import { type Links, linksBetween } from "../../cluster/link/links.ts";
+import { linksBetween } from "../../cluster/link/links.ts";
+import type { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Cluster } from "../cluster.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
@@ -42,7 +44,7 @@ export async function makeLinkFault(fault: LinkFault, { cluster, processes }: Fa
   }
 }
 
-export async function makeCut(fault: Cut, cluster: Cluster, links: Pick<Links, "cut">): Promise<FaultResult> {
+export async function makeCut(fault: Cut, cluster: Cluster, links: Pick<ProxyLinks, "cut">): Promise<FaultResult> {
   const { names } = cluster;
   switch (fault.fault) {
     case "isolate":

@@ -96,7 +96,7 @@ export async function startDown(
 ): Promise<FaultResult> {
   const { processes } = context;
   const down = names.filter((name) => processes.stateOf(name) === "down" && processes.membershipOf(name) === "now");
-  await Promise.all(down.map((name) => processes.start(name)));
+  await Promise.all(down.map((name) => processes.startMember(name)));
   const refused: string[] = [];
   for (const name of down.filter((each) => processes.isWiped(each))) {
     if (await processes.servesAfterWipe(name)) continue;

@@ -15,7 +15,7 @@ const allowedWithinMs = 10_000;
 /** Shuts the member down and starts it with the binary of that version, or else of the same minor version. */
 export async function changeRelease(name: string, version: string, context: FaultContext): Promise<FaultResult> {
   const { processes } = context;
-  const releases = await processes.releases();
+  const releases = (await processes.setup.releases?.()) ?? [];
   const release =
     releases.find((each) => each.version === version) ??
     releases.find((each) => minorOf(each.version) === minorOf(version));
@@ -23,11 +23,11 @@ export async function changeRelease(name: string, version: string, context: Faul
     const known = releases.map((each) => each.version).join(", ");
     return skipped(`the drill has binaries of ${known}, but none of ${version}; add one with --release`, [name]);
   }
-  if (processes.programOf(name) === release.program) return skipped(`it runs ${release.version} already`, [name]);
+  if (processes.launcherOf(name) === release.launcher) return skipped(`it runs ${release.version} already`, [name]);
   const objection = await waitUntilAllowed(name, release.version, context);
   if (objection !== undefined) return skipped(objection, [name]);
-  await processes.terminate(name, terminateWithinMs);
-  await processes.start(name, release.program);
+  await processes.stop(name, terminateWithinMs);
+  await processes.startMember(name, release.launcher);
   return { members: [name], detail: `shut down and started with ${release.version}` };
 }
 

@@ -20,9 +20,10 @@ export async function shutDown(
   processes: MemberProcesses,
 ): Promise<FaultResult> {
   const withinMs = fault.fault === "shutDown" ? fault.withinMs : terminateWithinMs;
-  const end = await processes.terminate(name, withinMs);
+  const isInTime = await processes.stop(name, withinMs);
+  const end = await processes.ended(name);
   const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(fault.target)}; ${how}` });
-  if (end === undefined) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
+  if (!isInTime) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
   if (orderlyExitCodes.includes(end.exitCode) || processes.isCausedByFault(end)) return result(`it ended (${end.how})`);
   const reason = processes.crashReason(name) ?? "its log is empty";
   return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error" };

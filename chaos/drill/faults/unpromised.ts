@@ -5,26 +5,23 @@
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { Target } from "../target.ts";
 
 const reason = "etcd does not promise to survive an old copy of a disk";
 
 const isOldDisk = (fault: string): boolean => fault === "restoreDisk" || fault === "rollBackDisk";
 
-/** Whether the target promises to survive all faults of the plan. */
-export const isPromised = ({ faults }: Plan, target: Target): boolean =>
-  target.kind === "faultline" || !faults.some(({ fault }) => isOldDisk(fault.fault));
+/** Whether etcd promises to survive all faults of the plan. */
+export const isPromised = ({ faults }: Plan): boolean => !faults.some(({ fault }) => isOldDisk(fault.fault));
 
 /** Turns violated checks into undecided ones if the run made such a fault. */
 export function withoutUnpromised(
   checks: readonly CheckResult[],
   history: readonly HistoryEvent[],
-  target: Target,
 ): readonly CheckResult[] {
   const wasRestored = history.some(
     (event) => event.type === "fault" && isOldDisk(event.fault) && event.result === "done",
   );
-  if (target.kind === "faultline" || !wasRestored) return checks;
+  if (!wasRestored) return checks;
   return checks.map((check) =>
     check.verdict === "violated"
       ? { ...check, verdict: "unknown", detail: `${reason}: ${check.detail}`, violations: [] }

@@ -15,9 +15,10 @@ import {
   type Slowness,
   unsupportedParts,
 } from "../../cluster/link/links.ts";
+import { linkName } from "../../cluster/link/proxy.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Capabilities } from "../machine/abilities.ts";
-import { whyNot } from "../machine/capabilities.ts";
+import { whyNot } from "../machine/abilities.ts";
 import { runTool } from "../machine/tools.ts";
 import { createNamespaces, deleteNamespaces, drillPeerAddress, inside, type MemberNamespace } from "./namespace.ts";
 import { filterChange, filterTable, type PacketRules, peerInterface, peerPort } from "./packet-rules.ts";
@@ -48,7 +49,7 @@ export class NamespaceLinks extends ProxyLinks {
     readonly capabilities: Pick<Capabilities, "cut" | "loss" | "delay">;
     readonly random: Random;
   }) {
-    super(options.random);
+    super(options);
     this.#directory = options.directory;
     this.#capabilities = options.capabilities;
   }
@@ -60,10 +61,11 @@ export class NamespaceLinks extends ProxyLinks {
       const to = { host: namespace.peerAddress, port: peerPort };
       this.#proxyPorts.set(
         namespace.name,
-        await this.proxies.call("addMember", namespace.name, { at: drillPeerAddress, to }),
+        (await this.proxies?.call("addMember", namespace.name, { at: drillPeerAddress, to })) ?? 0,
       );
     }
-    return this.#namespaces.map(({ peerAddress, clientAddress }) => ({
+    return this.#namespaces.map(({ name, peerAddress, clientAddress }) => ({
+      name,
       client: `${clientAddress}:${clientPort}`,
       peerListen: `${peerAddress}:${peerPort}`,
       peer: `${peerAddress}:${peerPort}`,
@@ -76,7 +78,7 @@ export class NamespaceLinks extends ProxyLinks {
   }
 
   override async cut(links: readonly Link[]): Promise<void> {
-    for (const link of links) this.#cut.add(linkName(link));
+    for (const link of links) this.#cut.add(linkName(link.from, link.to));
     await super.cut(links);
     await this.#applyRules();
   }
@@ -115,7 +117,7 @@ export class NamespaceLinks extends ProxyLinks {
   }
 
   override async healAmong(members: readonly string[]): Promise<void> {
-    for (const from of members) for (const to of members) this.#cut.delete(linkName({ from, to }));
+    for (const from of members) for (const to of members) this.#cut.delete(linkName(from, to));
     for (const name of members) this.#clogged.delete(name);
     await super.healAmong(members);
     await this.#applyRules();
@@ -136,8 +138,8 @@ export class NamespaceLinks extends ProxyLinks {
 
   #rulesOf(to: MemberNamespace): PacketRules {
     const others = this.#namespaces.filter(({ name }) => name !== to.name);
-    const cut = others.filter(({ name }) => this.#cut.has(linkName({ from: name, to: to.name })));
-    const isMutual = ({ name }: MemberNamespace): boolean => this.#cut.has(linkName({ from: to.name, to: name }));
+    const cut = others.filter(({ name }) => this.#cut.has(linkName(name, to.name)));
+    const isMutual = ({ name }: MemberNamespace): boolean => this.#cut.has(linkName(to.name, name));
     const addressesOf = (namespaces: readonly MemberNamespace[]): string[] =>
       namespaces.map(({ peerAddress }) => peerAddress);
     const redirectTo = ({ name }: MemberNamespace) => ({
@@ -187,5 +189,3 @@ export class NamespaceLinks extends ProxyLinks {
     return namespace;
   }
 }
-
-const linkName = ({ from, to }: Link): string => `${from}→${to}`;

@@ -1,9 +1,13 @@
 /*
- * What a machine and a target can do, as one answer for each ability. capabilities.ts finds the answers.
+ * What a machine and a target can do, as one answer for each ability. Each target finds its answers.
  */
-import { type Ability, abilityNames } from "../../../scenarios/plan/abilities.ts";
+
+import { type Ability, abilities, abilityNames } from "../../../scenarios/plan/abilities.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 
 export type { Ability };
+export type NetworkKind = "proxy" | "netns";
 
 /** `how`: the method. `whyNot`: the reason why it is not possible, with the remedy if there is one. */
 export type Answer = { readonly how: string } | { readonly whyNot: string };
@@ -12,3 +16,21 @@ export type Capabilities = { readonly [Name in Ability]: Answer };
 /** Builds the answers from a function. */
 export const capabilitiesFrom = (answerOf: (ability: Ability) => Answer): Capabilities =>
   Object.fromEntries(abilityNames.map((ability) => [ability, answerOf(ability)])) as Capabilities;
+
+/** The reason why it is not possible; undefined if it is. */
+export const whyNot = (answer: Answer): string | undefined => ("whyNot" in answer ? answer.whyNot : undefined);
+
+/** The reason why a drill would skip the fault; undefined if it can make it. */
+export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string | undefined =>
+  allAbilitiesOf(fault)
+    .map((ability) => whyNot(capabilities[ability]))
+    .find((reason) => reason !== undefined);
+
+/** One line of text for each ability. */
+export function capabilityLines(capabilities: Capabilities): string[] {
+  return abilityNames.map((ability) => {
+    const answer = capabilities[ability];
+    const said = "how" in answer ? `yes  ${answer.how}` : `no   ${answer.whyNot}`;
+    return `  ${abilities[ability].title.padEnd(12)}  ${said}`;
+  });
+}

@@ -1,98 +1,90 @@
 /*
- * Decides for each check of a run whether the machine was too busy for its time limit. Late timers (stall-meter.ts) excuse
- * a missed short limit. They excuse a limit of several seconds only if the run also lost half of that time (lost-time.ts).
- * Otherwise a few timers that were 20 ms late would excuse a member that hangs for ever.
+ * Decides for each check of a run whether the machine was too busy for its time limit. Late timers excuse a missed short
+ * limit, because the members compete for the same processors. They excuse a limit of several seconds only if the run also
+ * lost half of that time. A member that hangs seldom asks for a processor, so it loses little time on any machine.
  */
-
 import { defaultCheckOptions } from "../../../scenarios/check/context.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { stepBoundMs } from "../../../scenarios/session/final.ts";
-import { LostTime, mostLostMs } from "./lost-time.ts";
+import type { LostSample } from "./lost-time.ts";
 import { responseSilenceMs } from "./responses.ts";
-import { StallMeter, withoutMissedLimits } from "./stall-meter.ts";
 
-export class BusyMachine {
-  readonly #stalls = new StallMeter();
-  /** By check. These limits begin with the healing or later. */
-  readonly #laterLimitsMs: { readonly [check: string]: number };
-  readonly #shutdownLimitMs: number | undefined;
-  #healing: { readonly sinceMs: number; readonly stalls: StallMeter } | undefined;
-  #pids: (() => readonly number[]) | undefined;
-  #lostTime: LostTime | undefined;
+/**
+ * Delay that one percent of the timers may exceed. With 15 busy processes for each core it was 47 ms. A member needs the
+ * processor several times for one round trip, and then misses its heartbeats, which are 100 ms apart.
+ */
+const delayMaxMs = 20;
 
-  constructor({ faults, phases }: Pick<Plan, "faults"> & { readonly phases: { readonly progressBoundMs: number } }) {
-    this.#laterLimitsMs = {
-      progress: phases.progressBoundMs,
-      "final-reads": stepBoundMs,
-      learners: stepBoundMs,
-      exercises: stepBoundMs,
-      responses: responseSilenceMs,
-      watch: defaultCheckOptions.watchDelayMs,
-    };
-    const shutdownsMs = faults.flatMap(({ fault }) => (fault.fault === "shutDown" ? fault.withinMs : []));
-    this.#shutdownLimitMs = shutdownsMs.length === 0 ? undefined : Math.min(...shutdownsMs);
-  }
+/** Rules with a time limit. The other rules hold at any speed, so their violations are faults of the members. */
+const timedRules =
+  /^(?:no-progress|(?:lease|shutdown)-late|(?:watch|learner)-behind|watch-unanswered|connections-break|response-stuck)$/;
 
-  /** Why the machine was too busy at any time of the run; undefined if it was not. */
-  get problem(): string | undefined {
-    return this.#stalls.problem;
-  }
+const isExplainedBySlowness = ({ rule, isLate }: Violation): boolean =>
+  timedRules.test(rule) || rule.endsWith("-when-healed") || isLate === true;
 
-  get isHealing(): boolean {
-    return this.#healing !== undefined;
-  }
+export interface MeasuredRun extends Pick<Plan, "faults"> {
+  readonly progressBoundMs: number;
+  readonly samples: readonly LostSample[];
+  /** On the clock of the samples. Absent: the run ended before its healing. */
+  readonly healedMs: number | undefined;
+}
 
-  /** @param pids returns the processes of the running members */
-  observeMembers(pids: () => readonly number[]): void {
-    this.#pids = pids;
-    // Reading the waits costs time, so it begins with the first limit that needs them.
-    if (this.#shutdownLimitMs !== undefined) this.#lostTime = LostTime.open(pids);
-  }
+/** Why the machine was too busy for a drill; undefined if it was not. */
+export function whyTooBusy(samples: readonly LostSample[]): string | undefined {
+  const delaysMs = samples.flatMap(({ lateMs }) => lateMs).sort((a, b) => b - a);
+  const usualMs = delaysMs[Math.floor(delaysMs.length / 100)] ?? 0;
+  if (usualMs < delayMaxMs) return undefined;
+  return `this machine was too busy: one percent of the drill's timers fired more than ${usualMs} ms late, one ${delaysMs[0]} ms`;
+}
 
-  noteHealing(): void {
-    this.#healing ??= { sinceMs: performance.now(), stalls: new StallMeter() };
-    if (this.#pids !== undefined) this.#lostTime ??= LostTime.open(this.#pids);
-  }
+/**
+ * Turns missed time limits that the machine explains into undecided checks.
+ *
+ * @returns `tooBusy` if the machine explains every undecided check
+ */
+export function excuseMissedLimits(
+  all: readonly CheckResult[],
+  run: MeasuredRun,
+): { readonly checks: readonly CheckResult[]; readonly tooBusy?: string } {
+  const reasons: (string | undefined)[] = [];
+  const checks = all.map((check): CheckResult => {
+    const problem = check.verdict === "holds" ? undefined : problemOf(check.name, run);
+    // A slow run can miss its situations. A fault that is skipped or a budget that ends has another cause.
+    if (check.verdict === "unknown") reasons.push(check.name === "situations" ? problem : undefined);
+    const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
+    if (check.verdict !== "violated" || problem === undefined || proven.length === check.violations.length)
+      return check;
+    if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
+    reasons.push(problem);
+    return { ...check, verdict: "unknown", detail: `${check.detail}; ${problem}` };
+  });
+  const [tooBusy] = reasons;
+  return tooBusy === undefined || reasons.includes(undefined) ? { checks } : { checks, tooBusy };
+}
 
-  /** Why a missed time limit of that check proves nothing; undefined if it does. */
-  problemOf(check: string): string | undefined {
-    const limitMs = this.#laterLimitsMs[check];
-    if (limitMs !== undefined) {
-      const healing = this.#healing;
-      return healing === undefined || this.#keptHalf(limitMs, healing.sinceMs) ? undefined : healing.stalls.problem;
-    }
-    return check === "shutdowns" && this.#keptHalf(this.#shutdownLimitMs ?? 0, 0) ? undefined : this.problem;
-  }
+/** Why a missed time limit of that check proves nothing; undefined if it does. */
+function problemOf(check: string, { faults, progressBoundMs, samples, healedMs = Infinity }: MeasuredRun) {
+  const limitsAfterHealingMs: { readonly [check: string]: number } = {
+    progress: progressBoundMs,
+    "final-reads": stepBoundMs,
+    learners: stepBoundMs,
+    exercises: stepBoundMs,
+    responses: responseSilenceMs,
+    watch: defaultCheckOptions.watchDelayMs,
+  };
+  const shutdownsMs = faults.flatMap(({ fault }) => (fault.fault === "shutDown" ? fault.withinMs : []));
+  const limitMs = check === "shutdowns" ? Math.min(...shutdownsMs) : limitsAfterHealingMs[check];
+  const during = check in limitsAfterHealingMs ? samples.filter(({ atMs }) => atMs >= healedMs) : samples;
+  const isMeasured = during.some(({ lostMs }) => lostMs !== undefined);
+  return limitMs !== undefined && isMeasured && mostLostMs(during, limitMs) < limitMs / 2
+    ? undefined
+    : whyTooBusy(during);
+}
 
-  /**
-   * Turns missed time limits that the machine explains into undecided checks.
-   *
-   * @returns `tooBusy` if the machine explains every undecided check
-   */
-  excuse(all: readonly CheckResult[]): { readonly checks: readonly CheckResult[]; readonly tooBusy?: string } {
-    const reasons: (string | undefined)[] = [];
-    const checks = all.map((check) => {
-      const problem = this.problemOf(check.name);
-      const [judged = check] = problem === undefined ? [] : withoutMissedLimits([check], problem);
-      // A slow run can miss its situations. A fault that is skipped or a budget that ends has another cause.
-      const isExplained = judged !== check || check.name === "situations";
-      if (judged.verdict === "unknown") reasons.push(isExplained ? problem : undefined);
-      return judged;
-    });
-    const [tooBusy] = reasons;
-    return tooBusy === undefined || reasons.includes(undefined) ? { checks } : { checks, tooBusy };
-  }
-
-  /** Ends the measurement. Its results stay readable. */
-  close(): void {
-    this.#stalls.close();
-    this.#healing?.stalls.close();
-    this.#lostTime?.close();
-  }
-
-  #keptHalf(limitMs: number, sinceMs: number): boolean {
-    const samples = this.#lostTime?.samples.filter(({ atMs }) => atMs >= sinceMs);
-    return samples !== undefined && mostLostMs(samples, limitMs) < limitMs / 2;
-  }
+/** Returns the most time that any period of this length has lost. A sample counts completely if it ends in the period. */
+export function mostLostMs(samples: readonly LostSample[], periodMs: number): number {
+  const lostBefore = ({ atMs: endMs }: LostSample): number =>
+    samples.reduce((sum, { atMs, lostMs = 0 }) => (atMs <= endMs && atMs > endMs - periodMs ? sum + lostMs : sum), 0);
+  return Math.max(0, ...samples.map(lostBefore));
 }

@@ -17,10 +17,7 @@ const askTimeoutMs = 1_000;
  * @param revision the newest that a client has seen
  */
 export async function checkLearners(cluster: Cluster, revision: number, signal: AbortSignal): Promise<CheckResult[]> {
-  const isRunningLearner = (name: string): boolean =>
-    cluster.processes?.membershipOf(name) === "now" &&
-    cluster.processes.isLearner(name) &&
-    cluster.stateOf(name) === "running";
+  const isRunningLearner = (name: string): boolean => cluster.isLearner(name) && cluster.stateOf(name) === "running";
   const learners = cluster.names.filter(isRunningLearner);
   const untilMs = performance.now() + catchUpMs;
   const check = async (name: string): Promise<Violation[]> => {

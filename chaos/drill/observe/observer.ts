@@ -5,10 +5,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Cluster } from "../cluster.ts";
 
 export interface Observation {
-  readonly cluster: Pick<Cluster, "names" | "clients" | "status" | "stateOf"> & {
-    /** Absent: the members have no log on this machine. */
-    readonly processes?: { logFileOf(name: string): string } | undefined;
-  };
+  readonly cluster: Pick<Cluster, "names" | "clients" | "status" | "stateOf" | "logFileOf">;
   readonly nowMs: () => number;
   readonly record: (event: HistoryEvent) => void;
 }

@@ -44,7 +44,7 @@ export class RoleObserver extends Observer {
   }
 
   #logOf(name: string): LoggedRole | undefined {
-    const file = this.observed.cluster.processes?.logFileOf(name);
+    const file = this.observed.cluster.logFileOf?.(name);
     if (file !== undefined && !this.#logs.has(name)) this.#logs.set(name, new LoggedRole(file));
     return this.#logs.get(name);
   }

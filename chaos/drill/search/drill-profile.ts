@@ -2,21 +2,10 @@
  * Describes a target on this machine to the search, so that it plans only what the drill can do.
  */
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
-import { type Facility, profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { DrillOptions } from "../drill-plan-command.ts";
-import type { Target } from "../target.ts";
-
-const facilitiesOf: { readonly [Kind in Target["kind"]]: readonly Facility[] } = {
-  faultline: ["flags", "users", "exercises", "ownMember"],
-  etcd: ["flags", "users", "exercises"],
-  server: [],
-  endpoints: [],
-};
 
 export const profileOf = ({ target, machine }: Pick<DrillOptions, "target" | "machine">): WorldProfile => ({
   ...profiles.real,
-  abilities: new Set([
-    ...abilityNames.filter((name) => "how" in machine.capabilities[name]),
-    ...facilitiesOf[target.kind],
-  ]),
+  abilities: new Set([...abilityNames.filter((name) => "how" in machine.capabilities[name]), ...target.facilities]),
 });

@@ -20,7 +20,6 @@ import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../drill-plan-command.ts";
-import { targetName } from "../target.ts";
 import type { Search } from "./choose-search.ts";
 import { reduce, sizeText } from "./reduce.ts";
 import { type CauseGroup, type SearchedRun, search } from "./search.ts";
@@ -86,7 +85,7 @@ export async function runSearch(
   for (const line of linesOfProblems(campaign.judgement)) process.stderr.write(`${line}\n`);
   const summary = summaryOfSearch(runs, {
     verdict: campaign.judgement.verdict,
-    target: targetName(options.target),
+    target: options.target.name,
     searchedMs,
     jobs: chosen.jobs,
     causes,
@@ -168,7 +167,7 @@ function writeShard(
     isSearch: true,
     tool: toolVersion,
     commit: commitOf(),
-    config: [`drill ${scenarios.join(",")} on ${targetName(options.target)} for ${searchMs} ms`, ...flags].join(" "),
+    config: [`drill ${scenarios.join(",")} on ${options.target.name} for ${searchMs} ms`, ...flags].join(" "),
     shard: { index: shard.index, count: shard.count },
     runs: runs.map(({ summary, directory }) =>
       directory === undefined ? summary : { ...summary, directoryName: basename(directory) },

@@ -13,36 +13,26 @@ import {
 } from "../../client/client.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { MemberAddresses } from "../../cluster/member-flags.ts";
+import { emptyRead } from "../cluster.ts";
 import { KeyScope } from "../nodes/key-scope.ts";
-import { emptyRead } from "../nodes/nodes.ts";
 import { ScopedClient } from "../nodes/scoped-client.ts";
 import { has, type ServerApi } from "./features.ts";
-import type { ServerTarget } from "./template.ts";
-
-async function revisionAt(client: EtcdClient | undefined, timeoutMs: number): Promise<number | undefined> {
-  const result = await client?.call(emptyRead, { timeoutMs }).result;
-  return result?.type === "reply" ? result.reply.header.revision : undefined;
-}
-
-/** A server is ready when it answers a read: its status may name no leader. */
-export const allServe = async (clients: readonly (EtcdClient | undefined)[]): Promise<boolean> =>
-  !(await Promise.all(clients.map((client) => revisionAt(client, 1_000)))).includes(undefined);
 
 /**
  * @returns undefined if the clients for etcd will do
  * @throws ClusterError if the server does not answer
  */
 export async function serverClientsOf(
-  { api }: ServerTarget,
+  api: ServerApi | undefined,
   addresses: readonly MemberAddresses[],
 ): Promise<EtcdClient[] | undefined> {
   if (api === undefined || (!api.hasOwnKeys && has(api, "versions", "plainEvents", "guardedDeleteOfNew")))
     return undefined;
   const options = addresses.map(({ clientUrl }) => ({ endpoint: new URL(clientUrl).host }));
   const first = options[0] && new EtcdClient(options[0]);
-  const revision = await revisionAt(first, 15_000).finally(() => first?.close());
-  if (revision === undefined) throw new ClusterError("the server stopped answering right after its start");
-  return options.map((each) => new ServerClient(each, api, revision));
+  const result = await first?.call(emptyRead, { timeoutMs: 15_000 }).result.finally(() => first.close());
+  if (result?.type !== "reply") throw new ClusterError("the server stopped answering right after its start");
+  return options.map((each) => new ServerClient(each, api, result.reply.header.revision));
 }
 
 class ServerClient extends ScopedClient {

@@ -6,7 +6,7 @@ import { rareCommits } from "../../../scenarios/catalog/search/search-scenario.t
 import { abilitiesOf, type Fault, isRepair } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation, PlannedWatch } from "../../../scenarios/plan/plan.ts";
 import { guardedWrite, has, needsOf, needsOfCheck, type ServerApi } from "./features.ts";
-import { formsCluster, type ServerTarget } from "./template.ts";
+import { formsCluster } from "./template.ts";
 
 /** The drill cannot pass settings to the server, so the checks assume etcd's timing. */
 const config = { tickMs: 100, electionTicks: 10 };
@@ -20,13 +20,13 @@ export const canCheck = (api: ServerApi, check: string): boolean =>
   !impossibleChecks.includes(check) && has(api, ...(needsOfCheck[check] ?? []));
 
 /** @returns `problem` if nothing is left of what the scenario is about */
-export function planOnServer(plan: Plan, target: ServerTarget, api: ServerApi): Plan | { readonly problem: string } {
+export function planOnServer(plan: Plan, template: string, api: ServerApi): Plan | { readonly problem: string } {
   const operations = plan.clients.flatMap(({ calls }) => calls.map(({ operation }) => operation.op));
   if (plan.meant !== undefined || operations.includes("auth") || plan.clients.some(({ user }) => user !== undefined)) {
     return { problem: `scenario ${plan.scenario} needs users or settings, which a drill cannot give this server` };
   }
-  const members = formsCluster(target) ? plan.members : plan.members.slice(0, 1);
-  const sole = formsCluster(target) ? undefined : members[0]?.name;
+  const members = formsCluster(template) ? plan.members : plan.members.slice(0, 1);
+  const sole = formsCluster(template) ? undefined : members[0]?.name;
   const faults = plan.faults.flatMap((it) => faultOn(it.fault, api, sole).map((fault) => ({ ...it, fault })));
   const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
   if (before && !after)

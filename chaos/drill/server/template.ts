@@ -2,22 +2,12 @@
  * The command line of a server that is neither Faultline nor etcd, with placeholders for what a drill chooses.
  */
 
-import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
+import { OptionError } from "../../cluster/cluster-error.ts";
 import type { Command } from "../../cluster/link/links.ts";
 import { type InitialCluster, type MemberAddresses, memberFlags, placeFlagNames } from "../../cluster/member-flags.ts";
 import { fillShellCommand, placeholdersIn } from "../../cluster/placeholders.ts";
 import type { Environment } from "../../cluster/programs.ts";
-import type { ServerApi } from "./features.ts";
-
-export interface ServerTarget {
-  readonly kind: "server";
-  readonly template: string;
-  /** Absent until the server was probed. */
-  readonly api?: ServerApi;
-  readonly tls?: never;
-  readonly fileSystem?: FileSystemKind;
-}
 
 type Fill = (member: MemberAddresses, cluster: InitialCluster) => string | readonly string[];
 
@@ -34,29 +24,28 @@ const placeholders: ReadonlyMap<string, Fill> = new Map<string, Fill>([
   ["etcd-flags", memberFlags],
 ]);
 
-/** @returns `problem` names the error and the remedy */
-export function serverTarget(template: string): ServerTarget | { readonly problem: string } {
+/** @throws OptionError */
+export function checkTemplate(template: string): void {
   const used = placeholdersIn(template);
   const known = [...placeholders.keys()];
   const unknown = used.find((name) => !placeholders.has(name));
   if (unknown !== undefined) {
-    return { problem: `{${unknown}} is no placeholder; ${didYouMean(unknown, known, `use ${known.join(", ")}`)}` };
+    throw new OptionError(`{${unknown}} is no placeholder; ${didYouMean(unknown, known, `use ${known.join(", ")}`)}`);
   }
   if (!used.some((name) => /^(?:client-|etcd-flags)/.test(name))) {
-    return { problem: "the command must tell the server where to listen; add {client-address} or {client-url}" };
+    throw new OptionError("the command must tell the server where to listen; add {client-address} or {client-url}");
   }
   if (!used.includes("data-dir") && !used.includes("etcd-flags")) {
-    return { problem: "each run needs an empty store; add {data-dir} to the command" };
+    throw new OptionError("each run needs an empty store; add {data-dir} to the command");
   }
-  return { kind: "server", template };
 }
 
 /** Whether several processes of the server form a cluster. Otherwise each run has one process. */
-export const formsCluster = ({ template }: ServerTarget): boolean =>
+export const formsCluster = (template: string): boolean =>
   placeholdersIn(template).some((name) => name === "initial-cluster" || name === "etcd-flags");
 
 /** The shell only splits the words. The server replaces it, so that the drill's signals reach the server. */
-export function serverCommand({ template }: ServerTarget, member: MemberAddresses, cluster: InitialCluster): Command {
+export function serverCommand(template: string, member: MemberAddresses, cluster: InitialCluster): Command {
   const line = fillShellCommand(template, (name) => placeholders.get(name)?.(member, cluster));
   // etcd refuses a variable beside its flag, and ignores all flags beside a configuration file.
   const flags = [...placeFlagNames, "config-file", ...(line.match(/(?<=\s--?)[a-z][a-z\d-]*/g) ?? [])];
@@ -66,7 +55,7 @@ export function serverCommand({ template }: ServerTarget, member: MemberAddresse
 }
 
 /** The user's environment. The members must reach each other without the user's proxy. */
-export function serverEnvironment(members: readonly MemberAddresses[]): Environment {
+export function serverEnvironment({ members }: InitialCluster): Environment {
   const { no_proxy: lower, NO_PROXY: upper } = process.env;
   const hosts = new Set([lower || upper || [], members.map(({ peerUrl }) => new URL(peerUrl).hostname)].flat());
   return { ...process.env, no_proxy: [...hosts].join(), NO_PROXY: [...hosts].join() };

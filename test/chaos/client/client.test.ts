@@ -1,12 +1,8 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { EtcdClient, type WatchStream } from "../../../chaos/client/client.ts";
 import { plainRange } from "../../../chaos/client/plain-range.ts";
-import { Cluster } from "../../../chaos/drill/cluster.ts";
-import { seededRandom } from "../../../chaos/member/random.ts";
 import { bytesOfText, leaseIdOf, noLease, textOfBytes, type WatchReply } from "../../../core/index.ts";
+import { type Cluster, startCluster } from "../../../index.ts";
 import { watchFrom } from "../../kit/requests.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
@@ -20,22 +16,13 @@ test("a call to a closed port reports that the request was not sent", async () =
 describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
   let cluster: Cluster;
   let client: EtcdClient;
-  let logs: string;
   beforeAll(async () => {
-    logs = mkdtempSync(join(tmpdir(), "faultline-client-"));
-    cluster = await Cluster.open({
-      planned: [{ name: "n1", config: {}, clockOffsetMs: 0, clockDriftPpm: 0 }],
-      target: stockEtcd,
-      random: seededRandom("client-test"),
-      logFileOf: (member) => join(logs, `${member}.log`),
-      onEnd: () => undefined,
-      signal: new AbortController().signal,
-    });
-    client = cluster.clients[0] as EtcdClient;
+    cluster = await startCluster({ target: stockEtcd, timeoutMs: 240_000 });
+    client = new EtcdClient({ endpoint: new URL(cluster.member("m1").endpoint).host });
   });
   afterAll(async () => {
+    client?.close();
     await cluster?.close();
-    rmSync(logs, { recursive: true });
   });
 
   const put = (key: string, value: string, lease = noLease) =>
@@ -85,7 +72,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStock
 
   test("the client pings no more often than a server allows, whatever interval is requested", async () => {
     const eager = new EtcdClient({
-      endpoint: cluster.processes?.addresses[0]?.clientUrl.replace("http://", "") ?? "",
+      endpoint: new URL(cluster.member("m1").endpoint).host,
       keepaliveMs: 50,
       keepaliveTimeoutMs: 5_000,
     });
@@ -144,7 +131,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStock
   });
 
   test("a stream reports its end once when its member ends", async () => {
-    const other = new EtcdClient({ endpoint: cluster.processes?.addresses[0]?.clientUrl.replace("http://", "") ?? "" });
+    const other = new EtcdClient({ endpoint: new URL(cluster.member("m1").endpoint).host });
     const reasons: string[] = [];
     let created: () => void = () => undefined;
     const ready = new Promise<void>((resolve) => {
@@ -161,7 +148,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStock
       stream.request(watchFrom("k"));
     });
     await ready;
-    await cluster.processes?.kill("n1");
+    await cluster.member("m1").kill();
     await ended;
     expect(reasons).toHaveLength(1);
     expect((await other.call({ type: "status" }, { timeoutMs: waitMsMax }).result).type).toMatch(/^connection/);

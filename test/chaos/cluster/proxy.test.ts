@@ -1,7 +1,7 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, describe, expect, test } from "vitest";
-import { connectionOwner, whySendersAreUnknown } from "../../../chaos/cluster/link/connection-owner.ts";
+import { connectionOwner, hasSocketTable } from "../../../chaos/cluster/link/connection-owner.ts";
 import { LinkProxy } from "../../../chaos/cluster/link/proxy.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -81,7 +81,7 @@ async function network(): Promise<{
 }
 
 // On other systems no sender can be identified, and drills do not cut links.
-describe.skipIf(whySendersAreUnknown(false) !== undefined)("a proxy in front of a member", () => {
+describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
   test("forwards bytes in both directions while nothing is cut", async () => {
     const { links, echo, port } = await network();
     const a = await dial(port);

@@ -1,15 +1,11 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { Command } from "commander";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { normalizeArguments } from "../../../chaos/ctl/etcdctl/arguments.ts";
 import { endpointsFrom } from "../../../chaos/ctl/etcdctl/srv-endpoints.ts";
 import { run } from "../../../chaos/ctl/etcdctl.ts";
-import { Cluster } from "../../../chaos/drill/cluster.ts";
-import { seededRandom } from "../../../chaos/member/random.ts";
+import { type Cluster, startCluster } from "../../../index.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 
@@ -137,22 +133,12 @@ test("an empty variable counts as absent, and false disables a boolean flag", as
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
   let cluster: Cluster;
-  let logs: string;
   beforeAll(async () => {
-    logs = mkdtempSync(join(tmpdir(), "faultline-ctl-"));
-    cluster = await Cluster.open({
-      planned: [{ name: "n1", config: {}, clockOffsetMs: 0, clockDriftPpm: 0 }],
-      target: stockEtcd,
-      random: seededRandom("ctl-test"),
-      logFileOf: (member) => join(logs, `${member}.log`),
-      onEnd: () => undefined,
-      signal: new AbortController().signal,
-    });
-    endpoint = cluster.processes?.addresses[0]?.clientUrl.replace("http://", "") ?? "";
+    cluster = await startCluster({ target: stockEtcd, timeoutMs: 240_000 });
+    endpoint = new URL(cluster.member("m1").endpoint).host;
   });
   afterAll(async () => {
     await cluster?.close();
-    rmSync(logs, { recursive: true });
   });
 
   test("a command uses the next endpoint if the first one accepts the connection but does not answer", async () => {

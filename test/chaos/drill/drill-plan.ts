@@ -1,12 +1,15 @@
 /*
  * Short plans for drills: the standard workload with fast elections and the faults of one test.
  */
+
 import { generateDrill } from "../../../chaos/drill/drill-plan-command.ts";
+import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { stockEtcd } from "../stock-etcd.ts";
 
 /** Elections begin after 300 to 540 ms. A change of members does not wait until they have been connected for 5 s. */
 const config = { tickMs: 60, electionTicks: 5, strictReconfig: false };
@@ -86,3 +89,6 @@ function slowed(plan: Plan, factor: number): Plan {
     phases: { safetyMs: safetyMs * factor, progressBoundMs: progressBoundMs * factor, settleMs: settleMs * factor },
   };
 }
+
+export const ownTarget = programTarget({ kind: "faultline" });
+export const etcdTarget = (binary = stockEtcd.binary) => programTarget({ kind: "etcd", binary });

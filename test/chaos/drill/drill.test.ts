@@ -1,9 +1,11 @@
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, describe, expect, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
-import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
-import { overTls, parseTarget, type Target } from "../../../chaos/drill/target.ts";
+import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
+import { programTarget } from "../../../chaos/drill/targets/program.ts";
+import { runningTarget } from "../../../chaos/drill/targets/running.ts";
+import { probeMachine, type Target } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { startCluster } from "../../../index.ts";
@@ -12,7 +14,15 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
-import { atMachineSpeed, drillPlanOf, failedChecks, hasNewLeader, leadersOf } from "./drill-plan.ts";
+import {
+  atMachineSpeed,
+  drillPlanOf,
+  etcdTarget,
+  failedChecks,
+  hasNewLeader,
+  leadersOf,
+  ownTarget,
+} from "./drill-plan.ts";
 
 const files = new Supervisor();
 const newDirectory = () => files.temporaryDirectory("faultline-drilltest-");
@@ -26,12 +36,14 @@ async function drill(
   onEvent: (event: HistoryEvent) => void = () => undefined,
 ) {
   const logs = newDirectory();
-  let dataDirs: readonly string[] = [];
+  const temporary = newDirectory();
+  const machine = await probeMachine(target, "proxy");
+  vi.stubEnv("TMPDIR", temporary);
   const written: HistoryEvent[] = [];
   const run: RunResult = await runDrill({
     plan,
     target,
-    ...(await probeMachine(target, "proxy")),
+    ...machine,
     random: seededRandom("drill-test"),
     sink: (event) => {
       written.push(event);
@@ -39,14 +51,13 @@ async function drill(
     },
     logFileOf: (member) => join(logs, `${member}.log`),
     signal,
-    prologue: async ({ cluster }) => {
-      dataDirs = cluster.processes?.addresses.map(({ dataDir }) => dataDir) ?? [];
-      expect(dataDirs.some(existsSync)).toBe(target.kind !== "endpoints");
+    prologue: async () => {
+      expect(readdirSync(temporary).length > 0).toBe(target.startsMembers);
       return plan;
     },
-  });
+  }).finally(() => vi.unstubAllEnvs());
   expect(written).toEqual(run.history);
-  expect(dataDirs.map(dirname).filter(existsSync)).toEqual([]);
+  expect(readdirSync(temporary)).toEqual([]);
   return { ...run, logs };
 }
 
@@ -58,17 +69,17 @@ const detailsOf = (run: RunResult, faults: RegExp) =>
 
 describe("targets", () => {
   test("a drill can use TLS on every port, except with a running cluster", () => {
-    expect(overTls({ kind: "faultline" })).toEqual({ kind: "faultline", tls: true });
-    expect(overTls({ kind: "endpoints", endpoints: ["h:1"] })).toHaveProperty(
+    expect(parseTarget("faultline", { tls: true })).toHaveProperty("name", "faultline-tls");
+    expect(parseTarget("h:1", { tls: true })).toHaveProperty(
       "problem",
       expect.stringContaining("--tls works with --target faultline or etcd only"),
     );
   });
 
   test("a target is a name or a list of host:port; anything else is refused with the reason", () => {
-    expect(parseTarget("faultline")).toEqual({ kind: "faultline" });
-    expect(parseTarget("127.0.0.1:1, http://h:2")).toEqual({ kind: "endpoints", endpoints: ["127.0.0.1:1", "h:2"] });
-    expect(parseTarget("faultline-tls")).toEqual({ kind: "faultline", tls: true });
+    expect(parseTarget("faultline")).toHaveProperty("name", "faultline");
+    expect(parseTarget("127.0.0.1:1, http://h:2")).toHaveProperty("name", "127.0.0.1:1,h:2");
+    expect(parseTarget("faultline-tls")).toHaveProperty("name", "faultline-tls");
     expect(parseTarget("nonsense")).toHaveProperty("problem", expect.stringContaining('"nonsense" is not an endpoint'));
   });
 });
@@ -107,7 +118,7 @@ async function drillOfMembers(target: Target): Promise<void> {
 }
 
 test("members of Faultline are added, promoted, made leader and removed under load", async () => {
-  await drillOfMembers({ kind: "faultline" });
+  await drillOfMembers(ownTarget);
 });
 
 test("with TLS on every port, a leader is isolated and killed under load, and all checks hold", async () => {
@@ -120,7 +131,11 @@ test("with TLS on every port, a leader is isolated and killed under load, and al
     ],
     2_500,
   );
-  const run = await atMachineSpeed(plan, (timed) => drill(timed, { kind: "faultline", tls: true }), hasNewLeader);
+  const run = await atMachineSpeed(
+    plan,
+    (timed) => drill(timed, programTarget({ kind: "faultline" }, { tls: true })),
+    hasNewLeader,
+  );
   expect(failedChecks(run)).toEqual([]);
   expect(run.verdict).toBe("holds");
   expect(faultsOf(run).map(({ result }) => result)).toEqual(["done", "done", "done", "done", "done"]);
@@ -134,7 +149,7 @@ test("with TLS on every port, a leader is isolated and killed under load, and al
  * quickly does not ask its peers, continues with its old id and panics later.
  */
 function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Target {
-  const { binary } = stockEtcd.kind === "etcd" ? stockEtcd : { binary: "" };
+  const { binary } = stockEtcd;
   const logs = newDirectory();
   const script = [
     "#!/bin/sh",
@@ -146,7 +161,7 @@ function refusingEtcd({ afterSeconds }: { readonly afterSeconds: number }): Targ
   ];
   const path = join(logs, "refusing-etcd");
   writeFileSync(path, script.join("\n"), { mode: 0o755 });
-  return { kind: "etcd", binary: path };
+  return etcdTarget(path);
 }
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
@@ -169,7 +184,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
     };
     const run = await atMachineSpeed(
       plan,
-      (timed) => drill(timed, stockEtcd),
+      (timed) => drill(timed, etcdTarget()),
       (it) => hasNewLeader(it) && isGapInOutage(it),
     );
     expect(failedChecks(run)).toEqual([]);
@@ -184,7 +199,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
   });
 
   test("members are added, promoted, made leader and removed under load", async () => {
-    await drillOfMembers(stockEtcd);
+    await drillOfMembers(etcdTarget());
   });
 
   test("an isolated leader is replaced while clients still reach it", async () => {
@@ -195,7 +210,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
       ],
       2_000,
     );
-    const run = await atMachineSpeed(plan, (timed) => drill(timed, stockEtcd), hasNewLeader);
+    const run = await atMachineSpeed(plan, (timed) => drill(timed, etcdTarget()), hasNewLeader);
     expect(failedChecks(run)).toEqual([]);
     expect(leadersOf(run).length).toBeGreaterThan(1);
   });
@@ -205,7 +220,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
     try {
       const endpoints = cluster.endpoints.map((url) => url.replace("http://", ""));
       const plan = drillPlanOf([{ atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } }], 1_500);
-      const run = await drill(plan, { kind: "endpoints", endpoints });
+      const run = await drill(plan, runningTarget(endpoints));
       expect(faultsOf(run)).toEqual([
         { fault: "kill", result: "skipped" },
         { fault: "healAll", result: "skipped" },
@@ -215,7 +230,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
       expect(undecided[0]?.detail).toContain("all 1 faults of the plan were skipped");
       expect(cluster.member("m1").state).toBe("running");
       await fetch(`${cluster.endpoints[0]}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}' });
-      await expect(drill(plan, { kind: "endpoints", endpoints })).rejects.toThrow(/needs an empty key space/);
+      await expect(drill(plan, runningTarget(endpoints))).rejects.toThrow(/needs an empty key space/);
     } finally {
       await cluster.close();
     }
@@ -260,7 +275,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
   test("an unsupported fault is skipped with a reason, and an interrupted run ends in order", async () => {
     const controller = new AbortController();
     const plan = drillPlanOf([{ atMs: 100, fault: { fault: "clockJump", target: "n1", byMs: 1_000 } }], 60_000, 1);
-    const run = await drill(plan, stockEtcd, controller.signal, ({ type }) => {
+    const run = await drill(plan, etcdTarget(), controller.signal, ({ type }) => {
       if (type === "fault") controller.abort();
     });
     expect(faultsOf(run)).toEqual([{ fault: "clockJump", result: "skipped" }]);

@@ -9,8 +9,9 @@ import { compiledFile } from "../../../chaos/cluster/programs.ts";
 import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { checkEffect } from "../../../chaos/drill/faults/effect.ts";
 import { isPromised } from "../../../chaos/drill/faults/unpromised.ts";
-import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
-import type { Target } from "../../../chaos/drill/target.ts";
+import { programTarget } from "../../../chaos/drill/targets/program.ts";
+import type { Target } from "../../../chaos/drill/targets/target.ts";
+import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { type DrillOptions, type DrillStage, runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
@@ -19,7 +20,7 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
-import { atMachineSpeed, type Drilled, drillPlanOf, failedChecks } from "./drill-plan.ts";
+import { atMachineSpeed, type Drilled, drillPlanOf, etcdTarget, failedChecks, ownTarget } from "./drill-plan.ts";
 
 const files = new Supervisor();
 afterAll(() => files.close());
@@ -65,9 +66,9 @@ describe("the check faults", () => {
 });
 
 test("only Faultline's member promises to survive an old disk", () => {
-  const plan = drillPlanOf([at(0).copyDisk("n1", "early"), at(1).restoreDisk("early")], 10);
-  expect(isPromised(plan, { kind: "faultline" })).toBe(true);
-  expect(isPromised(plan, { kind: "etcd", binary: "etcd" })).toBe(false);
+  expect(isPromised(drillPlanOf([at(0).copyDisk("n1", "early"), at(1).restoreDisk("early")], 10))).toBe(false);
+  expect(isPromised(drillPlanOf([at(0).kill("n1")], 10))).toBe(true);
+  expect([ownTarget, etcdTarget()].map(({ facilities }) => facilities.includes("ownMember"))).toEqual([true, false]);
 });
 
 test("a new member starts again with today's members if one was removed before it could join", async () => {
@@ -91,11 +92,10 @@ await import(${JSON.stringify(compiledFile("faultline.js"))});`;
   const plan = drillPlanOf([], 300);
   const joiner = { name: "n4", config: {}, clockOffsetMs: 0, clockDriftPpm: 0, joins: true } as const;
   const run = await atMachineSpeed({ ...plan, members: [...plan.members, joiner] }, (timed) =>
-    drill(
-      timed,
-      { kind: "faultline" },
-      { logFileOf: (member) => join(folder, member), prologue: (stage) => prologue(stage).then(() => timed) },
-    ),
+    drill(timed, ownTarget, {
+      logFileOf: (member) => join(folder, member),
+      prologue: (stage) => prologue(stage).then(() => timed),
+    }),
   );
   expect(livesOf(run.history).slice(0, 3)).toEqual(["started", "ended", "started"]);
   expect(run.checks).toContainEqual(expect.objectContaining({ name: "learners", verdict: "holds" }));
@@ -107,14 +107,14 @@ test("the role follower names another member from fault to fault", async () => {
   const plan = drillPlanOf(faults, 100);
   // Without an election, the leader stays the same.
   const members = plan.members.map((member) => ({ ...member, config: { tickMs: 200, electionTicks: 10 } }));
-  const { history } = await drill({ ...plan, members }, { kind: "faultline" });
+  const { history } = await drill({ ...plan, members }, ownTarget);
   const hit = history.flatMap((event) => (event.type === "fault" && event.fault === "clogLinks" ? event.members : []));
   expect(new Set(hit).size).toBeGreaterThan(1);
 });
 
 test("a paced fault whose turn comes after the fault phase is recorded as skipped", async () => {
   const plan = drillPlanOf([at(60_000).kill("n1"), at(61_000).restart("n1")], 100, 1);
-  const run = await drill({ ...plan, phases: { ...plan.phases, awaitsRestarts: true } }, { kind: "faultline" });
+  const run = await drill({ ...plan, phases: { ...plan.phases, awaitsRestarts: true } }, ownTarget);
   expect(run.history.filter((event) => event.type === "fault" && event.result === "skipped")).toMatchObject([
     { fault: "kill", members: ["n1"], detail: "the fault phase ended before its turn" },
   ]);
@@ -134,7 +134,10 @@ esac`;
     writeFileSync(binary, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     const plan = drillPlanOf([at(0).changeRelease("n1", "3.4.99")], 100, 1);
     const members = plan.members.map((member) => ({ ...member, flags: ["--max-txn-ops=200"] }));
-    const { history } = await drill({ ...plan, members }, { ...stockEtcd, releases: [{ kind: "etcd", binary }] });
+    const { history } = await drill(
+      { ...plan, members },
+      programTarget({ ...stockEtcd, releases: [{ kind: "etcd", binary }] }),
+    );
     expect(history.filter(({ type }) => type === "flag")).toEqual([
       { type: "flag", atMs: expect.any(Number), given: "--max-txn-ops=200", program: "etcd 3.4.99" },
     ]);
@@ -151,7 +154,7 @@ describe.skipIf(whyNotHere !== undefined)(`a sole stock etcd ${whyNotHere ?? ""}
     const members = plan.members.map((member) => ({ ...member, flags: ["--unsafe-no-fsync"] }));
     const run = await atMachineSpeed(
       { ...plan, members },
-      (timed) => drill(timed, stockEtcd),
+      (timed) => drill(timed, etcdTarget()),
       ({ verdict }) => verdict === "violated",
     );
     expect(run.verdict).toBe("violated");
@@ -160,12 +163,12 @@ describe.skipIf(whyNotHere !== undefined)(`a sole stock etcd ${whyNotHere ?? ""}
   test("that still answers after SIGSTOP makes the run undecided", async () => {
     const binary = join(files.temporaryDirectory("faultline-faulttest-"), "etcd");
     // The server runs in a session of its own, as in a container, and ends with this script.
-    const server = stockEtcd.kind === "etcd" ? stockEtcd.binary : "";
+    const server = stockEtcd.binary;
     writeFileSync(binary, `#!/bin/sh\nsetsid setpriv --pdeathsig KILL ${server} "$@" &\nwait\n`, { mode: 0o755 });
     const plan = drillPlanOf([at(200).pause("n1"), at(400).resume("all")], 500, 1);
     const run = await atMachineSpeed(
       plan,
-      (timed) => drill(timed, { kind: "etcd", binary }),
+      (timed) => drill(timed, etcdTarget(binary)),
       (it) => !madeIn(it).includes("pause"),
     );
     expect(run.checks.find(({ name }) => name === "faults")?.detail).toContain("pause had no effect on n1");
@@ -182,11 +185,7 @@ test.skipIf(whyNoFuse !== undefined)(
       at(300).interrupt({ after: "leaderElected", by: "slowDisk", forMs: 20 }),
     ];
     const hasAll = (run: Drilled) => ["pause", "kill", "slowDisk"].every((fault) => madeIn(run).includes(fault));
-    const run = await atMachineSpeed(
-      drillPlanOf(faults, 3_000, 1),
-      (timed) => drill(timed, { kind: "faultline" }),
-      hasAll,
-    );
+    const run = await atMachineSpeed(drillPlanOf(faults, 3_000, 1), (timed) => drill(timed, ownTarget), hasAll);
     expect(failedChecks(run)).toEqual([]);
     expect(hasAll(run)).toBe(true);
   },
@@ -206,7 +205,7 @@ test.skipIf(whyNoFuse !== undefined).each(["defragmentStarted", "renamed"] as co
     const config = { snapshotEntries: 5, snapshotCatchUpEntries: 0, segmentBytesMax: 1_024 };
     const run = await atMachineSpeed(plan, (timed) => {
       const members = timed.members.map((member) => ({ ...member, config: { ...member.config, ...config } }));
-      return drill({ ...timed, members }, { kind: "faultline" });
+      return drill({ ...timed, members }, ownTarget);
     });
     expect(failedChecks(run)).toEqual([]);
     expect(madeIn(run)).toContain("failFile");
@@ -215,7 +214,7 @@ test.skipIf(whyNoFuse !== undefined).each(["defragmentStarted", "renamed"] as co
 
 describe("the check shutdowns", () => {
   const plan = drillPlanOf([at(100).shutDown("n1", { withinMs: 300 }), at(200).restart("all")], 300, 1);
-  const server = stockEtcd.kind === "etcd" ? stockEtcd.binary : "";
+  const server = stockEtcd.binary;
 
   test.skipIf(whyNoStockEtcd !== undefined).each([
     ["shutdown-late", "trap '' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
@@ -223,7 +222,7 @@ describe("the check shutdowns", () => {
   ])(`reports %s ${whyNoStockEtcd ?? ""}`, async (rule, script) => {
     const binary = join(files.temporaryDirectory("faultline-faulttest-"), "etcd");
     writeFileSync(binary, `#!/bin/sh\n${script.replace("SERVER", () => `${server} "$@"`)}\n`, { mode: 0o755 });
-    const { checks } = await drill(plan, { kind: "etcd", binary });
+    const { checks } = await drill(plan, etcdTarget(binary));
     expect(checks.find(({ name }) => name === "shutdowns")?.violations).toMatchObject([{ rule }]);
   });
 });

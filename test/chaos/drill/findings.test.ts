@@ -8,23 +8,14 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { generateDrill } from "../../../chaos/drill/drill-plan-command.ts";
 import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { checkSituations, situationsOf } from "../../../chaos/drill/observe/situations.ts";
-import { withoutMissedLimits } from "../../../chaos/drill/observe/stall-meter.ts";
 import { reduce } from "../../../chaos/drill/search/reduce.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan, parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
-const violated = (name: string, ...found: readonly [rule: string, text?: string, watch?: number][]): CheckResult => ({
-  name,
-  verdict: "violated",
-  detail: "",
-  judged: 1,
-  violations: found.map(([rule, text = "", watch]) => ({ rule, text, calls: [], watches: watch ? [watch] : [] })),
-});
 const fault = (name: string, detail = ""): HistoryEvent => {
   return { type: "fault", atMs: 0, fault: name, members: ["n1"], result: "done", detail };
 };
@@ -36,12 +27,6 @@ const answer = (id: number): HistoryEvent => {
 };
 const compact = call(1, { op: "compact", revision: 7 });
 const plan = drillPlanOf([], 4_000);
-
-test("a busy machine explains a final read without an answer, but not a member that lacks a revision", () => {
-  const failed = violated("final-reads", ["final-reads"]);
-  const late = { ...failed, violations: failed.violations.map((it) => ({ ...it, isLate: true as const })) };
-  expect(withoutMissedLimits([late, failed], "busy").map(({ verdict }) => verdict)).toEqual(["unknown", "violated"]);
-});
 
 describe("situations", () => {
   test("a pause takes effect only if a call to the member stays unanswered", () => {

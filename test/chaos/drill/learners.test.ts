@@ -12,7 +12,7 @@ afterEach(() => vi.useRealTimers());
 function checkWith(...revisions: (number | undefined)[]) {
   const cluster = {
     names: ["n1", "n2"],
-    processes: { membershipOf: () => "now", isLearner: (name: string) => name === "n2" },
+    isLearner: (name: string) => name === "n2",
     stateOf: () => "running",
     status: async () => {
       vi.advanceTimersByTime(5_000);

@@ -4,12 +4,10 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
-import { probeMachine } from "../../../chaos/drill/probe-machine.ts";
 import { has, needsOf, type ServerApi } from "../../../chaos/drill/server/features.ts";
-import { planOnServer } from "../../../chaos/drill/server/server-plan.ts";
-import type { ServerTarget } from "../../../chaos/drill/server/template.ts";
-import { probeServer } from "../../../chaos/drill/server-command.ts";
-import { parseTarget } from "../../../chaos/drill/target.ts";
+import { serverTarget } from "../../../chaos/drill/server/server.ts";
+import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
+import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { shellWord } from "../../../core/text.ts";
@@ -22,10 +20,13 @@ const { signal } = new AbortController();
 const { command, args } = faultlineCommand("etcd");
 const urls =
   "--listen-client-urls {client-url} --advertise-client-urls {client-url} --listen-peer-urls {listen-peer-url}";
-const member = (more = ""): ServerTarget => ({
-  kind: "server",
-  template: `${[command, ...args].map(shellWord).join(" ")} --data-dir {data-dir} ${urls} ${more}`,
-});
+const member = (more = ""): string =>
+  `${[command, ...args].map(shellWord).join(" ")} --data-dir {data-dir} ${urls} ${more}`;
+
+async function probeServer(template: string) {
+  const logFile = `${temporaryFolder()}/log`;
+  return (await serverTarget({ template }).examine?.({ signal, logFileOf: () => logFile }))?.api;
+}
 
 const addingFlag = (plan: Plan): Plan => ({
   ...plan,
@@ -41,15 +42,14 @@ test.each([
 });
 
 test("the probe finds exactly the feature that a server refuses", async () => {
-  expect(await probeServer(member("--max-txn-ops=1"), temporaryFolder(), signal)).toEqual({
+  expect(await probeServer(member("--max-txn-ops=1"))).toEqual({
     lacking: { txn: expect.stringContaining("too many operations") },
     hasOwnKeys: false,
   });
 });
 
 test("a command that ends at once is reported with its output", async () => {
-  const target: ServerTarget = { kind: "server", template: "echo broken {client-url} {data-dir}" };
-  await expect(probeServer(target, temporaryFolder(), signal)).rejects.toThrow(
+  await expect(probeServer("echo broken {client-url} {data-dir}")).rejects.toThrow(
     /ended while the cluster started.*broken/s,
   );
 });
@@ -59,7 +59,7 @@ test("a server inherits the environment, except for the variables of its flags",
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
   onTestFinished(() => void vi.unstubAllEnvs());
   const template = `sh -c '$0 "$JAVA_HOME/$ETCD_NAME/$ETCD_QUOTA/$ETCD_OTHER"' $SHOW --quota=2 {etcd-flags}`;
-  await expect(probeServer({ kind: "server", template }, temporaryFolder(), signal)).rejects.toThrow("/java///kept");
+  await expect(probeServer(template)).rejects.toThrow("/java///kept");
 });
 
 test("a correct server holds with the few calls and fields of a server like kine", async () => {
@@ -73,13 +73,13 @@ test("a correct server holds with the few calls and fields of a server like kine
     plainEvents: "",
   };
   const api: ServerApi = { lacking, hasOwnKeys: true };
-  const target = { ...member(), api };
+  const target = serverTarget({ template: member(), api });
   const faults = [
     { atMs: 300, fault: { fault: "isolate", target: "n2" } },
     { atMs: 900, fault: { fault: "kill", target: "n3", powerLoss: false } },
   ] as const;
-  expect(planOnServer(drillPlanOf(faults.slice(0, 1), 1_000), target, api)).toHaveProperty("problem");
-  const plan = planOnServer(addingFlag(drillPlanOf(faults, 1_000)), target, api);
+  expect(target.fit(drillPlanOf(faults.slice(0, 1), 1_000))).toHaveProperty("problem");
+  const plan = target.fit(addingFlag(drillPlanOf(faults, 1_000)));
   if ("problem" in plan) throw new Error(plan.problem);
   expect(plan.faults).toMatchObject([{ fault: { fault: "kill", target: "n1" } }]);
   const operations = plan.clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));

@@ -2,13 +2,15 @@
  * Runs inside network namespaces, started by `namespace-links.test.ts`: three members that echo, and what each receives
  * while links are broken. Prints one JSON object with the observation after each step.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { networkInterfaces } from "node:os";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { NamespaceLinks } from "../../../../chaos/drill/link/namespace-links.ts";
 import { peerPort } from "../../../../chaos/drill/link/packet-rules.ts";
-import { probeMachine } from "../../../../chaos/drill/probe-machine.ts";
+import { programTarget } from "../../../../chaos/drill/targets/program.ts";
+import { probeMachine } from "../../../../chaos/drill/targets/target.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
 
 /**
@@ -41,7 +43,7 @@ require("node:readline").createInterface({ input: process.stdin }).on("line", (l
 
 const links = new NamespaceLinks({
   directory: process.argv[2] ?? "",
-  capabilities: (await probeMachine({ kind: "faultline" }, "netns")).capabilities,
+  capabilities: (await probeMachine(programTarget({ kind: "faultline" }), "netns")).capabilities,
   random: seededRandom("links"),
 });
 const names = ["a", "b", "c"];

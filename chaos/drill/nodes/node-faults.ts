@@ -4,17 +4,29 @@
 import type { Request } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Link } from "../../cluster/link/links.ts";
-import type { Cluster } from "../cluster.ts";
-import { whyNot } from "../machine/capabilities.ts";
-import { cutOffNodes, type EffectTest, effectWithinMs, keepsAnswering } from "../nodes/fault-effect.ts";
-import { commandOf, type NodeFault } from "../nodes/node-commands.ts";
-import { abilityOnNodes, notOnNodes } from "../nodes/node-plan.ts";
-import { emptyRead, type Nodes } from "../nodes/nodes.ts";
-import { type Damage, repairOf } from "../nodes/nodes-file.ts";
-import { type FaultResult, namesIn, roleNote, skipped, withMember } from "./fault-targets.ts";
-import { makeCut } from "./link-faults.ts";
+import { type Cluster, emptyRead } from "../cluster.ts";
+import type { ClusterOptions } from "../cluster-options.ts";
+import { type FaultResult, roleNote, skipped, skippedFault, withMember } from "../faults/fault-targets.ts";
+import { makeCut } from "../faults/link-faults.ts";
+import { whyNot } from "../machine/abilities.ts";
+import { cutOffNodes, type EffectTest, effectWithinMs, keepsAnswering } from "./fault-effect.ts";
+import { commandOf, type NodeFault } from "./node-commands.ts";
+import type { NodeControl } from "./node-control.ts";
+import { abilityOnNodes, notOnNodes } from "./node-plan.ts";
+import { type Damage, type NodesFile, repairOf } from "./nodes-file.ts";
 
-export async function makeNodeFault(fault: Fault, cluster: Cluster, nodes: Nodes): Promise<FaultResult> {
+/** The nodes during one drill. */
+export interface Nodes {
+  readonly file: NodesFile;
+  readonly control: NodeControl;
+  readonly cluster: Cluster;
+  readonly onEnd: ClusterOptions["onEnd"];
+  /** A sentence for each fault whose command succeeded without an effect. */
+  readonly faultsWithoutEffect: string[];
+}
+
+export async function makeNodeFault(fault: Fault, nodes: Nodes): Promise<FaultResult> {
+  const { cluster } = nodes;
   switch (fault.fault) {
     case "kill":
     case "pause":
@@ -43,7 +55,7 @@ export async function makeNodeFault(fault: Fault, cluster: Cluster, nodes: Nodes
     }
     default:
       // A new kind of fault must be allowed here before it reaches an operator's nodes.
-      return skipped(notOnNodes, "target" in fault ? namesIn(fault.target) : []);
+      return skippedFault(fault, notOnNodes);
   }
 }
 
@@ -62,10 +74,12 @@ async function stop(nodes: Nodes, damage: "kill" | "pause", names: readonly stri
   const making = control.make(faults);
   const answering = await answeringOf(nodes, faults, { type: "status" }, { making, graceMs: effectWithinMs });
   const made = { members: chosen.map(({ name }) => name), detail: `the command ${damage}${note}` };
-  if (answering[0] === undefined) return made;
   // The drill must not take a node that serves for one that is down.
   await control.repair((fault) => answering.includes(fault));
-  return withoutEffect(nodes, answering[0], "still answers");
+  for (const name of made.members.filter((each) => control.stateOf(each) === "down")) {
+    nodes.onEnd?.({ name, how: "the command kill", exitCode: null, signal: null, expected: true });
+  }
+  return answering[0] === undefined ? made : withoutEffect(nodes, answering[0], "still answers");
 }
 
 /** A node without a majority must not answer a linearizable read. Other cuts have no effect that a client can rely on. */
@@ -80,7 +94,7 @@ async function cutWithoutEffect(nodes: Nodes): Promise<FaultResult | undefined> 
 
 /** Returns the faults whose nodes keep answering the request. @throws the error of the commands */
 async function answeringOf(
-  { file, clients }: Nodes,
+  { file, cluster: { clients } }: Nodes,
   faults: readonly NodeFault[],
   request: Request,
   test: EffectTest,

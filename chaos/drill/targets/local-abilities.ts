@@ -6,35 +6,31 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Ability, abilities, abilityNames, type DrilledAbility } from "../../../scenarios/plan/abilities.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
-import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
-import { whySendersAreUnknown } from "../../cluster/link/connection-owner.ts";
-import type { MemberProgram } from "../../cluster/programs.ts";
+import { type MemberProgram, whyNoLinkFaults } from "../../cluster/programs.ts";
 import { hasFailpoints, releasesOf } from "../../cluster/releases.ts";
-import type { Answer, Capabilities } from "./abilities.ts";
-import { problemOf, runTool } from "./tools.ts";
-import { probeWallClock } from "./wall-clock.ts";
-
-export type NetworkKind = "proxy" | "netns";
+import { createTemporaryDirectory } from "../../cluster/temporary-directory.ts";
+import { probeServedDisks } from "../disk/served-disks.ts";
+import { type Answer, type Capabilities, type NetworkKind, whyNot } from "../machine/abilities.ts";
+import { problemOf, runTool } from "../machine/tools.ts";
+import { probeWallClock } from "../machine/wall-clock.ts";
 
 /**
  * Tests all abilities for members that the drill starts. For `netns` it must run inside the drill's namespaces.
  *
- * @param scratch an empty directory that the drill created
+ * @param program undefined: the server of a command template
  */
-export async function probeCapabilities(options: {
-  readonly target: MemberProgram | { readonly kind: "server" };
-  readonly network: NetworkKind;
-  readonly scratch: string;
-  /** Whether the drill can serve the members' disks. */
-  readonly servedDisks: Answer;
-}): Promise<Capabilities> {
-  const { target, network, scratch, servedDisks } = options;
-  const isOurs = target.kind === "faultline";
+export async function localAbilities(program: MemberProgram | undefined, network: NetworkKind): Promise<Capabilities> {
+  const scratch = createTemporaryDirectory("faultline-probe-");
+  return probe(program, network, scratch).finally(() => rmSync(scratch, { recursive: true, force: true }));
+}
+
+async function probe(target: MemberProgram | undefined, network: NetworkKind, scratch: string): Promise<Capabilities> {
+  const servedDisks = await probeServedDisks();
+  const isOurs = target?.kind === "faultline";
   const faultPoint = { how: "a fault point of the member" };
   const lacksFuse = whyNot(servedDisks);
   const trusting = { how: `only by the member's own record of its syncs, and without renames; the rest ${lacksFuse}` };
-  const links = network === "netns" ? await probeNamespaces() : proxyAnswers(isOurs);
+  const links = network === "netns" ? await probeNamespaces() : proxyAnswers(whyNoLinkFaults(target));
   const tests: { readonly [Name in DrilledAbility]: () => Answer | Promise<Answer> } = {
     processes: () => ({ how: "signals" }),
     cut: () => links.cut,
@@ -43,7 +39,7 @@ export async function probeCapabilities(options: {
     clog: () => links.clog,
     slowLinks: () => (network === "proxy" && whyNot(links.clog) !== undefined ? links.clog : links.delay),
     clockJump: () =>
-      target.kind === "server"
+      target === undefined
         ? { whyNot: "the drill cannot test libfaketime on this server" }
         : probeWallClock(target, scratch),
     clockDrift: () => faultPoint,
@@ -60,9 +56,9 @@ export async function probeCapabilities(options: {
     valueFlip: () => ({ how: "the drill writes to the member's backend" }),
     manyChanges: () => ({ how: "an API call that only Faultline has" }),
     otherRelease: () =>
-      target.kind === "server" ? { whyNot: "the command starts only one release" } : probeReleases(target),
+      target === undefined ? { whyNot: "the command starts only one release" } : probeReleases(target),
     failpoints: async () =>
-      target.kind === "etcd" && (await hasFailpoints(target))
+      target?.kind === "etcd" && (await hasFailpoints(target))
         ? { how: "gofail's HTTP interface" }
         : { whyNot: "this binary was not built with gofail (make gofail-enable build)" },
   };
@@ -83,8 +79,9 @@ async function probeReleases(target: MemberProgram): Promise<Answer> {
   return { how: `members restart with ${(await releasesOf(target)).map(({ version }) => version).join(" or ")}` };
 }
 
-function proxyAnswers(isOurs: boolean): { readonly [Name in "cut" | "loss" | "delay" | "clog"]: Answer } {
-  const unknown = whySendersAreUnknown(isOurs);
+type LinkAnswers = Pick<Capabilities, "cut" | "loss" | "delay" | "clog">;
+
+function proxyAnswers(unknown: string | undefined): LinkAnswers {
   const known = (how: string): Answer => (unknown === undefined ? { how } : { whyNot: unknown });
   return {
     cut: known("a proxy in front of each member drops bytes"),
@@ -94,7 +91,7 @@ function proxyAnswers(isOurs: boolean): { readonly [Name in "cut" | "loss" | "de
   };
 }
 
-async function probeNamespaces(): Promise<{ readonly [Name in "cut" | "loss" | "delay" | "clog"]: Answer }> {
+async function probeNamespaces(): Promise<LinkAnswers> {
   const nft = async (lines: readonly string[]): Promise<string | undefined> =>
     problemOf(() => runTool(["nft", "-f", "-"], `${lines.join("\n")}\n`));
   const inChain = (hook: string, rule: string): string[] => [
@@ -135,22 +132,4 @@ async function probeSmallDisk(scratch: string): Promise<Answer> {
   });
   rmSync(place, { recursive: true, force: true });
   return problem === undefined ? { how: "a small tmpfs for each member" } : { whyNot: problem };
-}
-
-/** The reason why it is not possible; undefined if it is. */
-export const whyNot = (answer: Answer): string | undefined => ("whyNot" in answer ? answer.whyNot : undefined);
-
-/** The reason why a drill would skip the fault; undefined if it can make it. */
-export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string | undefined =>
-  allAbilitiesOf(fault)
-    .map((ability) => whyNot(capabilities[ability]))
-    .find((reason) => reason !== undefined);
-
-/** One line of text for each ability. */
-export function capabilityLines(capabilities: Capabilities): string[] {
-  return abilityNames.map((ability) => {
-    const answer = capabilities[ability];
-    const said = "how" in answer ? `yes  ${answer.how}` : `no   ${answer.whyNot}`;
-    return `  ${abilities[ability].title.padEnd(12)}  ${said}`;
-  });
 }

@@ -1,0 +1,82 @@
+/*
+ * Opens a target whose members the drill starts on this machine. All faults of processes, links, disks and clocks then
+ * work, whatever program the members run.
+ */
+import { withProbability } from "../../../scenarios/random-values.ts";
+import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
+import { lastLogLines } from "../../cluster/crash-reason.ts";
+import { retryTakenPorts } from "../../cluster/link/free-ports.ts";
+import { Cluster, type Connections } from "../cluster.ts";
+import type { ClusterOptions } from "../cluster-options.ts";
+import { localFaults } from "../faults/local-faults.ts";
+import { LoadClient } from "../load/load-client.ts";
+import { MemberProcesses, type MemberSetup } from "../member-processes.ts";
+import type { OpenTarget } from "./target.ts";
+
+export interface LocalSetup extends MemberSetup, Pick<Connections, "mayLackLeader"> {
+  /** Returns other clients for members that serve; undefined if those for etcd will do. */
+  readonly connect?: (processes: MemberProcesses) => Promise<Connections["clients"] | undefined>;
+}
+
+/** Two large responses exhaust it, so that streams wait for their connection and not only for their own window. */
+const smallWindowBytes = 96 * 1024;
+
+export const openLocal = (setup: LocalSetup, options: ClusterOptions): Promise<OpenTarget> =>
+  retryTakenPorts(() => start(setup, options));
+
+async function start(setup: LocalSetup, options: ClusterOptions): Promise<OpenTarget> {
+  const processes = new MemberProcesses(setup, options);
+  let cluster: Cluster | undefined;
+  const close = async () => {
+    await cluster?.close();
+    await processes.close();
+    return {};
+  };
+  try {
+    await processes.prepare();
+    const { addresses, certificates } = processes;
+    const connectAs = (user: string, windowBytes?: number) =>
+      addresses.map(
+        ({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates, windowBytes),
+      );
+    const clients = connectAs(
+      "root",
+      withProbability(options.random.fork("windows"), 50) ? smallWindowBytes : undefined,
+    );
+    cluster = new Cluster(processes, { ...setup, clients, connectAs }, options);
+    await startAll(cluster, processes);
+    const own = await setup.connect?.(processes);
+    if (own !== undefined) {
+      await cluster.close();
+      cluster = new Cluster(processes, { ...setup, clients: own }, options);
+    }
+    const pids = () => processes.names.flatMap((name) => processes.pidOf(name) ?? []);
+    return {
+      ...localFaults({ cluster, processes }),
+      cluster,
+      pids,
+      processes,
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** Starts the initial members, and waits until they serve. */
+async function startAll(cluster: Cluster, processes: MemberProcesses): Promise<void> {
+  const { logFileOf } = processes;
+  const initial = cluster.names.filter(cluster.isMember);
+  await Promise.all(initial.map((name) => processes.startMember(name)));
+  const late = await cluster.untilReady(() => {
+    const dead = initial.find((name) => processes.stateOf(name) === "down");
+    if (dead === undefined) return;
+    const reason = `(${processes.lastEndOf(dead)?.how}): ${processes.crashReason(dead) ?? "its log is empty"}`;
+    throw new ClusterError(
+      `member ${dead} ended while the cluster started ${reason}; see ${logFileOf(dead)}${lastLogLines(logFileOf(dead))}`,
+    );
+  });
+  if (late !== undefined)
+    throw new LateStartError(late.problem + lastLogLines(logFileOf(late.silent[0] ?? initial[0] ?? "")));
+}

@@ -1,0 +1,90 @@
+/*
+ * Turns `--target` and the options of its members into a target: Faultline's own member, a stock etcd binary, another
+ * server that a command starts, an operator's nodes, or the endpoints of a running cluster.
+ */
+import { fileSystemKinds } from "../../../scenarios/disk/file-tree.ts";
+import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
+import { issueText } from "../../../scenarios/shape.ts";
+import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
+import { OptionError } from "../../cluster/cluster-error.ts";
+import { stockEtcd } from "../../cluster/programs.ts";
+import { nodesTarget } from "../nodes/nodes.ts";
+import { readNodesFile } from "../nodes/nodes-file.ts";
+import { serverTarget } from "../server/server.ts";
+import { checkTemplate } from "../server/template.ts";
+import { programTarget } from "./program.ts";
+import { runningTarget } from "./running.ts";
+import type { Problem, Target } from "./target.ts";
+
+/** The options of `faultline drill` with these names. */
+export interface TargetOptions {
+  readonly tls?: boolean;
+  readonly memberFlag?: readonly string[];
+  readonly release?: readonly string[];
+  readonly fileSystem?: string;
+}
+
+export function parseTarget(text: string, options: TargetOptions = {}): Target | Problem {
+  try {
+    return targetOf(text, options);
+  } catch (error) {
+    if (error instanceof OptionError) return { problem: error.message };
+    throw error;
+  }
+}
+
+function targetOf(text: string, options: TargetOptions): Target {
+  const { memberFlag: flags = [], release = [] } = options;
+  const [, program, overTls] = /^(faultline|etcd)(-tls)?$/.exec(text) ?? [];
+  // "command:2379" and "nodes:2379" are endpoints.
+  const [, kind, rest = ""] = /^(command|nodes):(?!\d+(?:,|$))(.*)$/s.exec(text) ?? [];
+  const fileSystem = fileSystemKinds.find((each) => each === options.fileSystem);
+  refuseIf(release.length > 0 && program !== "etcd", "--release works with --target etcd only");
+  refuseIf(
+    fileSystem !== options.fileSystem,
+    `--file-system "${options.fileSystem}" is unknown; use ${fileSystemKinds.join(" or ")}`,
+  );
+  if (program !== undefined) {
+    const [issue] = flags.flatMap((flag) => memberFlag(flag, "--member-flag") ?? []);
+    if (issue !== undefined) throw new OptionError(issueText(issue));
+    const setup = { flags, fileSystem, tls: options.tls === true || overTls !== undefined };
+    if (program === "faultline") return programTarget({ kind: "faultline" }, setup);
+    return programTarget({ ...about("etcd", () => stockEtcd()), releases: release.map(releaseAt) }, setup);
+  }
+  refuseIf(options.tls, "--tls works with --target faultline or etcd only: other servers have their own certificates");
+  if (kind === "command") {
+    refuseIf(flags.length > 0, "--member-flag: write the flags into the command of --target");
+    about(kind, () => checkTemplate(rest));
+    return serverTarget({ template: rest, fileSystem });
+  }
+  refuseIf(flags.length > 0, "--member-flag cannot change a cluster that is already running");
+  refuseIf(fileSystem !== undefined, "--file-system cannot change a cluster that is already running");
+  if (kind === "nodes") return nodesTarget(about(kind, () => readNodesFile(rest)));
+  const endpoints = endpointsOf(text).map((it) => (/^https:/i.test(it) ? it : (addressOfEndpoint(it) ?? it)));
+  const bad = endpoints.length === 0 ? text : endpoints.find((endpoint) => addressOfEndpoint(endpoint) !== endpoint);
+  refuseIf(
+    bad !== undefined,
+    `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, command:TEMPLATE, nodes:FILE or host:port,host:port,…`,
+  );
+  return runningTarget(endpoints);
+}
+
+function refuseIf(isWrong: boolean | undefined, problem: string): void {
+  if (isWrong) throw new OptionError(problem);
+}
+
+/** Rewords the OptionError of `body`. */
+function reworded<Result>(body: () => Result, reword: (message: string) => string): Result {
+  try {
+    return body();
+  } catch (error) {
+    throw error instanceof OptionError ? new OptionError(reword(error.message)) : error;
+  }
+}
+
+const about = <Result>(kind: string, body: () => Result): Result => reworded(body, (it) => `--target ${kind}: ${it}`);
+const releaseAt = (binary: string) =>
+  reworded(
+    () => stockEtcd(binary),
+    (message) => `--release ${message.split(";")[0]}; give the path of an etcd binary`,
+  );

@@ -1,0 +1,67 @@
+/*
+ * The targets `faultline` and `etcd`: programs that take etcd's flags, and so get the settings of a scenario.
+ */
+import { jsonLogFlags, memberFlags } from "../../cluster/member-flags.ts";
+import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
+import { releasesOf, titleOf } from "../../cluster/releases.ts";
+import { settingsOf } from "../../cluster/settings.ts";
+import { environmentOfProgram, testedProgram } from "../../cluster/tested.ts";
+import type { Launcher, MemberSetup } from "../member-processes.ts";
+import { openLocal } from "./local.ts";
+import { localAbilities } from "./local-abilities.ts";
+import type { Target } from "./target.ts";
+
+/** @param setup.flags every member of a plan gets them, so that its plan.json repeats them */
+export function programTarget(
+  program: MemberProgram,
+  {
+    flags = [],
+    tls,
+    fileSystem,
+  }: Pick<MemberSetup, "tls" | "fileSystem"> & { readonly flags?: readonly string[] } = {},
+): Target {
+  const isOurs = program.kind === "faultline";
+  const others = isOurs ? [] : (program.releases ?? []);
+  const launcher = launcherOf(program);
+  const launchers = [launcher, ...others.map(launcherOf)];
+  const releases = async () =>
+    (isOurs ? [] : await releasesOf(program)).map(({ version }, at) => ({
+      version,
+      launcher: launchers[at] ?? launcher,
+    }));
+  const options = [
+    ...others.flatMap(({ binary }) => ["--release", binary]),
+    ...(fileSystem ? ["--file-system", fileSystem] : []),
+  ];
+  return {
+    name: `${program.kind}${tls ? "-tls" : ""}`,
+    selection: { options, environment: environmentOfProgram(program) },
+    startsMembers: true,
+    facilities: ["flags", "users", "exercises", ...(isOurs ? ["ownMember" as const] : [])],
+    abilities: (network) => localAbilities(program, network),
+    fit: (plan) =>
+      flags.length === 0
+        ? plan
+        : {
+            ...plan,
+            members: plan.members.map((member) => ({ ...member, flags: [...(member.flags ?? []), ...flags] })),
+          },
+    async tested(members) {
+      const settings = await Promise.all(members.map((member) => settingsOf(program, member)));
+      return testedProgram(program, [...new Set(settings.flatMap((each) => each.flags))]);
+    },
+    open: (cluster) => openLocal({ launcher, releases, hasFaultPoints: isOurs, tls, fileSystem }, cluster),
+  };
+}
+
+const launcherOf =
+  (program: MemberProgram): Launcher =>
+  async (member, cluster) => {
+    const { flags, lacking, changed } = await settingsOf(program, member);
+    const title = changed.length === 0 ? "" : await titleOf(program);
+    return {
+      ...etcdCommand(program, [...memberFlags(member, cluster), ...jsonLogFlags, ...flags]),
+      env: memberEnvironment(program),
+      notes: [...lacking.map((detail) => ({ detail })), ...changed.map((flag) => ({ ...flag, program: title }))],
+    };
+  };

@@ -1,0 +1,73 @@
+/*
+ * The endpoints of a cluster that was running before the drill. The drill has only clients, and makes no faults.
+ */
+import { fromBinary } from "@bufbuild/protobuf";
+import { unaryCalls } from "../../../core/wire/calls.ts";
+import { StatusResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { Tested } from "../../../scenarios/history/tested.ts";
+import { EtcdClient } from "../../client/client.ts";
+import { needsToken } from "../../cluster/admin-client.ts";
+import { ClusterError } from "../../cluster/cluster-error.ts";
+import { Cluster, emptyRead } from "../cluster.ts";
+import type { ClusterOptions } from "../cluster-options.ts";
+import { skippedFault } from "../faults/fault-targets.ts";
+import { capabilitiesFrom } from "../machine/abilities.ts";
+import type { OpenTarget, Target } from "./target.ts";
+
+const whyNot = "the cluster was running before the drill, which does not control its processes, disks and links";
+
+/** @param endpoints `host:port` of each member */
+export const runningTarget = (endpoints: readonly string[]): Target => ({
+  name: endpoints.join(","),
+  startsMembers: false,
+  facilities: [],
+  abilities: async () => capabilitiesFrom(() => ({ whyNot })),
+  fit: (plan) => plan,
+  tested: (_members, clients) => testedByStatus(endpoints.join(","), clients),
+  open: (options) => open(endpoints, options),
+});
+
+async function open(names: readonly string[], options: ClusterOptions): Promise<OpenTarget> {
+  dropFlags(options, "the running cluster");
+  const cluster = new Cluster({ names }, { clients: names.map((endpoint) => new EtcdClient({ endpoint })) }, options);
+  try {
+    await Promise.all(cluster.clients.map(checkNeedsNoUser));
+    const late = await cluster.untilReady();
+    if (late !== undefined) throw new ClusterError(late.problem);
+    return {
+      cluster,
+      make: async (fault) => skippedFault(fault, whyNot),
+      close: () => cluster.close().then(() => ({})),
+    };
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+}
+
+/** @throws ClusterError if authentication is enabled; a member would refuse its status, and seem to have no leader */
+async function checkNeedsNoUser(client: EtcdClient): Promise<void> {
+  const result = await client.call({ ...emptyRead, serializable: true }, { timeoutMs: 10_000 }).result;
+  if (result.type !== "status" || !needsToken.test(result.text)) return;
+  throw new ClusterError(
+    `the cluster requires a user (${result.text}); list its endpoints with user and password in a file, and use --target nodes:FILE (see chaos/drill/nodes/README.md)`,
+  );
+}
+
+/** For a program whose flags the drill does not choose: reports each flag of the plan as dropped. */
+export function dropFlags({ planned, onSetting }: ClusterOptions, program: string): void {
+  for (const given of planned.flatMap(({ flags = [] }) => flags)) onSetting?.({ given, program });
+}
+
+/** For a program that tells its version only in its status, if at all. */
+export async function testedByStatus(program: string, clients: readonly EtcdClient[]): Promise<Tested> {
+  const { path } = unaryCalls.status;
+  const versions = clients.map(async (client) => {
+    const result = await client.callBytes(path, new Uint8Array(), { timeoutMs: 2_000 }).result;
+    return (
+      result.type === "bytes" && client.decoded(path, () => fromBinary(StatusResponseSchema, result.bytes).version)
+    );
+  });
+  const known = new Set((await Promise.all(versions)).filter((each) => typeof each === "string" && each !== ""));
+  return { program, ...(known.size === 0 ? {} : { version: [...known].sort().join(", ") }), flags: [] };
+}

@@ -1,0 +1,74 @@
+/*
+ * What a drill knows about the thing that it tests. Each kind of target implements this interface, and no code outside
+ * this folder asks for the kind. `parse-target.ts` turns the option `--target` into one.
+ */
+
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
+import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
+import type { Facility } from "../../../scenarios/plan/profile.ts";
+import type { EtcdClient } from "../../client/client.ts";
+import type { Cluster } from "../cluster.ts";
+import type { ClusterOptions, Machine } from "../cluster-options.ts";
+import type { FaultMaker } from "../faults/faults.ts";
+import type { Capabilities, NetworkKind } from "../machine/abilities.ts";
+import type { MemberProcesses } from "../member-processes.ts";
+
+/** The text names the error and the remedy. */
+export interface Problem {
+  readonly problem: string;
+}
+
+export interface Target {
+  /** The value of `--target`, and the name in histories and reports. */
+  readonly name: string;
+  /** For the names of directories. Default: `name`. */
+  readonly shortName?: string;
+  /** What else selects this target in a new shell. */
+  readonly selection?: { readonly options: readonly string[]; readonly environment: Variables };
+  /** Each run gets new members, so a search and network namespaces are possible. */
+  readonly startsMembers: boolean;
+  /** What plans may use besides faults. With `ownMember` it promises more than etcd, such as surviving an old disk. */
+  readonly facilities: readonly Facility[];
+  /** Why a drill must not run all scenarios on it by default. */
+  readonly whyNotAll?: string;
+  /** Finds out which calls it supports. Returns the target for all further steps, and its findings as data and text. */
+  examine?(
+    options: Pick<ClusterOptions, "logFileOf" | "signal">,
+  ): Promise<{ readonly target: Target; readonly api: object; readonly lines: readonly string[] }>;
+  /** The faults that it supports on this machine. For `netns` it must run inside the drill's namespaces. */
+  abilities(network: NetworkKind): Promise<Capabilities>;
+  /** Returns the plan without what the target cannot or must not do. */
+  fit(plan: Plan): Plan | Problem;
+  /** @param clients one for each member that runs; none if the cluster did not start */
+  tested(members: readonly PlannedMember[], clients: readonly EtcdClient[]): Promise<Tested>;
+  /** Returns when all members serve. @throws ClusterError; nothing is left behind then */
+  open(options: ClusterOptions): Promise<OpenTarget>;
+}
+
+/** The target during one run. */
+export interface OpenTarget extends FaultMaker {
+  /** Its clients. */
+  readonly cluster: Cluster;
+  /** The server cannot hash its keys. */
+  readonly withoutHashes?: boolean;
+  /** The processes that do the members' work. Absent: they may be elsewhere, for example in containers. */
+  readonly pids?: (() => readonly number[]) | undefined;
+  /** Absent: the drill has not started the members, and does not see them end. */
+  readonly processes?: MemberProcesses;
+  /** Removes all that the run has created, and repairs what it has broken. @throws ClusterError */
+  readonly close: () => Promise<Aftermath>;
+}
+
+/** What a target has found out that the history does not show. */
+export interface Aftermath {
+  /** The revisions in which other clients changed their own keys. */
+  readonly otherRevisions?: readonly number[];
+  /** Returns the checks of the plan without the verdicts that are unfounded, and with checks of the target. */
+  readonly revise?: (checks: readonly CheckResult[]) => readonly CheckResult[];
+}
+
+export const probeMachine = async (target: Target, network: NetworkKind): Promise<Omit<Machine, "needs">> => ({
+  network,
+  capabilities: await target.abilities(network),
+});
