@@ -24,13 +24,16 @@ export const exercises = {
 export type ExerciseName = keyof typeof exercises;
 export const exerciseNames = Object.keys(exercises) as readonly ExerciseName[];
 
-/** What an operator does with the whole cluster at the end of a run. The replicated state must stay the same. */
+/** What an operator does with the whole cluster at the end of a run, in this order. The replicated state must stay. */
 export const procedures = {
   restart: "shuts all members down, and starts them again",
   crash: "kills all members, and starts them again",
   defragment: "defragments all members, kills them, and starts them again",
+  signTokens: "restarts all members with signed tokens",
+  setQuota: "restarts all members with a quota that is nearly reached",
   restore: "saves a snapshot, and restores all members from it",
   forceNewCluster: "kills all members, and starts one with --force-new-cluster",
+  movePeerPort: "moves a member to another peer port",
 } as const;
 export type Procedure = keyof typeof procedures;
 export const procedureNames = Object.keys(procedures) as readonly Procedure[];

@@ -20,7 +20,7 @@ import { leases } from "./leases.ts";
 import { type ApiOptions, MemberApi } from "./member-api.ts";
 import { monitoring } from "./monitoring.ts";
 import { Mismatch, Unsettled } from "./outcomes.ts";
-import { followProcedure } from "./procedures.ts";
+import { followProcedure, followUps } from "./procedures.ts";
 import { queues } from "./queues.ts";
 import { reads } from "./reads.ts";
 import { records } from "./records.ts";
@@ -80,6 +80,8 @@ export class ExerciseRun {
   readonly #closing = new AbortController();
   /** Stories beside the load, and background tasks. */
   readonly #running: Promise<unknown>[] = [];
+  /** Keeps the names of two runs on one cluster apart. */
+  readonly #suffix: number;
   #stories = 0;
   #finished = 0;
   #disturbedAtMs = 0;
@@ -87,6 +89,7 @@ export class ExerciseRun {
   constructor(options: ExerciseOptions) {
     this.#options = options;
     const { cluster, plan, random, onRequest } = options;
+    this.#suffix = random.fork("names").below(1_000_000);
     const { certificates } = cluster;
     const { gatewayPercent } = plan.exercises;
     this.#apis = cluster.addresses.map(
@@ -133,6 +136,8 @@ export class ExerciseRun {
     const hasUsers = plan.clients.some(({ user }) => user !== undefined);
     for (const name of procedures) {
       await this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), stage, 1);
+      const followUp = followUps[name];
+      if (followUp !== undefined) await this.#mustSucceed(name, followUp, stage);
     }
     if (procedures.length === 0) return;
     await verifyFacts();
@@ -211,7 +216,7 @@ export class ExerciseRun {
 
   /** Tells one story. Returns why it could not finish, unless that is a violation. */
   async #attempt(name: string, exercise: Exercise, stage: Stage): Promise<Unsettled | undefined> {
-    const storyName = `${name}${++this.#stories}`;
+    const storyName = `${name}${++this.#stories}-${this.#suffix}`;
     try {
       await exercise(new Story(stage, storyName, this.#options.random.fork(storyName)));
       this.#finished += 1;

@@ -1,10 +1,17 @@
 /*
- * What an operator does with the whole cluster: restarts, a restore from a backup, a forced new cluster. The replicated
+ * What an operator does with the whole cluster: restarts, new flags, a restore from a backup, a forced new cluster. The replicated
  * state must be the same afterwards. A member that had a part of it only in memory shows that here.
  */
+
 import { writeFile } from "node:fs/promises";
-import { AlarmRequest_AlarmAction as Action, KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import {
+  AlarmRequest_AlarmAction as Action,
+  Cluster,
+  KV,
+  Maintenance,
+} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Procedure, procedures } from "../../../scenarios/plan/exercises.ts";
+import { freePorts } from "../../cluster/link/free-ports.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
 import { runProgram } from "../../cluster/run-program.ts";
 import { idOf, setAlarm } from "./administration.ts";
@@ -12,9 +19,20 @@ import { download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { MemberApi } from "./member-api.ts";
 import { Mismatch } from "./outcomes.ts";
+import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
-import { logInAsRoot, withAuthentication } from "./rights.ts";
-import { allKeys, bytesOf, catchUp, expectEqual, expectRefusal, plainOf, type Story, unless } from "./story.ts";
+import { logInAsRoot, rights, withAuthentication } from "./rights.ts";
+import {
+  allKeys,
+  bytesOf,
+  catchUp,
+  type Exercise,
+  expectEqual,
+  expectRefusal,
+  plainOf,
+  type Story,
+  unless,
+} from "./story.ts";
 
 /** Time for the members to start and elect a leader. */
 const servesWithinMs = 15_000;
@@ -24,7 +42,7 @@ type Steps = (story: Story, cluster: ExercisedCluster) => Promise<void>;
 const all = (names: readonly string[], work: (name: string) => Promise<unknown>) => Promise.all(names.map(work));
 
 const restartAfter =
-  (stop: "kill" | "shutDown"): Steps =>
+  (stop: "kill" | "shutDown", flags: readonly string[] = []): Steps =>
   async (story, cluster) => {
     const names = cluster.running();
     const [last] = story.stage.members();
@@ -38,17 +56,25 @@ const restartAfter =
       await expectUnavailable(story, last);
     }
     await all(names, cluster[stop]);
-    await all(names, (name) => cluster.start(name));
+    await all(names, (name) => cluster.start(name, flags));
   };
 
 const stepsOf: { readonly [Name in Procedure]: Steps } = {
   restart: restartAfter("shutDown"),
   crash: restartAfter("kill"),
   defragment: async (story, cluster) => {
-    await story.eventually(() =>
-      Promise.all(story.stage.members().map((member) => member.call(Maintenance.method.defragment, {}))),
-    );
+    await defragmentAll(story);
     await restartAfter("kill")(story, cluster);
+  },
+  signTokens: async (story, cluster) => {
+    const file = `${cluster.directory}/token.key`;
+    await writeFile(file, story.name);
+    await restartAfter("shutDown", [`--auth-token=jwt,sign-method=HS256,priv-key=${file},ttl=5m`])(story, cluster);
+  },
+  setQuota: async (story, cluster) => {
+    const quota = (await defragmentAll(story)) + quotaMarginBytes;
+    // A member learns its size when it commits.
+    await restartAfter("kill", [`--quota-backend-bytes=${quota}`, "--backend-batch-interval=10ms"])(story, cluster);
   },
   restore: async (story, cluster) => {
     const { name } = story.anyMember();
@@ -86,7 +112,21 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
     );
     await restartAfter("shutDown")(story, cluster);
   },
+  movePeerPort: async (story, cluster) => {
+    const member = story.anyMember();
+    const old = cluster.addresses.find(({ name }) => name === member.name)?.peerUrl ?? "";
+    // In a network namespace the drill cannot tell which ports are free.
+    if (!old.includes("//127.0.0.1:")) return;
+    const url = old.replace(/\d+$/, String(await freePorts(1)));
+    const ID = await story.read(() => idOf(member));
+    await story.read((any) => any.call(Cluster.method.memberUpdate, { ID, peerURLs: [url] }));
+    await cluster.shutDown(member.name);
+    await cluster.start(member.name, [`--listen-peer-urls=${url}`, `--initial-advertise-peer-urls=${url}`]);
+  },
 };
+
+/** Exercises that use what a procedure has changed. */
+export const followUps: { readonly [Name in Procedure]?: Exercise } = { signTokens: rights, setQuota: exceedQuota };
 
 async function expectUnavailable(story: Story, member: MemberApi): Promise<void> {
   const { tickMs, electionTicks, leaseReads } = story.stage.config;
@@ -157,8 +197,11 @@ async function compareAround(
   const after = await agreedState(story);
   const when = `after an operator ${procedures[name]}`;
   const isNewCluster = name === "restore" || name === "forceNewCluster";
-  // A member that has not published its name yet, or an automatic promotion, changes the list by itself.
-  const isListChanging = story.stage.config.promoteLearners || before.members.some((line) => line.startsWith(" "));
+  // A member that has not published its name yet, or an automatic promotion, also changes the list.
+  const isListChanging =
+    name === "movePeerPort" ||
+    story.stage.config.promoteLearners ||
+    before.members.some((line) => line.startsWith(" "));
   for (const part of parts) {
     if (part === "members" && isNewCluster)
       expectEqual("members-change", `the number of members ${when}`, after.members.length, 1);

@@ -103,8 +103,15 @@ async function withOptions(story: Story, { request, kvs }: Base): Promise<void> 
 /** Without a revision, all messages must show the revision of the last one, although writes go on. */
 async function asStream(story: Story, { request }: Base): Promise<void> {
   const member = story.anyMember();
+  await catchUp(member);
   const limit = story.chance(50) ? 0n : BigInt(story.upTo(256));
-  const asked = { ...request, limit, revision: story.chance(60) ? 0n : request.revision, countOnly: story.chance(10) };
+  const asked = {
+    ...request,
+    limit,
+    revision: story.chance(60) ? 0n : request.revision,
+    countOnly: story.chance(20),
+    serializable: story.chance(30),
+  };
   const collect = async (): Promise<RangeResponse[]> => {
     const pages: RangeResponse[] = [];
     for await (const { rangeResponse } of member.stream(KV.method.rangeStream, [asked]))

@@ -134,13 +134,13 @@ function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile):
   const hasUsers = topic.load?.beside !== undefined;
   const isOwn = abilities.has("ownMember");
   const fits = (name: ExerciseName): boolean => (name === "v2" ? isOwn && !hasUsers : name !== "rights" || !hasUsers);
-  const possible = procedureNames.filter((name) => isOwn || name !== "restore");
+  const possible = procedureNames.filter((name) => (name === "restore" ? isOwn : name !== "signTokens" || !hasUsers));
   return {
     during: [...new Set(topic.exercises)].filter(fits),
     after: exerciseNames.filter((name) => withProbability(random, 60) && fits(name)),
     pauseMs: anyMagnitude(random, { min: 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
-    procedures: possible.filter(() => withProbability(random, 20)),
+    procedures: possible.filter(() => withProbability(random, 14)),
   };
 }
 

@@ -1,0 +1,50 @@
+/*
+ * Exceeds the quota of the backend, and follows etcd's steps for getting the space back: delete, compact, defragment,
+ * disarm.
+ */
+import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { disarmAlarms } from "./administration.ts";
+import { Mismatch } from "./outcomes.ts";
+import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story.ts";
+
+/** The space that is left below the quota. */
+export const quotaMarginBytes = 2_000_000n;
+const valueBytes = 30_000;
+/** Several times the margin, because a file grows in steps. */
+const putsMax = 400;
+
+/** Returns the size of the largest backend afterwards. */
+export async function defragmentAll(story: Story): Promise<bigint> {
+  const sizes = await story.eventually(() =>
+    Promise.all(
+      story.stage.members().map(async (member) => {
+        await member.call(Maintenance.method.defragment, {}, { timeoutMs: 15_000 });
+        return (await member.call(Maintenance.method.status, {})).dbSize;
+      }),
+    ),
+  );
+  return sizes.reduce((largest, size) => (size > largest ? size : largest), 0n);
+}
+
+export const exceedQuota: Exercise = async (story) => {
+  const prefix = "x/quota/";
+  const value = bytesOf("q".repeat(valueBytes));
+  const put = (number: number) => story.anyMember().call(KV.method.put, { key: bytesOf(prefix + number), value });
+  for (let number = 0; (await unless(/space exceeded/, put(number))) !== undefined; number++) {
+    if (number === putsMax) {
+      throw new Mismatch("quota-ignored", `${putsMax * valueBytes} bytes fit into ${quotaMarginBytes} below the quota`);
+    }
+  }
+  await story.eventually(async () => {
+    const { alarms } = await story.anyMember().call(Maintenance.method.alarm, { action: AlarmRequest_AlarmAction.GET });
+    expectEqual("alarms-differ", "whether an alarm is raised after a refused put", alarms.length > 0, true);
+  });
+  const revision = revisionOf(await story.write(KV.method.deleteRange, prefixRange(prefix)));
+  await unless(/compacted/, story.write(KV.method.compact, { revision, physical: true }, { timeoutMs: 15_000 }));
+  // Only the member that answered has certainly finished the compaction.
+  await story.eventually(async () => {
+    await defragmentAll(story);
+    await disarmAlarms(story);
+    for (const member of story.stage.members()) await member.call(KV.method.put, { key: bytesOf(prefix), value });
+  }, 15_000);
+};

@@ -1,0 +1,201 @@
+/*
+ * The search must use everything that a member offers: each call, request field, HTTP route and flag. The lists come from
+ * the member's own tables, so a new row fails here until the search uses it, or until it has a reason below.
+ */
+import { type DescMessage, fromBinary, isFieldSet, type Message } from "@bufbuild/protobuf";
+import { reflect } from "@bufbuild/protobuf/reflect";
+import { beforeAll, expect, test } from "vitest";
+import { placeFlagNames } from "../../../chaos/cluster/member-flags.ts";
+import { startCluster } from "../../../chaos/cluster/start-cluster.ts";
+import { ExerciseRun } from "../../../chaos/drill/exercise/exercise-run.ts";
+import type { ExercisedCluster } from "../../../chaos/drill/exercise/exercised-cluster.ts";
+import { serviceDefinitions } from "../../../chaos/member/calls/service-definitions.ts";
+import { flagTable } from "../../../chaos/member/flags/flag-table.ts";
+import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
+import { unaryCalls } from "../../../core/wire/calls.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import { askForSettings } from "../../../scenarios/drive/member-settings.ts";
+import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
+import { abilityNames } from "../../../scenarios/plan/abilities.ts";
+import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
+import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+import { requestOf } from "../../../scenarios/session/convert.ts";
+import { ObservedState } from "../../../scenarios/session/observed-state.ts";
+import { SimRandom } from "../../../sim/random.ts";
+
+type Reasons = readonly (readonly [names: RegExp, reason: string])[];
+
+/** Calls and fields that the load and the exercises do not send. */
+const otherCalls: Reasons = [
+  [/Cluster\/Member(Add|Remove|Promote|Reconfigure)\b/, "the membership faults send them, over gRPC"],
+  [/Watch\/Watch (progress_request|create_request\.progress_notify)$/, "the watchers of the history send them"],
+  [/RangeStream (sort_\w+|m(in|ax)_\w+)$/, "a member refuses them"],
+];
+
+const otherRoutes: Reasons = [[/^\/v3\/cluster\/member\/(add|remove|promote)$/, "the membership faults use gRPC"]];
+
+/** Flags that no generated plan has. */
+const otherFlags: Reasons = [
+  [
+    /^(cert-file|key-file|trusted-ca-file|client-cert-auth|peer-(cert-file|key-file|trusted-ca-file|client-cert-auth))$/,
+    "the drill sets them in runs with users",
+  ],
+  [/^(auth-token|quota-backend-bytes|force-new-cluster)$/, "a procedure sets them"],
+  [
+    /^(log-outputs|peer-dial|wal-dir|config-file)$/,
+    "the drill must know where a member has its log, its files and its links",
+  ],
+  [/^discovery/, "they act only before the first start, and need a registry or a name server"],
+  [
+    /crl-file|allowed-|auto-tls|^(peer-)?client-(cert|key)-file|^cipher|^tls-|skip-client-san|self-signed|^cors|^host-white/,
+    "they decide who may connect, which no fault changes",
+  ],
+  [/^(log-format|enable-log-rotation|log-rotation-config-json)$/, "the drill reads the log as one file of JSON lines"],
+  [/^(unsafe-no-fsync|trust-data-dir|lease-allowance-ticks)$/, "they weaken guarantees that the checks require"],
+  [/^(max-snapshots|max-wals|backend-bbolt-freelist-type|socket-reuse-address|v2-deprecation)$/, "they have no effect"],
+  [/^experimental-/, "older names of feature gates, which plans have"],
+  [
+    /^(listen-client-http-urls|listen-metrics-urls|enable-grpc-gateway)$/,
+    "they only move or remove routes that the exercises use",
+  ],
+  [
+    /^(raft-(read|write)-timeout|grpc-keepalive-min-time|max-concurrent-streams)$/,
+    "the load never reaches these limits",
+  ],
+];
+
+/** Everything that is neither used nor has a reason, and every reason that applies to nothing. */
+function unexplained(offered: readonly string[], used: ReadonlySet<string>, reasons: Reasons): string[] {
+  const unused = offered.filter((name) => !used.has(name));
+  return [
+    ...unused.filter((name) => !reasons.some(([names]) => names.test(name))),
+    ...reasons.filter(([names]) => !unused.some((name) => names.test(name))).map(([names]) => `needless: ${names}`),
+  ];
+}
+
+const methods = [...serviceDefinitions.values()].flat();
+/** The messages inside a transaction are those of the other calls. */
+const isLeaf = (schema: DescMessage): boolean => schema.name === "RequestOp";
+
+const fieldsOf = (schema: DescMessage, prefix: string): string[] =>
+  schema.fields.flatMap((field) => [
+    prefix + field.name,
+    ...(field.message === undefined || isLeaf(field.message) ? [] : fieldsOf(field.message, `${prefix}${field.name}.`)),
+  ]);
+
+function setFieldsOf(schema: DescMessage, message: Message, prefix: string): string[] {
+  return schema.fields
+    .filter((field) => isFieldSet(message, field))
+    .flatMap((field) => {
+      const name = prefix + field.name;
+      const inner = field.message;
+      if (inner === undefined || isLeaf(inner)) return [name];
+      const value = reflect(schema, message).get(field);
+      const items = (field.fieldKind === "list" ? [...(value as Iterable<unknown>)] : [value]) as {
+        message: Message;
+      }[];
+      return [name, ...items.flatMap((item) => setFieldsOf(inner, item.message, `${name}.`))];
+    });
+}
+
+const used = new Set<string>();
+function note(route: string, message?: Message): void {
+  used.add(route);
+  const schema = methods.find(({ path }) => path === route)?.input;
+  if (schema !== undefined && message !== undefined)
+    for (const name of setFieldsOf(schema, message, `${route} `)) used.add(name);
+}
+
+const world: WorldProfile = {
+  world: "real",
+  pace: { ...profiles.real.pace, callsMax: 100, probesPerSecond: 1 },
+  abilities: new Set([...abilityNames, ...profiles.real.abilities, "ownMember"]),
+};
+const plans = Array.from({ length: 200 }, (_none, seed) =>
+  generatePlan(combined, { seed, random: new SimRandom(seed), world }),
+);
+
+const offeredCalls = methods.flatMap(({ path, input }) => [path, ...fieldsOf(input, `${path} `)]);
+const offeredRoutes = [
+  ...jsonRoutes.keys(),
+  "/health",
+  "/livez",
+  "/readyz",
+  "/metrics",
+  "/version",
+  "/debug/vars",
+  "/",
+  "/v2/members",
+  "/v2/stats/self",
+];
+const roundsMax = 40;
+
+beforeAll(async () => {
+  const seen = new ObservedState();
+  seen.learnRevision(1_000);
+  for (const { operation } of plans.flatMap(({ clients }) => clients.flatMap(({ calls }) => calls))) {
+    const resolved = seen.resolve(operation);
+    if (resolved.op === "leaseKeepAlive") continue;
+    const request = requestOf(resolved);
+    const { path, encodeRequest } = unaryCalls[request.type];
+    for (const { input } of methods.filter((each) => each.path === path))
+      note(path, fromBinary(input, encodeRequest(request)));
+  }
+  await using cluster = await startCluster({ flags: ["--enable-v2", "--bcrypt-cost=4"] });
+  const unsupported = () => Promise.reject(new Error("this test has no procedures"));
+  const exercised: ExercisedCluster = {
+    addresses: cluster.members.map(({ name, dataDir, endpoint, peerUrl }) => ({
+      name,
+      dataDir,
+      clientUrl: endpoint,
+      peerUrl,
+      peerListenUrl: peerUrl,
+    })),
+    certificates: undefined,
+    isOwn: true,
+    directory: cluster.directory,
+    running: () => cluster.members.map(({ name }) => name),
+    isVoter: () => true,
+    stopDisarming: async () => undefined,
+    kill: unsupported,
+    shutDown: unsupported,
+    start: unsupported,
+    replaceDisk: unsupported,
+  };
+  const isComplete = () =>
+    [...unexplained(offeredCalls, used, otherCalls), ...unexplained(offeredRoutes, used, otherRoutes)].length === 0;
+  // Exercises choose their calls at random.
+  for (let round = 0; round < roundsMax && !isComplete(); round++) {
+    const exercises = { during: [], after: exerciseNames, pauseMs: 1, gatewayPercent: 70, procedures: [] };
+    const run = new ExerciseRun({
+      plan: { members: [], clients: [], phases: { safetyMs: 0, progressBoundMs: 0, settleMs: 0 }, exercises },
+      cluster: exercised,
+      random: new SimRandom(round),
+      signal: new AbortController().signal,
+      defragment: unsupported,
+      onRequest: note,
+    });
+    await run.finish();
+    expect(await run.close()).toMatchObject({ verdict: "holds" });
+  }
+});
+
+test("the search sends every call with every field, or has a reason", () => {
+  expect(unexplained(offeredCalls, used, otherCalls)).toEqual([]);
+});
+
+test("the search requests every HTTP route, or has a reason", () => {
+  expect(unexplained(offeredRoutes, used, otherRoutes)).toEqual([]);
+});
+
+test("the search sets every flag that has an effect, or has a reason", () => {
+  const given = new Set<string>(placeFlagNames);
+  for (const member of plans.flatMap(({ members }) => members)) {
+    const asking = askForSettings(member, true);
+    let step = asking.next();
+    while (step.done !== true) step = asking.next(true);
+    for (const flag of step.value.flags) given.add(flag.slice(2).split("=")[0] ?? "");
+  }
+  const offered = Object.entries(flagTable).flatMap(([name, { support }]) => (support === "used" ? name : []));
+  expect(unexplained(offered, given, otherFlags)).toEqual([]);
+});
