@@ -11,6 +11,7 @@ import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
+import { UsageError } from "../exit-code.ts";
 import { currentTest } from "../explain/current-test.ts";
 import { eventSteps } from "../explain/event-steps.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
@@ -50,7 +51,7 @@ export function explain(
   try {
     writeRun(path, { ...failure.run, scenario: name, repeat, story });
   } catch (error) {
-    const reason = messageOf(error);
+    const reason = messageOf(error instanceof UsageError ? (error.cause ?? error) : error);
     return { message: `${lines}\nreport  not written: ${reason}; set the option out`, report: undefined };
   }
   const report = join(path, "report.html");
