@@ -3,15 +3,9 @@
  * check often notices a divergence only some revisions later, in calls that have nothing to do with its cause.
  */
 
-import type {
-  HistoryEvent,
-  HistoryKeyValue,
-  KvOperation,
-  Operation,
-  OperationAnswer,
-} from "../../scenarios/history/history.ts";
+import { operationsIn } from "../../scenarios/findings/circumstances.ts";
+import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
-import { readsPastAndWrites } from "../../scenarios/history/past-reads.ts";
 import { type OperationPair, pairOperations } from "./pairs.ts";
 
 /** A change that one member showed for a revision. */
@@ -111,7 +105,7 @@ function writersOf(sightings: readonly Sighting[], pairs: readonly OperationPair
   return [...new Set(writers)].sort((a, b) => isAcknowledged(a) - isAcknowledged(b));
 }
 
-function canWrite(operation: Operation | KvOperation, change: Sighting): boolean {
+function canWrite(operation: Operation, change: Sighting): boolean {
   const { key, value } = change;
   if (operation.op === "txn")
     return [...operation.success, ...operation.failure].some((inner) => canWrite(inner, change));
@@ -134,8 +128,10 @@ export function divergenceText({ revision, sightings, writers }: Divergence): st
 
 function writerText({ call, returned }: OperationPair): string {
   const outcome = { ok: [], failed: [`refused by ${call.member}`], unknown: ["with an unknown outcome"] };
+  // Members that have compacted at different times can give it different outcomes.
+  const readsPast = operationsIn(call.operation).some((it) => it.op === "range" && (it.revision ?? 0) > 0);
   const notes = [
-    ...(readsPastAndWrites(call.operation) ? ["a writing transaction that reads an old revision"] : []),
+    ...(readsPast ? ["a writing transaction that reads an old revision"] : []),
     ...outcome[returned?.outcome ?? "unknown"],
   ];
   return `call ${call.id}${notes.length === 0 ? "" : ` (${notes.join(", ")})`}`;

@@ -125,7 +125,8 @@ function splitWriteOf(calls: readonly Call[], { from, to }: { readonly from: num
   return undefined;
 }
 
-const operationsIn = (operation: Operation): readonly Operation[] =>
+/** The operation itself, or those in both branches of a transaction. */
+export const operationsIn = (operation: Operation): readonly Operation[] =>
   operation.op === "txn" ? [...operation.success, ...operation.failure].flatMap(operationsIn) : [operation];
 
 interface Crash {
