@@ -238,7 +238,10 @@ const rows = {
   failSync: row({
     meaning: "A sync of a member's disk reports an error; unsynced data may be lost.",
     fields: { target, persistent: trueOrFalse },
-    phrase: ({ members, persistent }) => `${persistent ? "every" : "the next"} sync of ${members} fails`,
+    phrase: ({ members, persistent }) =>
+      persistent === undefined
+        ? `the disk of ${members} begins to fail syncs`
+        : `${persistent ? "every" : "the next"} sync of ${members} fails`,
     needs: "failingSync",
     repair: "mendDisk",
     mayStop: true,
@@ -390,8 +393,10 @@ const rows = {
   failFile: row({
     meaning: "A member's writes, syncs or renames of some files report an error.",
     fields: { target, ...fileCalls, error: diskError, persistent: trueOrFalse },
-    phrase: ({ members, call, file, error = "an error", persistent }) =>
-      `${persistent ? "each" : "the next"} ${fileCallText(members, call, file)} fails with ${error}`,
+    phrase: ({ members, call, file, error, persistent }) =>
+      error === undefined
+        ? `the disk of ${members} begins to report errors`
+        : `${persistent ? "each" : "the next"} ${fileCallText(members, call, file)} fails with ${error}`,
     needs: "fileCalls",
     repair: "mendDisk",
     mayStop: true,
