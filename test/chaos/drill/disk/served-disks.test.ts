@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { programNamed } from "../../../../chaos/cluster/programs.ts";
 import { mountFuse } from "../../../../chaos/drill/disk/fuse/mount.ts";
 import { ServedDisks } from "../../../../chaos/drill/disk/served-disks.ts";
+import { rewriteDoubtful } from "../../../../chaos/member/disk.ts";
 import { SimRandom } from "../../../../sim/random.ts";
 import { whyNoFuse } from "./why.ts";
 
@@ -59,16 +60,19 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
     expect(await sizesAfter("second")).toEqual(sizes);
   });
 
-  test("loses the bytes of a failed sync in a power loss, although the next sync succeeds", async () => {
+  test.each([
+    ["a second sync", "old", () => sync(join(data, "file"))],
+    ["the member's rewrite of its log", "new", async () => rewriteDoubtful(data, [{ segment: "file", offset: 0 }])],
+  ])("after a failed sync and %s, a power loss leaves the %s bytes", async (_what, text, retry) => {
     const path = join(data, "file");
     await disks.access("n1", () => writeFile(path, "old"));
     await writeFile(path, "new", { flag: "r+" });
     await disks.failSyncs("n1", { persistent: false });
     await expect(sync(path)).rejects.toThrow("EIO");
-    await sync(path);
+    await retry();
     expect(await readFile(path, "utf8")).toBe("new");
     await disks.losePower("n1", random);
-    expect(await readFile(path, "utf8")).toBe("old");
+    expect(await readFile(path, "utf8")).toBe(text);
   });
 
   test("fails one sync, and refuses to grow a file while it is full", async () => {
