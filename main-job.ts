@@ -5,7 +5,7 @@
 
 import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
-import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/drill-plan-command.ts";
+import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/record/drill-plans.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { probeMachine } from "./chaos/drill/targets/target.ts";
 import { tableLines } from "./core/text.ts";

@@ -6,10 +6,10 @@ import { serve } from "./member/main.ts";
 /** @returns the exit code */
 export async function run(argv: readonly string[]): Promise<number> {
   if (argv[0] === "join" || argv[0] === "leave") {
-    return (await import("./cluster/membership/command.ts")).run(argv, serve);
+    return (await import("./cluster/commands/membership-command.ts")).run(argv, serve);
   }
   if (argv.some((word) => /^--?members(=|$)/.test(word))) {
-    return (await import("./cluster/members-command.ts")).run(argv);
+    return (await import("./cluster/commands/members-command.ts")).run(argv);
   }
   return serve(argv);
 }

@@ -11,7 +11,7 @@ import { type ProgramCluster, progressClient } from "../../scenarios/program/pro
 import type { RunResult } from "../../scenarios/run.ts";
 import { parseTarget } from "../drill/targets/parse-target.ts";
 import { probeMachine } from "../drill/targets/target.ts";
-import { type DrillStage, runDrill } from "../drill/world.ts";
+import { type DrillStage, runDrill } from "../drill/world/world.ts";
 import { seededRandom } from "../member/random.ts";
 import { grpcTransport } from "./grpc-transport.ts";
 import { RootAccess } from "./root-access.ts";

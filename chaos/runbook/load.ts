@@ -8,9 +8,9 @@ import { clientUrl, type Site } from "../../scenarios/runbooks/site.ts";
 import type { Recorder } from "../../scenarios/session/recorder.ts";
 import { EtcdClient } from "../client/client.ts";
 import { Transport } from "../client/transport.ts";
-import { statusOf } from "../drill/cluster.ts";
+import { type PlanOutcome, type RunningPlan, startPlan } from "../drill/load/plan-runner.ts";
+import { statusOf } from "../drill/members/cluster.ts";
 import { RoleObserver } from "../drill/observe/roles.ts";
-import { type PlanOutcome, type RunningPlan, startPlan } from "../drill/plan-runner.ts";
 import type { LocalSite } from "./local-site.ts";
 
 export interface LoadOptions {

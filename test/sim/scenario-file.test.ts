@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { run as runDrill } from "../../chaos/drill/drill-command.ts";
+import { run as runDrill } from "../../chaos/drill/commands/drill-command.ts";
 import { compileScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile } from "../../reports/files/scenario-file/load.ts";
 import cloggedLinks from "../../scenarios/catalog/network/clogged-links.ts";

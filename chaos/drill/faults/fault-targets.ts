@@ -2,8 +2,8 @@
  * Finds the members that a fault names at the moment of the fault, and describes its result.
  */
 import type { Fault, FaultTarget } from "../../../scenarios/plan/faults.ts";
-import type { Cluster } from "../cluster.ts";
-import type { MemberProcesses } from "../member-processes.ts";
+import type { Cluster } from "../members/cluster.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
 
 /** The result of a fault. `skipped`: the fault was not made, and `detail` gives the reason. */
 export interface FaultResult {

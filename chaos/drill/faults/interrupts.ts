@@ -7,7 +7,7 @@ import { diskTraps, Interrupts as PlannedInterrupts } from "../../../scenarios/d
 import type { Fault, Interrupt } from "../../../scenarios/plan/faults.ts";
 import { isDiskMoment, isLogMoment, type RequestMoment } from "../../../scenarios/plan/moments.ts";
 import { Timers } from "../load/timers.ts";
-import type { MemberProcesses } from "../member-processes.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
 import { type FaultResult, skipped } from "./fault-targets.ts";
 import { followLog } from "./log-moments.ts";
 

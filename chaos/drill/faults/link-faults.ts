@@ -6,7 +6,7 @@ import { unreachable } from "../../../core/index.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { linksBetween } from "../../cluster/link/links.ts";
 import type { ProxyLinks } from "../../cluster/link/proxy-links.ts";
-import type { Cluster } from "../cluster.ts";
+import type { Cluster } from "../members/cluster.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
 
 type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;

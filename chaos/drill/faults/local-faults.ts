@@ -4,8 +4,8 @@
 import { once } from "node:events";
 import { unreachable } from "../../../core/index.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { Cluster } from "../cluster.ts";
 import { whyNotPossible } from "../machine/abilities.ts";
+import type { Cluster } from "../members/cluster.ts";
 import { makeDiskFault } from "./disk-faults.ts";
 import { setFailpoint } from "./failpoints.ts";
 import { type FaultContext, type FaultResult, roleNote, skipped, skippedFault, withMember } from "./fault-targets.ts";

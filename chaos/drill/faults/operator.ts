@@ -17,8 +17,8 @@ import {
   objectionTo,
 } from "../../../scenarios/session/operator.ts";
 import { plainRange } from "../../client/plain-range.ts";
+import { driveOperator } from "../members/operator-driver.ts";
 import { type FaultContext, type FaultResult, skipped } from "./fault-targets.ts";
-import { driveOperator } from "./operator-driver.ts";
 
 type Finished = Pick<Extract<OperatorOutput, { type: "finished" }>, "detail" | "problem">;
 

@@ -5,7 +5,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type Versions, versionsAt } from "../../cluster/releases.ts";
-import type { Cluster } from "../cluster.ts";
+import type { Cluster } from "../members/cluster.ts";
 import { type FaultContext, type FaultResult, skipped } from "./fault-targets.ts";
 import { terminateWithinMs } from "./shutdowns.ts";
 

@@ -4,7 +4,7 @@
  */
 import { type CheckResult, resultOf } from "../../../scenarios/check/verdict.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import type { MemberProcesses } from "../member-processes.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
 import type { Outcome } from "./effect.ts";
 import { type FaultResult, roleNote } from "./fault-targets.ts";
 

@@ -4,7 +4,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { stepBoundMs } from "../../../scenarios/session/final.ts";
-import type { Cluster } from "../cluster.ts";
+import type { Cluster } from "../members/cluster.ts";
 
 /** As for a final read. */
 const catchUpMs = stepBoundMs;

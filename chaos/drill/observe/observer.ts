@@ -2,7 +2,7 @@
  * Base class of observers: each asks the members the same question repeatedly and records what it sees.
  */
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import type { Cluster } from "../cluster.ts";
+import type { Cluster } from "../members/cluster.ts";
 
 export interface Observation {
   readonly cluster: Pick<Cluster, "names" | "clients" | "status" | "stateOf" | "logFileOf">;

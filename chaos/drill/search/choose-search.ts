@@ -15,8 +15,8 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { seededRandom } from "../../member/random.ts";
-import { generateDrill } from "../drill-plan-command.ts";
 import { situationsMetIn } from "../observe/situations.ts";
+import { generateDrill } from "../record/drill-plans.ts";
 
 export interface SearchFlags {
   readonly searchS?: number;

@@ -3,7 +3,7 @@
  */
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
-import type { DrillOptions } from "../drill-plan-command.ts";
+import type { DrillOptions } from "../record/drill-plans.ts";
 
 export const profileOf = ({ target, machine }: Pick<DrillOptions, "target" | "machine">): WorldProfile => ({
   ...profiles.real,

@@ -10,7 +10,7 @@ import { type Finding, findingsOf } from "../../../scenarios/findings/causes.ts"
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../../scenarios/run.ts";
-import { type DrillOptions, drillOne } from "../drill-plan-command.ts";
+import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
 import type { Search } from "./choose-search.ts";
 
 export interface SearchedRun {

@@ -6,11 +6,11 @@ import { withProbability } from "../../../scenarios/random-values.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../cluster/crash-reason.ts";
 import { retryTakenPorts } from "../../cluster/link/free-ports.ts";
-import { Cluster, type Connections } from "../cluster.ts";
-import type { ClusterOptions } from "../cluster-options.ts";
 import { localFaults } from "../faults/local-faults.ts";
 import { LoadClient } from "../load/load-client.ts";
-import { MemberProcesses, type MemberSetup } from "../member-processes.ts";
+import { Cluster, type Connections } from "../members/cluster.ts";
+import type { ClusterOptions } from "../members/cluster-options.ts";
+import { MemberProcesses, type MemberSetup } from "../members/member-processes.ts";
 import type { OpenTarget } from "./target.ts";
 
 export interface LocalSetup extends MemberSetup, Pick<Connections, "mayLackLeader"> {

@@ -8,12 +8,12 @@ import { issueText } from "../../../scenarios/shape.ts";
 import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
 import { stockEtcd } from "../../cluster/programs.ts";
-import { nodesTarget } from "../nodes/nodes.ts";
-import { readNodesFile } from "../nodes/nodes-file.ts";
-import { serverTarget } from "../server/server.ts";
-import { checkTemplate } from "../server/template.ts";
+import { nodesTarget } from "./nodes/nodes.ts";
+import { readNodesFile } from "./nodes/nodes-file.ts";
 import { programTarget } from "./program.ts";
 import { runningTarget } from "./running.ts";
+import { serverTarget } from "./server/server.ts";
+import { checkTemplate } from "./server/template.ts";
 import type { Problem, Target } from "./target.ts";
 
 /** The options of `faultline drill` with these names. */

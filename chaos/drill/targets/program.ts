@@ -6,7 +6,7 @@ import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluste
 import { releasesOf, titleOf } from "../../cluster/releases.ts";
 import { settingsOf } from "../../cluster/settings.ts";
 import { environmentOfProgram, testedProgram } from "../../cluster/tested.ts";
-import type { Launcher, MemberSetup } from "../member-processes.ts";
+import type { Launcher, MemberSetup } from "../members/member-processes.ts";
 import { openLocal } from "./local.ts";
 import { localAbilities } from "./local-abilities.ts";
 import type { Target } from "./target.ts";

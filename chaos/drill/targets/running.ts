@@ -8,10 +8,10 @@ import type { Tested } from "../../../scenarios/history/tested.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { needsToken } from "../../cluster/admin-client.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { Cluster, emptyRead } from "../cluster.ts";
-import type { ClusterOptions } from "../cluster-options.ts";
 import { skippedFault } from "../faults/fault-targets.ts";
 import { capabilitiesFrom } from "../machine/abilities.ts";
+import { Cluster, emptyRead } from "../members/cluster.ts";
+import type { ClusterOptions } from "../members/cluster-options.ts";
 import type { OpenTarget, Target } from "./target.ts";
 
 const whyNot = "the cluster was running before the drill, which does not control its processes, disks and links";
@@ -50,7 +50,7 @@ async function checkNeedsNoUser(client: EtcdClient): Promise<void> {
   const result = await client.call({ ...emptyRead, serializable: true }, { timeoutMs: 10_000 }).result;
   if (result.type !== "status" || !needsToken.test(result.text)) return;
   throw new ClusterError(
-    `the cluster requires a user (${result.text}); list its endpoints with user and password in a file, and use --target nodes:FILE (see chaos/drill/nodes/README.md)`,
+    `the cluster requires a user (${result.text}); list its endpoints with user and password in a file, and use --target nodes:FILE (see chaos/drill/targets/nodes/README.md)`,
   );
 }
 

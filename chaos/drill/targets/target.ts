@@ -8,11 +8,11 @@ import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";
 import type { EtcdClient } from "../../client/client.ts";
-import type { Cluster } from "../cluster.ts";
-import type { ClusterOptions, Machine } from "../cluster-options.ts";
 import type { FaultMaker } from "../faults/faults.ts";
 import type { Capabilities, NetworkKind } from "../machine/abilities.ts";
-import type { MemberProcesses } from "../member-processes.ts";
+import type { Cluster } from "../members/cluster.ts";
+import type { ClusterOptions, Machine } from "../members/cluster-options.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
 
 /** The text names the error and the remedy. */
 export interface Problem {

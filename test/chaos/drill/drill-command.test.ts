@@ -16,7 +16,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { run as runHere } from "../../../chaos/drill/drill-command.ts";
+import { run as runHere } from "../../../chaos/drill/commands/drill-command.ts";
 import type { FaultRow } from "../../../reports/explain/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";

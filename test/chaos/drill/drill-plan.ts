@@ -2,7 +2,7 @@
  * Short plans for drills: the standard workload with fast elections and the faults of one test.
  */
 
-import { generateDrill } from "../../../chaos/drill/drill-plan-command.ts";
+import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";

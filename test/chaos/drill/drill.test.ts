@@ -6,7 +6,7 @@ import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import { runningTarget } from "../../../chaos/drill/targets/running.ts";
 import { probeMachine, type Target } from "../../../chaos/drill/targets/target.ts";
-import { runDrill } from "../../../chaos/drill/world.ts";
+import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { startCluster } from "../../../index.ts";
 import { longestWriteGap } from "../../../reports/explain/summary.ts";

@@ -12,7 +12,7 @@ import { isPromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import type { Target } from "../../../chaos/drill/targets/target.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
-import { type DrillOptions, type DrillStage, runDrill } from "../../../chaos/drill/world.ts";
+import { type DrillOptions, type DrillStage, runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

@@ -2,7 +2,7 @@
  * The check that learners catch up, on a cluster that exists only here.
  */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Cluster } from "../../../chaos/drill/cluster.ts";
+import type { Cluster } from "../../../chaos/drill/members/cluster.ts";
 import { checkLearners } from "../../../chaos/drill/observe/learners.ts";
 
 beforeEach(() => vi.useFakeTimers({ toFake: ["performance"] }));

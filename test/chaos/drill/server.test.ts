@@ -4,11 +4,11 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
-import { has, needsOf, type ServerApi } from "../../../chaos/drill/server/features.ts";
-import { serverTarget } from "../../../chaos/drill/server/server.ts";
 import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
+import { has, needsOf, type ServerApi } from "../../../chaos/drill/targets/server/features.ts";
+import { serverTarget } from "../../../chaos/drill/targets/server/server.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
-import { runDrill } from "../../../chaos/drill/world.ts";
+import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { shellWord } from "../../../core/text.ts";
 import { rareCommits } from "../../../scenarios/catalog/search/search-scenario.ts";

@@ -1,0 +1,81 @@
+/*
+ * `faultline etcd --members N`: runs a temporary cluster until Ctrl-C. Standard output has one line, the endpoints, so
+ * that a script in any language can wait for that line and use it.
+ */
+import { once } from "node:events";
+import { Option } from "commander";
+import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
+import type { Cluster, ClusterMember } from "../cluster.ts";
+import { ClusterError, OptionError } from "../cluster-error.ts";
+import { crashReason } from "../crash-reason.ts";
+import { Interruption } from "../interruption.ts";
+import { startCluster } from "../start-cluster.ts";
+
+interface Flags {
+  readonly members: number;
+  readonly target: "faultline" | "etcd";
+  readonly tls?: boolean;
+  readonly rootPassword?: string;
+}
+
+export function run(argv: readonly string[]): Promise<number> {
+  // etcd's flags may have one dash.
+  const words = argv.map((word) => word.replace(/^-(?=[a-z]{2})/, "--"));
+  return runVerb("faultline etcd", words, (program, setExit) => {
+    program
+      .description("run a temporary cluster on free ports and print its endpoints; Ctrl-C ends it and deletes its data")
+      .argument("[flags...]", "flags of etcd, for every member")
+      .requiredOption("--members <n>", "number of members", wholeNumber({ min: 1, max: 9 }))
+      .addOption(
+        new Option("--target <name>", "program of the members").choices(["faultline", "etcd"]).default("faultline"),
+      )
+      .option("--tls", "use TLS on every port, with certificates created for this cluster")
+      .option("--root-password <password>", "enable authentication, with this password for the user root")
+      .allowUnknownOption()
+      .action(async (memberFlags: string[], flags: Flags) => setExit(await serve(flags, memberFlags)));
+  });
+}
+
+async function serve({ rootPassword: password, ...options }: Flags, flags: readonly string[]): Promise<number> {
+  const interruption = new Interruption();
+  const { signal } = interruption;
+  const interrupted = once(signal, "abort");
+  try {
+    const users = password === undefined ? {} : { users: { root: { password } } };
+    const cluster = await startCluster({ ...options, ...users, flags, linkFaults: false, signal });
+    describe(cluster);
+    await Promise.race([interrupted, Promise.all(cluster.members.map((member) => reportEnd(member, signal)))]);
+    await cluster.close();
+    return signal.aborted ? exitCodes.passed : exitCodes.failed;
+  } catch (error) {
+    return signal.aborted ? exitCodes.interrupted : reportClusterError(error);
+  } finally {
+    interruption.close();
+  }
+}
+
+/** @returns the exit code @throws errors that `runVerb` reports */
+export function reportClusterError(error: unknown): number {
+  if (error instanceof OptionError) throw new UsageError(error.message);
+  if (!(error instanceof ClusterError)) throw error;
+  process.stderr.write(`faultline: ${error.message}\n`);
+  return exitCodes.failed;
+}
+
+function describe({ members, certificates: files, endpoints }: Cluster): void {
+  const lines = [
+    ...members.map(({ name, endpoint, pid, logFile }) => `${name}  ${endpoint}  pid ${pid}  log ${logFile}`),
+    ...(files === undefined ? [] : [`--cacert ${files.caFile} --cert ${files.certFile} --key ${files.keyFile}`]),
+    "Ctrl-C ends the members and deletes their data.",
+  ];
+  process.stderr.write(`${lines.join("\n")}\n`);
+  process.stdout.write(`${endpoints.join(",")}\n`);
+}
+
+/** The other members continue: the user may have killed this one to test a client. */
+async function reportEnd(member: ClusterMember, signal: AbortSignal): Promise<void> {
+  const how = await member.ended();
+  const reason = how.startsWith("SIG") ? "" : `: ${crashReason(member.logFile) ?? "its log is empty"}`;
+  if (!signal.aborted) process.stderr.write(`faultline: ${member.name} ended (${how})${reason}\n`);
+}

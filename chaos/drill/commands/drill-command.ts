@@ -1,0 +1,341 @@
+/*
+ * `faultline drill`: runs scenarios on real processes, one after the other. It first tests and prints which faults this
+ * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
+ */
+
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { shellWord } from "../../../core/text.ts";
+import { repeated, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
+import { ToldCauses } from "../../../reports/explain/causes.ts";
+import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
+import { replaceTextFile } from "../../../reports/files/output.ts";
+import { readPlanFile } from "../../../reports/files/plan-file.ts";
+import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
+import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
+import { readTextFile } from "../../../reports/files/text-file.ts";
+import { scenarios } from "../../../scenarios/catalog/index.ts";
+import type { Judgement } from "../../../scenarios/findings/judgement.ts";
+import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import { Interruption } from "../../cluster/interruption.ts";
+import { isPromised } from "../faults/unpromised.ts";
+import { capabilityLines, type NetworkKind } from "../machine/abilities.ts";
+import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
+import {
+  type DrilledRun,
+  type DrillOptions,
+  drillPlans,
+  exitCodeOfDrillError,
+  generateDrill,
+  writeOverview,
+  writing,
+} from "../record/drill-plans.ts";
+import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
+import { profileOf } from "../search/drill-profile.ts";
+import { parseTarget, type TargetOptions } from "../targets/parse-target.ts";
+import { probeMachine, type Target } from "../targets/target.ts";
+import { runSearch } from "./search-command.ts";
+
+interface DrillFlags extends SearchFlags, TargetOptions {
+  readonly target: string;
+  readonly seed?: number;
+  readonly probe?: boolean;
+  readonly out: string;
+  readonly json?: boolean;
+}
+
+/**
+ * @param argv the arguments after `drill`
+ * @returns the exit code: 0 all checks hold, 1 a check failed, 2 wrong usage, 3 the drill itself failed
+ */
+export function run(argv: readonly string[]): Promise<number> {
+  return runVerb("faultline drill", argv, (program, setExit) => {
+    program
+      .description("run scenarios on real processes and check what their clients observed")
+      .argument(
+        "[scenario...]",
+        "scenario names (default: all that run on real processes; see faultline list scenarios)",
+      )
+      .option(
+        "--target <target>",
+        "faultline, etcd (a stock binary), command:TEMPLATE (another server), nodes:FILE (your own nodes), or host:port,host:port of a running cluster",
+        "faultline",
+      )
+      .option(
+        "--seed <n>",
+        "seed of the plans (default: derived from the current time)",
+        wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+      )
+      .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
+      .option(
+        "--search-s <n>",
+        "search for this many seconds: generate run after run from --seed on, and group the findings by cause",
+        wholeNumber({ min: 1, max: 1_000_000 }),
+      )
+      .option("--known <dir>", "search: fail only for causes that are not in this directory, and add those")
+      .option(
+        "--shrink-s <n>",
+        `search: further seconds for repeating and reducing new findings (default: ${shrinkSDefault})`,
+        wholeNumber({ min: 0, max: 86_400 }),
+      )
+      .option("--shard <i/n>", "search: run only the seeds of shard i of n (default: from the CI runner's variables)")
+      .option(
+        "--jobs <n>",
+        "search: clusters that run at the same time (default: 2, or 1 on one core or with netns)",
+        wholeNumber({ min: 1, max: 16 }),
+      )
+      .option("--plan <file>", "run this plan.json instead of a scenario")
+      .option(
+        "--network <kind>",
+        "proxy (a TCP proxy per member), netns (a network namespace per member), or auto (netns if possible)",
+        "proxy",
+      )
+      .option("--tls", "use TLS on every port, with certificates created for this drill")
+      .option(
+        "--member-flag <flag>",
+        "pass this flag to every member, as --member-flag=--name=value; may be repeated",
+        repeated,
+      )
+      .option(
+        "--release <binary>",
+        "another etcd, to which members are upgraded or downgraded; may be repeated",
+        repeated,
+      )
+      .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
+      .option("--probe", "list the faults this machine supports, then exit")
+      .option("--out <dir>", "parent directory of the run directories", "reports/out")
+      .option("--json", "print one JSON object per run to standard output")
+      .addHelpText("after", help)
+      .action(async (names: string[], flags: DrillFlags) => setExit(await drill(names, flags)));
+  });
+}
+
+const help = `
+Networks:
+  proxy needs no privileges and no tools. netns runs the drill in network and mount namespaces of its own, as root or
+  as an ordinary user if the system allows user namespaces. It drops real packets and fills real (small) disks, and it
+  changes nothing outside. A fault that the machine or the target does not support is skipped; the report says why.
+
+Search:
+  Without scenario names, --search-s combines loads, faults and settings in each run, and prefers what reached a
+  rare situation. chaos/drill/search/README.md lists them.
+
+Examples:
+  faultline drill --search-s 600 --target etcd --known known-failures
+  faultline drill leader-killed --target etcd --seed 7
+  faultline drill leader-cut-off --network netns
+  faultline drill leader-cut-off --tls
+  faultline drill --probe --network netns --target etcd
+  faultline drill leader-killed --target nodes:staging.yaml
+  faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
+  faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
+`;
+
+/** Runs the drills of a command line. Returns the exit code. */
+type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
+
+async function drill(names: readonly string[], flags: DrillFlags): Promise<number> {
+  const target = parseTarget(flags.target, flags);
+  if ("problem" in target) throw new UsageError(target.problem);
+  const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
+  const { from = [], network } = flags;
+  if (network !== "proxy" && network !== "netns" && network !== "auto") {
+    throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
+  }
+  const search = await chooseSearch(names, { ...flags, seed }, (scenario) => whyNotDrilled(scenario, target));
+  if (search !== undefined && !target.startsMembers) {
+    throw new UsageError("--search-s starts a new cluster for each run; give a --target that the drill starts itself");
+  }
+  const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
+  if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
+  const json = flags.json === true;
+  let work: Work;
+  if (search === undefined) {
+    const plans =
+      flags.plan === undefined
+        ? await plansOf({ names, from, runsAll }, target, seed)
+        : [readPlan(flags.plan, [...names, ...from])];
+    work = (options) => reportDrills(fittedPlans(plans, options.target, runsAll), options, json);
+  } else {
+    const how = { json, flags: flagsOfShards(flags) };
+    work = (options) => {
+      const begun = search(profileOf(options));
+      const planOf = fittedSearch(begun.planOf, options.target);
+      return runSearch({ ...begun, planOf }, options, how);
+    };
+  }
+  const chosen = await chooseNetwork(network, target);
+  if ("exitCode" in chosen) return chosen.exitCode;
+  return runDrills(work, { target, network: chosen.network, flags });
+}
+
+/** The flags that must be equal in all shards of a search. Their first seeds may differ, as the default ones do. */
+function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network, from = [] }: DrillFlags): string[] {
+  const hashOf = (path: string): string => createHash("sha256").update(readTextFile(path)).digest("hex").slice(0, 16);
+  return [
+    ...from.map((path) => `--from ${hashOf(path)}`),
+    ...memberFlag.map((flag) => `--member-flag=${flag}`),
+    ...release.map((binary) => `--release ${basename(binary)}`),
+    ...(fileSystem === undefined ? [] : [`--file-system ${fileSystem}`]),
+    ...(tls ? ["--tls"] : []),
+    `--network ${network}`,
+  ];
+}
+
+async function plansOf(
+  {
+    names,
+    from,
+    runsAll,
+  }: { readonly names: readonly string[]; readonly from: readonly string[]; readonly runsAll: boolean },
+  target: Target,
+  seed: number,
+): Promise<readonly Plan[]> {
+  const files = await loadScenarioFiles(from, names);
+  const builtIn = runsAll
+    ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
+    : names.map(builtInScenario);
+  for (const scenario of [...builtIn, ...files.map((file) => file.scenario)]) {
+    const why = whyNotDrilled(scenario, target);
+    if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
+  }
+  return [
+    ...builtIn
+      .map((scenario) => generateDrill(scenario, seed))
+      .filter((plan) => !runsAll || target.facilities.includes("ownMember") || isPromised(plan)),
+    ...files.map(({ compiled }) => verifiedPlanOfFile(compiled, seed, generateDrill)),
+  ];
+}
+
+/** @param maySkip the user named no scenario, so one that does not fit is left out */
+const fittedPlans = (plans: readonly Plan[], target: Target, maySkip: boolean): Plan[] =>
+  plans.flatMap((plan) => {
+    const fitted = target.fit(plan);
+    if (!("problem" in fitted)) return [fitted];
+    if (!maySkip) throw new UsageError(fitted.problem);
+    process.stderr.write(`faultline: left out: ${fitted.problem}\n`);
+    return [];
+  });
+
+/** More than a search has scenarios. */
+const unfitPlansMax = 100;
+
+/** Leaves out those of the endless plans of a search that do not fit. */
+function fittedSearch(planOf: (run: number) => Plan, target: Target): (run: number) => Plan {
+  let skipped = 0;
+  return (run) => {
+    for (let attempt = 1; ; attempt++, skipped++) {
+      const fitted = target.fit(planOf(run + skipped));
+      if (!("problem" in fitted)) return fitted;
+      if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
+    }
+  };
+}
+
+function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: Target): string | undefined {
+  if (!worlds.includes("real")) return `runs only in the simulator${worldsWhy === undefined ? "" : `: ${worldsWhy}`}`;
+  if (ownMembersWhy === undefined || target.facilities.includes("ownMember")) return undefined;
+  return `works with --target faultline only: ${ownMembersWhy}`;
+}
+
+function readPlan(path: string, names: readonly string[]): Plan {
+  if (names.length > 0) throw new UsageError(`--plan ${path} and scenario ${names[0]} exclude each other; remove one`);
+  if (!existsSync(path)) throw new UsageError(`--plan ${path} does not exist; use the plan.json of a run`);
+  const { plan, file } = readPlanFile(path, "--plan ");
+  if (!isStepPlan(plan)) return plan;
+  throw new UsageError(`--plan ${file} has the steps of the scope ${plan.scope}, and no cluster; use faultline replay`);
+}
+
+/**
+ * Returns the kind of network to use. If the drill ran in namespaces, in a process of its own, returns that process's
+ * exit code.
+ */
+async function chooseNetwork(
+  asked: NetworkKind | "auto",
+  target: Target,
+): Promise<{ readonly network: NetworkKind } | { readonly exitCode: number }> {
+  if (asked === "proxy") return { network: "proxy" };
+  if (!target.startsMembers) {
+    if (asked === "auto") return { network: "proxy" };
+    throw new UsageError(
+      "--network netns does not work with a running cluster, whose members cannot be moved into another network",
+    );
+  }
+  if (isInside()) return { network: "netns" };
+  const entry = await findNamespaceEntry();
+  if (!("problem" in entry)) return { exitCode: await runInside(entry) };
+  if (asked === "netns") {
+    throw new UsageError(
+      `--network netns is not possible on this machine: ${entry.problem}; --network proxy needs no privileges`,
+    );
+  }
+  process.stderr.write(
+    `faultline: using --network proxy, because network namespaces are not possible: ${entry.problem}\n`,
+  );
+  return { network: "proxy" };
+}
+
+/** Probes the machine, and calls `work` unless the probe is all that was asked for. */
+async function runDrills(
+  work: Work,
+  {
+    target: given,
+    network,
+    flags,
+  }: { readonly target: Target; readonly network: NetworkKind; readonly flags: DrillFlags },
+): Promise<number> {
+  const interruption = new Interruption();
+  whenOuterEnds(interruption.interrupt);
+  try {
+    const { signal } = interruption;
+    const logFile = join(flags.out, "server-probe.log");
+    if (given.examine !== undefined) {
+      writing(flags.out, () => mkdirSync(flags.out, { recursive: true }));
+      replaceTextFile(logFile, "");
+    }
+    const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
+    const machine = await probeMachine(target, network);
+    const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
+    const text = [title, ...capabilityLines(machine.capabilities), ...lines].join("\n");
+    if (flags.probe === true) {
+      process.stdout.write(`${flags.json === true ? JSON.stringify({ ...machine, api }) : text}\n`);
+      return exitCodes.passed;
+    }
+    process.stderr.write(`${text}\n`);
+    return await work({ target, machine, out: flags.out, signal });
+  } catch (error) {
+    return exitCodeOfDrillError(error, interruption.signal);
+  } finally {
+    interruption.close();
+  }
+}
+
+/** @returns the exit code for the worst verdict */
+async function reportDrills(
+  plans: readonly Plan[],
+  options: Omit<DrillOptions, "onRun">,
+  json: boolean,
+): Promise<number> {
+  const results: DrilledRun[] = [];
+  const told = new ToldCauses();
+  let judgement: Judgement;
+  try {
+    await drillPlans(plans, {
+      ...options,
+      onRun: (done) => {
+        const { run, directory } = done;
+        results.push(done);
+        const text = json ? JSON.stringify(jsonOfRun(run, directory)) : told.linesOf(run, directory).join("\n");
+        process.stdout.write(`${text}\n`);
+      },
+    });
+  } finally {
+    judgement = writeOverview(options.out, results, plans.length);
+  }
+  for (const line of linesOfProblems(judgement)) process.stderr.write(`${line}\n`);
+  return exitCodeOfJudgement(judgement, options.signal.aborted);
+}

@@ -1,0 +1,176 @@
+/*
+ * `faultline drill --search-s`: runs the search, prints each cause when it is found, reduces the new ones, and writes
+ * the summary. Ctrl-C ends the current run and still writes the summary.
+ */
+import { rmSync } from "node:fs";
+import { basename, join } from "node:path";
+import { commitOf } from "../../../reports/cli/commit.ts";
+import type { Shard } from "../../../reports/cli/shard.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
+import { judgeCampaign } from "../../../reports/explain/campaign.ts";
+import type { ListedRun } from "../../../reports/explain/causes.ts";
+import { exitCodeOfJudgement, linesOfProblems } from "../../../reports/explain/verdict.ts";
+import { writeBlob } from "../../../reports/files/blob.ts";
+import { writeCampaign } from "../../../reports/files/campaign.ts";
+import { tellCi } from "../../../reports/files/ci.ts";
+import { KnownCauses } from "../../../reports/files/known-causes.ts";
+import { isSameFile, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
+import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts";
+import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { type DrillOptions, drillOne, repeatCommandOf } from "../record/drill-plans.ts";
+import type { Search } from "../search/choose-search.ts";
+import { reduce, sizeText } from "../search/reduce.ts";
+import { type CauseGroup, type SearchedRun, search } from "../search/search.ts";
+import { type CauseReport, lineOfSearchedRun, linesOfSummary, summaryOfSearch } from "../search/summary.ts";
+
+type Options = Omit<DrillOptions, "onRun">;
+
+/**
+ * @param how.flags the flags that must be equal in all shards
+ * @returns the exit code
+ */
+export async function runSearch(
+  chosen: Search,
+  options: Options,
+  { json, flags }: { readonly json: boolean; readonly flags: readonly string[] },
+): Promise<number> {
+  const { shard } = chosen;
+  const { out, signal } = options;
+  requireWritableDirectory("--out", out);
+  if (chosen.known !== undefined && isSameFile(chosen.known.directoryOf("."), out)) {
+    throw new UsageError(`--known ${out} is also the directory of --out: give another one`);
+  }
+  const known = chosen.known && new KnownCauses(chosen.known);
+  const isKnown = ({ first }: CauseGroup): boolean => known?.nameOf(first) !== undefined;
+  // An interrupted shard writes no new file. The file of an earlier search would then be merged as its result.
+  if (shard !== undefined) rmSync(shardFileOf(out, shard), { force: true });
+  const runs: SearchedRun[] = [];
+  const groups: CauseGroup[] = [];
+  const beganMs = performance.now();
+  const errors: unknown[] = [];
+  await search(chosen, options, {
+    onRun: (run) => {
+      runs.push(run);
+      process.stderr.write(`${lineOfSearchedRun(run, performance.now() - beganMs)}\n`);
+    },
+    onCause: (group) => {
+      groups.push(group);
+      // Stored at once, so that a job that is killed later does not lose it.
+      if (!isKnown(group)) known?.offer(group.first, group.plan);
+    },
+  }).catch((error: unknown) => errors.push(error));
+  // The runs before an error still get their reports.
+  if (errors.length > 0 && runs.length === 0) throw errors[0];
+  const searchedMs = performance.now() - beganMs;
+  const listed = runs.map((run) => listedRunOf(run, known));
+  const campaign = judgeCampaign({ runs: listed, planned: runs.length + errors.length, isSearch: true });
+  // A job that is killed while it reduces plans must not count as a missing shard.
+  if (shard !== undefined && !signal.aborted && errors.length === 0)
+    writeShard(listed, { ...chosen, shard }, { options, flags });
+  const untilMs = performance.now() + chosen.shrinkMs;
+  let unreduced = groups.filter((group) => !isKnown(group)).length;
+  const causes: CauseReport[] = [];
+  for (const group of groups) {
+    const report = causeReportOf(group, isKnown(group), options);
+    const shareMs = report.isKnown ? 0 : (untilMs - performance.now()) / unreduced--;
+    if (shareMs <= 0 || signal.aborted || errors.length > 0) causes.push(report);
+    else causes.push({ ...report, ...(await reduceCause(group, { known, options, shareMs })) });
+  }
+  // Other shards may still be writing, so the merge does both for them.
+  if (shard === undefined) chosen.known?.settle();
+  if (shard === undefined) tellCi(out, campaign);
+  const page = writeCampaign(out, campaign);
+  for (const line of linesOfProblems(campaign.judgement)) process.stderr.write(`${line}\n`);
+  const summary = summaryOfSearch(runs, {
+    verdict: campaign.judgement.verdict,
+    target: options.target.name,
+    searchedMs,
+    jobs: chosen.jobs,
+    causes,
+    page,
+  });
+  replaceTextFile(join(options.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
+  process.stdout.write(`${json ? JSON.stringify(summary) : linesOfSummary(summary).join("\n")}\n`);
+  if (errors.length > 0) throw errors[0];
+  return exitCodeOfJudgement(campaign.judgement, signal.aborted);
+}
+
+function listedRunOf(
+  { summary, directory, findings, wasRepeated }: SearchedRun,
+  knownCauses: KnownCauses | undefined,
+): ListedRun {
+  const marked = findings.map((finding) => {
+    const { cause, check, violation } = finding;
+    const position = summary.checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
+    const known = knownCauses?.nameOf(finding);
+    return { cause, check, position, ...(known !== undefined && { known }) };
+  });
+  return {
+    summary: { ...summary, ...(marked.length > 0 && { causes: marked }), ...(wasRepeated && { wasRepeated }) },
+    directory,
+  };
+}
+
+function causeReportOf({ first, foundAfterMs, runs }: CauseGroup, isKnown: boolean, options: Options): CauseReport {
+  const [{ summary, directory = options.out }] = runs;
+  return {
+    cause: first.cause,
+    isKnown,
+    check: first.check,
+    rule: first.violation.rule,
+    text: first.violation.text,
+    foundAfterS: Math.round(foundAfterMs / 1_000),
+    runs: runs.length,
+    scenario: summary.scenario,
+    seed: summary.seed,
+    run: directory,
+    repeat: repeatCommandOf(join(directory, "plan.json"), options),
+  };
+}
+
+/** Writes the reduced plan beside the first run of the cause. */
+async function reduceCause(
+  { first, plan: found, runs }: CauseGroup,
+  {
+    known,
+    options,
+    shareMs,
+  }: { readonly known: KnownCauses | undefined; readonly options: Options; readonly shareMs: number },
+): Promise<Pick<CauseReport, "reduced" | "repeat">> {
+  const { cause } = first;
+  process.stderr.write(`reducing ${cause}\n`);
+  const untilMs = performance.now() + shareMs;
+  const fails = async (attempt: Plan): Promise<boolean | undefined> => {
+    const { run } = await drillOne(attempt, options, { keeps: () => false });
+    return options.signal.aborted ? undefined : findingsOf(run).some((finding) => finding.cause === cause);
+  };
+  const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());
+  const { plan, repeats } = await reduce(found, fails, leftMs);
+  const file = join(runs[0].directory ?? options.out, `reduced-${fileNameOf(cause).slice(0, 200)}.json`);
+  replaceTextFile(file, serialisePlan(plan), { sync: true });
+  known?.offer(first, plan);
+  return { reduced: { from: sizeText(found), to: sizeText(plan), ...repeats }, repeat: repeatCommandOf(file, options) };
+}
+
+const shardFileOf = (out: string, { index, count }: Shard): string => join(out, `shard-${index}-of-${count}.json`);
+
+function writeShard(
+  runs: readonly ListedRun[],
+  { shard, scenarios, searchMs }: Search & { readonly shard: Shard },
+  { options, flags }: { readonly options: Options; readonly flags: readonly string[] },
+): void {
+  writeBlob(shardFileOf(options.out, shard), {
+    format: "faultline-shard",
+    version: 3,
+    isSearch: true,
+    tool: toolVersion,
+    commit: commitOf(),
+    config: [`drill ${scenarios.join(",")} on ${options.target.name} for ${searchMs} ms`, ...flags].join(" "),
+    shard: { index: shard.index, count: shard.count },
+    runs: runs.map(({ summary, directory }) =>
+      directory === undefined ? summary : { ...summary, directoryName: basename(directory) },
+    ),
+  });
+}

@@ -1,0 +1,35 @@
+/*
+ * What a drill chooses for its cluster: the members, and the machine they run on.
+ */
+
+import type { Random } from "../../../core/index.ts";
+import type { FlagEvent } from "../../../scenarios/history/history.ts";
+import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import type { ProcessEnd } from "../../cluster/supervisor.ts";
+import type { Ability, Capabilities, NetworkKind } from "../machine/abilities.ts";
+
+export interface ClusterOptions {
+  readonly planned: readonly PlannedMember[];
+  /** Users that authenticate by certificates, including root. With any, the cluster uses TLS. */
+  readonly users?: readonly string[];
+  readonly random: Random;
+  readonly logFileOf: (member: string) => string;
+  /** The run directory, if the run has one. */
+  readonly directory?: string | undefined;
+  readonly onEnd?: (end: ProcessEnd) => void;
+  /** Called at each start of a member, for each setting or flag that it does not get as planned. */
+  readonly onSetting?: (note: SettingNote) => void;
+  readonly signal: AbortSignal;
+  /** Absent: links use the proxy, and only faults that need no probing are available. */
+  readonly machine?: Machine;
+}
+
+/** A setting of the scenario that the program lacks, or a flag that it gets in another spelling or not at all. */
+export type SettingNote = { readonly detail: string } | Omit<FlagEvent, "type" | "atMs">;
+
+/** The machine that a drill runs on: the faults it supports, and those that the plan needs. */
+export interface Machine {
+  readonly network: NetworkKind;
+  readonly capabilities: Capabilities;
+  readonly needs: ReadonlySet<Ability>;
+}

@@ -1,0 +1,209 @@
+/*
+ * The cluster of one drill as its clients see it: one client for each member, and the questions that faults and observers
+ * ask. It is the same for all targets.
+ */
+import { availableParallelism, loadavg } from "node:os";
+import { setTimeout as pause } from "node:timers/promises";
+import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
+import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
+import type { EtcdClient } from "../../client/client.ts";
+import { plainRange } from "../../client/plain-range.ts";
+import { ClusterError } from "../../cluster/cluster-error.ts";
+import type { ProcessState } from "../../cluster/supervisor.ts";
+import type { ClusterOptions } from "./cluster-options.ts";
+import type { MembershipStatus } from "./member-processes.ts";
+import { driveOperator } from "./operator-driver.ts";
+
+/** A linearizable read that touches no key of an operator. */
+export const emptyRead = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true };
+
+/** What a drill knows about the members without asking them. By default, each is a voter that runs. */
+export interface KnownMembers {
+  readonly names: readonly string[];
+  stateOf?(name: string): ProcessState;
+  membershipOf?(name: string): MembershipStatus;
+  isLearner?(name: string): boolean;
+  /** Absent: the members have no log on this machine. */
+  readonly logFileOf?: (name: string) => string;
+}
+
+export interface Connections {
+  /** One for each member. They act as root. */
+  readonly clients: readonly EtcdClient[];
+  /** Creates the clients of another user. Absent: `clients` serve for all. */
+  readonly connectAs?: (user: string) => readonly EtcdClient[];
+  /** A member may serve although its status names no leader. */
+  readonly mayLackLeader?: boolean;
+}
+
+/** The status that one member reports. */
+export interface MemberStatus {
+  readonly memberId: MemberId;
+  readonly leaderId: MemberId | undefined;
+  readonly term: number;
+  readonly revision: number;
+}
+
+export class Cluster {
+  readonly names: readonly string[];
+  readonly clients: readonly EtcdClient[];
+  readonly logFileOf: KnownMembers["logFileOf"];
+  readonly #members: KnownMembers;
+  readonly #connections: Connections;
+  readonly #options: ClusterOptions;
+  readonly #clientsOfUser = new Map<string, readonly EtcdClient[]>();
+  readonly #alarms: AlarmDisarmer;
+  readonly #closing = new AbortController();
+  #disarming: Promise<void> | undefined;
+  #followersChosen = 0;
+
+  constructor(members: KnownMembers, connections: Connections, options: ClusterOptions) {
+    this.names = members.names;
+    this.clients = connections.clients;
+    this.logFileOf = members.logFileOf;
+    this.#members = members;
+    this.#connections = connections;
+    this.#options = options;
+    const canAnswer = (member: number): boolean => this.stateOf(this.names[member] ?? "") === "running";
+    this.#alarms = new AlarmDisarmer({ members: this.names.length, canAnswer });
+  }
+
+  clientsOf(user: string): readonly EtcdClient[] {
+    const { connectAs } = this.#connections;
+    if (user === "root" || connectAs === undefined) return this.clients;
+    const clients = this.#clientsOfUser.get(user) ?? connectAs(user);
+    this.#clientsOfUser.set(user, clients);
+    return clients;
+  }
+
+  stateOf = (name: string): ProcessState => this.#members.stateOf?.(name) ?? "running";
+  /** Whether it belongs to the cluster now. */
+  isMember = (name: string): boolean => (this.#members.membershipOf?.(name) ?? "now") === "now";
+  isLearner = (name: string): boolean => this.isMember(name) && this.#members.isLearner?.(name) === true;
+
+  /** Whether the member at that position serves clients: it belongs to the cluster and is not a learner. */
+  servesClients(member: number): boolean {
+    const name = this.names[member];
+    return name === undefined || (this.isMember(name) && !this.isLearner(name));
+  }
+
+  /** Returns undefined if the member does not answer in time. */
+  status(member: number, timeoutMs: number): Promise<MemberStatus | undefined> {
+    return statusOf(this.clients[member], timeoutMs);
+  }
+
+  /** The current leader according to the member with the highest term; undefined if no member knows a leader. */
+  async leader(): Promise<string | undefined> {
+    const all = await Promise.all(this.names.map((_, member) => this.status(member, 400)));
+    // Another server may name no leader. Its only process is the one that accepts writes.
+    if (this.#connections.mayLackLeader && this.names.length === 1) return this.names[0];
+    const best = all
+      .filter((status) => status !== undefined && status.leaderId !== undefined)
+      .sort((a, b) => (b?.term ?? 0) - (a?.term ?? 0))[0];
+    const position = all.findIndex((status) => status !== undefined && status.memberId === best?.leaderId);
+    return this.names[position];
+  }
+
+  /** A running member other than the leader, chosen at random for each call. */
+  follower(leader: string | undefined): string | undefined {
+    const followers = this.names
+      .filter((name) => name !== leader && this.stateOf(name) === "running")
+      .filter(this.isMember);
+    const random = this.#options.random.fork(`follower/${this.#followersChosen++}`);
+    return followers[random.below(Math.max(1, followers.length))];
+  }
+
+  /** Whether every running member answers a linearizable read soon. */
+  async allServe(timeoutMs = 300): Promise<boolean> {
+    const answers = this.names.map(async (name, member) => {
+      if (this.stateOf(name) !== "running" || !this.servesClients(member)) return true;
+      return (await this.clients[member]?.call(emptyRead, { timeoutMs }).result)?.type === "reply";
+    });
+    return (await Promise.all(answers)).every(Boolean);
+  }
+
+  /** Disarms NOSPACE alarms for some seconds. */
+  disarm(): void {
+    this.#alarms.begin(performance.now());
+    this.#disarming ??= driveOperator(this.#alarms, {
+      clients: this.clients,
+      signal: this.closing,
+      // Nothing is defragmented: a drill's members never come near their quota.
+      isOver: () => this.#alarms.isIdle(performance.now()),
+    }).finally(() => {
+      this.#disarming = undefined;
+    });
+  }
+
+  /** Resolves when the drill no longer disarms alarms. */
+  async stopDisarming(): Promise<void> {
+    this.#alarms.begin(Number.NEGATIVE_INFINITY);
+    await this.#disarming;
+  }
+
+  /** Aborts when the cluster closes. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#disarming;
+    for (const client of [this.clients, ...this.#clientsOfUser.values()].flat()) client.close();
+  }
+
+  /**
+   * Waits until all members know the same leader, or serve without one.
+   *
+   * @param check called between two attempts; it may throw to end the wait
+   * @returns the members without a leader and the problem, if the time is over
+   */
+  async untilReady(
+    check?: () => void,
+  ): Promise<{ readonly silent: readonly string[]; readonly problem: string } | undefined> {
+    const { mayLackLeader } = this.#connections;
+    const names = this.names.filter(this.isMember);
+    for (const beganMs = performance.now(); ; await pause(20)) {
+      const all = await Promise.all(names.map((name) => this.status(this.names.indexOf(name), 1_000)));
+      if (this.#options.signal.aborted) throw new ClusterError("interrupted before the cluster was ready");
+      const leaders = new Set(all.map((status) => status?.leaderId));
+      const isReady =
+        (leaders.size === 1 && !leaders.has(undefined)) || (mayLackLeader && (await this.allServe(1_000)));
+      check?.();
+      if (isReady) return undefined;
+      const waitedMs = Math.round(performance.now() - beganMs);
+      if (waitedMs <= startLimitMs(this.#options.planned)) continue;
+      const silent = names.filter((_, member) => all[member]?.leaderId === undefined);
+      const lack = mayLackLeader ? "no answer to a read" : "no leader that all members know";
+      return { silent, problem: `${lack} within ${waitedMs} ms; without one: ${silent.join(", ")}` };
+    }
+  }
+}
+
+/** On an idle machine, a member needs less than a second to start. */
+const startMs = 5_000;
+const startMsMax = 120_000;
+
+/** Time for members to start and elect a leader. It grows with the square of the processes that wait for each core. */
+function startLimitMs(members: readonly PlannedMember[]): number {
+  const electionsMs = members.map(({ config }) => {
+    const { tickMs, electionTicks } = { ...defaultMemberConfig, ...config };
+    return tickMs * electionTicks;
+  });
+  const load = (loadavg()[0] ?? 0) / availableParallelism();
+  return Math.min(startMsMax, startMs * (1 + load * load)) + 6 * Math.min(...electionsMs);
+}
+
+/** Returns undefined if the member does not answer in time. */
+export async function statusOf(client: EtcdClient | undefined, timeoutMs: number): Promise<MemberStatus | undefined> {
+  const result = await client?.call({ type: "status" }, { timeoutMs }).result;
+  if (result?.type !== "reply" || result.reply.answer.type !== "status") return undefined;
+  const { header, answer } = result.reply;
+  return {
+    memberId: header.memberId,
+    leaderId: answer.leaderId,
+    term: answer.raftTerm,
+    revision: header.revision,
+  };
+}

@@ -1,0 +1,383 @@
+/*
+ * The members that a drill has started: their disks, disk copies and clocks, and which of them belong to the cluster.
+ * `close` leaves no process and no file behind.
+ */
+
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { cp } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import type { MemberId, Random } from "../../../core/index.ts";
+import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { freePorts } from "../../cluster/link/free-ports.ts";
+import type { Command } from "../../cluster/link/links.ts";
+import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
+import { LocalMembers } from "../../cluster/local-members.ts";
+import type { InitialCluster, MemberAddresses } from "../../cluster/member-flags.ts";
+import type { Environment } from "../../cluster/programs.ts";
+import { failpointVariable } from "../../cluster/releases.ts";
+import type { ProcessEnd } from "../../cluster/supervisor.ts";
+import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
+import type { Disks } from "../disk/disks.ts";
+import { FaultPointFiles } from "../disk/fault-point-files.ts";
+import { openDisks } from "../disk/open-disks.ts";
+import { ServedDisks } from "../disk/served-disks.ts";
+import { NamespaceLinks } from "../link/namespace-links.ts";
+import { type Ability, whyNot } from "../machine/abilities.ts";
+import { WallClocks } from "../machine/wall-clock.ts";
+import type { ClusterOptions, SettingNote } from "./cluster-options.ts";
+
+/** Exit code of Faultline's own member when its disk fails. */
+const diskExitCode = 74;
+/** What other programs log when they stop because of their disk. */
+const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
+
+/** Returns the command that starts a member, and the settings that this command lacks. */
+export type Launcher = (
+  member: MemberAddresses & Pick<PlannedMember, "config" | "flags">,
+  cluster: InitialCluster,
+) => Promise<Command & { readonly env: Environment; readonly notes: readonly SettingNote[] }>;
+
+/** What the members run. */
+export interface MemberSetup {
+  readonly launcher: Launcher;
+  /** The binaries that members can change to. */
+  readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
+  /** The program makes disk faults at the drill's request, and reports a failed disk by its exit code. */
+  readonly hasFaultPoints?: boolean;
+  readonly tls?: boolean | undefined;
+  readonly fileSystem?: FileSystemKind | undefined;
+}
+
+/**
+ * Whether a member belongs to the cluster: not yet, now, or no longer. A drill does not start processes of the first
+ * and the last kind.
+ */
+export type MembershipStatus = "later" | "now" | "nevermore";
+
+/** Longest time that syncs are held back before a power loss, so that the power fails while a sync is in progress. */
+const lastSyncMsMax = 60;
+
+/**
+ * Time for a member to create its log. It asks its peers for one second first; a busy machine can take long to start
+ * the process.
+ */
+const logCreatedWithinMs = 60_000;
+
+export class MemberProcesses extends LocalMembers {
+  readonly setup: MemberSetup;
+  readonly points = new FaultPointFiles(this.directory);
+  readonly clocks = new WallClocks(this.directory);
+  readonly #options: ClusterOptions;
+  #disks: Disks | undefined;
+  /** `host:port` by member. Empty if the plan sets no failpoint. */
+  readonly #failpointAddresses = new Map<string, string>();
+  /** Members whose disk fails or is full until its repair. */
+  readonly #brokenDisks = new Set<string>();
+  /** Members whose disk has been broken since their process started. */
+  readonly #failingDisks = new Set<string>();
+  /** Members that have changed to another release. */
+  readonly #launchers = new Map<string, Launcher>();
+  /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
+  readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #wiped = new Set<string>();
+  /** Number of faults so far that used random numbers. */
+  #randomFaults = 0;
+  readonly #membership = new Map<string, MembershipStatus>();
+  readonly #learners = new Set<string>();
+  /** Ids of removed members. A replaced member has a new id and its old address. */
+  readonly formerIds = new Set<MemberId>();
+  /** For members that joined later: the members listed when they first started. */
+  readonly #joinedAmong = new Map<string, readonly string[]>();
+  /** Disk copies by label. */
+  readonly #copies = new Map<string, { readonly owner: string; readonly path: string }>();
+  #isClosed = false;
+
+  /** The caller calls `close`, also after an error. */
+  constructor(setup: MemberSetup, options: ClusterOptions) {
+    const names = options.planned.map(({ name }) => name);
+    super({ ...options, names, prefix: "faultline-drill-", linksOf: (directory) => linksOf(options, directory) });
+    this.setup = setup;
+    this.#options = options;
+    for (const { name, joins } of options.planned) this.#membership.set(name, joins === true ? "later" : "now");
+  }
+
+  /** Creates disks, addresses and clocks. Starts no process. @throws ToolError when this machine does not allow it */
+  async prepare(): Promise<void> {
+    const { names, directory, points } = this;
+    const { hasFaultPoints: isOurs = false, fileSystem, tls } = this.setup;
+    const { machine, planned, users = [] } = this.#options;
+    const uses = (ability: Ability) =>
+      machine?.needs.has(ability) && whyNot(machine.capabilities[ability]) === undefined;
+    this.#disks = await openDisks({ names, isOurs, fileSystem, directory, points, machine });
+    await this.open({ tls: tls === true || users.length > 0, users, dataDirOf: (name) => this.disks.create(name) });
+    if (uses("clockJump")) for (const { name, clockOffsetMs } of planned) this.clocks.jump(name, clockOffsetMs);
+    for (const { name, clientUrl } of uses("failpoints") ? this.addresses : []) {
+      this.#failpointAddresses.set(name, `${new URL(clientUrl).hostname}:${await freePorts(1)}`);
+    }
+  }
+
+  get disks(): Disks {
+    if (this.#disks === undefined) throw new Error("the members are not prepared");
+    return this.#disks;
+  }
+
+  membershipOf(name: string): MembershipStatus {
+    return this.#membership.get(name) ?? "nevermore";
+  }
+
+  isLearner(name: string): boolean {
+    return this.#learners.has(name);
+  }
+
+  /** The address at which other members reach this one: the proxy in front of it. */
+  peerUrlOf(name: string): string {
+    return this.addressOf(name).peerUrl;
+  }
+
+  /**
+   * Starts the process of a member that was added to the cluster. `among`: the members of the cluster, including this
+   * one.
+   */
+  async join(name: string, how: { readonly among: readonly string[]; readonly asLearner: boolean }): Promise<void> {
+    this.#membership.set(name, "now");
+    this.#joinedAmong.set(name, how.among);
+    this.#wiped.delete(name);
+    if (how.asLearner) this.#learners.add(name);
+    await this.startMember(name);
+  }
+
+  /** Updates the member list for the next start of a member that could not join. It refuses to start with an old list. */
+  renewJoin(name: string): void {
+    if (!this.#joinedAmong.has(name)) return;
+    this.#joinedAmong.set(
+      name,
+      this.names.filter((other) => this.membershipOf(other) === "now"),
+    );
+  }
+
+  promote(name: string): void {
+    this.#learners.delete(name);
+  }
+
+  demote(name: string): void {
+    this.#learners.add(name);
+  }
+
+  /** Notes that the member was removed from the cluster: its process may end, and is never started again. */
+  leave(name: string): void {
+    this.#membership.set(name, "nevermore");
+    this.expectEnd(name);
+  }
+
+  /** Whether the member ended because the drill made its disk fail, or set a failpoint. A member must stop then. */
+  isCausedByFault({ name, exitCode }: ProcessEnd): boolean {
+    if (this.endedAtFailpoint(name)) return true;
+    if (!this.#failingDisks.has(name)) return false;
+    return this.setup.hasFaultPoints
+      ? exitCode === diskExitCode
+      : this.lastLog(name).some((line) => diskErrors.test(line));
+  }
+
+  endedAtFailpoint = (name: string): boolean =>
+    this.#failpointAddresses.has(name) && this.lastLog(name).some((line) => line.includes("panic: failpoint panic"));
+  mayEndByDisk = (name: string): boolean => this.#failingDisks.has(name) && this.stateOf(name) !== "down";
+
+  /** Call this before the member's disk is made to fail. */
+  expectDiskFailure(name: string): void {
+    this.#brokenDisks.add(name);
+    this.#failingDisks.add(name);
+  }
+
+  /** Repairs the member's disk: it has space, and works at full speed without errors. */
+  repairDisk(name: string): Promise<void> {
+    this.#brokenDisks.delete(name);
+    return this.disks.repair(name);
+  }
+
+  get hasServedDisks(): boolean {
+    return this.disks instanceof ServedDisks;
+  }
+
+  /** For faults that need the ability `fileCalls`. */
+  get servedDisks(): ServedDisks {
+    if (this.disks instanceof ServedDisks) return this.disks;
+    throw new Error("a fault needs the ability fileCalls, which the plan did not announce");
+  }
+
+  failpointUrlOf = (name: string): string => `http://${this.#failpointAddresses.get(name)}/`;
+  launcherOf = (name: string): Launcher => this.#launchers.get(name) ?? this.setup.launcher;
+
+  /**
+   * Does nothing if the member runs.
+   *
+   * @param launcher from now on; default: the one that started it last
+   * @param flags for this start only
+   */
+  startMember(name: string, launcher = this.launcherOf(name), flags: readonly string[] = []): Promise<void> {
+    this.#launchers.set(name, launcher);
+    return this.#inTurn([name], async () => {
+      if (this.stateOf(name) === "down" && !this.#isClosed) await this.#start(name, launcher, flags);
+    });
+  }
+
+  async #start(name: string, launcher: Launcher, flags: readonly string[]): Promise<void> {
+    if (!this.#brokenDisks.has(name)) this.#failingDisks.delete(name);
+    const member = this.addressOf(name);
+    const planned = this.#options.planned.find((candidate) => candidate.name === name);
+    if (planned === undefined) throw new Error(`no planned member ${name}`);
+    if (!existsSync(member.dataDir)) {
+      await this.disks.access(name, async () => mkdirSync(member.dataDir, { recursive: true, mode: 0o700 }));
+    }
+    const among = this.#joinedAmong.get(name);
+    const initial = this.#options.planned.flatMap((other) => (other.joins === true ? [] : other.name));
+    const cluster = among === undefined ? this.clusterOf(initial, "new") : this.clusterOf(among, "existing");
+    const { notes, env, command, args } = await launcher({ ...planned, ...member }, cluster);
+    for (const note of notes) this.#options.onSetting?.(note);
+    await this.disks.beforeStart(name);
+    await this.launch(name, {
+      command,
+      args: [...args, ...flags],
+      env: {
+        ...env,
+        ...this.points.environmentOf(name),
+        ...this.clocks.environmentOf(name),
+        [failpointVariable]: this.#failpointAddresses.get(name),
+      },
+      onGone: (pid) => this.clocks.forget(pid),
+    });
+  }
+
+  override kill(name: string): Promise<void> {
+    return this.#inTurn([name], () => this.#kill(name));
+  }
+
+  async #kill(name: string): Promise<void> {
+    await Promise.all([super.kill(name), this.#disks?.afterKill(name)]);
+  }
+
+  /**
+   * Kills the members at the same moment, while syncs are in progress, and removes what no sync had covered.
+   *
+   * @returns the loss of each member, as a phrase
+   */
+  losePower(names: readonly string[]): Promise<readonly string[]> {
+    return this.#inTurn(names, async () => {
+      const random = this.nextRandom();
+      await Promise.all(names.map((name) => this.disks.holdSyncs(name)));
+      await pause(random.below(lastSyncMsMax + 1));
+      await Promise.all(names.map((name) => this.#kill(name)));
+      return Promise.all(names.map(async (name) => `${name}: ${await this.disks.losePower(name, random.fork(name))}`));
+    });
+  }
+
+  /** Lets `change` work on the member's data directory. No process of the member starts meanwhile. */
+  changeFiles<Result>(
+    name: string,
+    { kills }: { readonly kills: boolean },
+    change: (dataDir: string) => Result | Promise<Result>,
+  ): Promise<Result> {
+    return this.#inTurn([name], async () => {
+      if (kills) await this.#kill(name);
+      return this.disks.access(name, async () => change(this.addressOf(name).dataDir));
+    });
+  }
+
+  /**
+   * Copies the member's disk. A running process is stopped while its files are copied, so that the copy is consistent.
+   * Copies must not block: the clients run in this thread.
+   */
+  copyDisk(name: string, label: string): Promise<void> {
+    return this.changeFiles(name, { kills: false }, async (dataDir) => {
+      const path = join(this.directory, "copies", `${this.#copies.size}`);
+      const paused = this.pause(name);
+      try {
+        mkdirSync(path, { recursive: true });
+        if (existsSync(dataDir)) await cp(dataDir, path, { recursive: true });
+      } finally {
+        if (paused) this.resume(name);
+      }
+      this.#copies.set(label, { owner: name, path });
+    });
+  }
+
+  /**
+   * Kills the owner of the copy and replaces its disk by the copy. Returns the owner, or undefined if there is no such
+   * copy.
+   *
+   * @param how `wholeDisk`: the member cannot tell from its files that they are a copy
+   */
+  async restoreDisk(label: string, how: { readonly wholeDisk: boolean }): Promise<string | undefined> {
+    const copy = this.#copies.get(label);
+    if (copy === undefined) return undefined;
+    await this.changeFiles(copy.owner, { kills: true }, async (dataDir) => {
+      rmSync(dataDir, { recursive: true, force: true });
+      await cp(copy.path, dataDir, { recursive: true });
+      if (how.wholeDisk) await disguiseAsOriginal(join(dataDir, "member", "wal"));
+      this.disks.replaced(copy.owner);
+    });
+    return copy.owner;
+  }
+
+  /** Kills the member and deletes its disk. */
+  wipeDisk(name: string): Promise<void> {
+    return this.changeFiles(name, { kills: true }, (dataDir) => {
+      rmSync(dataDir, { recursive: true, force: true });
+      this.disks.replaced(name);
+      this.#wiped.add(name);
+    });
+  }
+
+  /** Whether the member's disk was wiped and the member has not served since. */
+  isWiped(name: string): boolean {
+    return this.#wiped.has(name);
+  }
+
+  /**
+   * Waits for a wiped member that was started. Returns false if it ended by itself, as it must if its cluster knows it.
+   */
+  async servesAfterWipe(name: string): Promise<boolean> {
+    this.expectEnd(name);
+    const log = join(this.addressOf(name).dataDir, "member", "wal");
+    for (const untilMs = performance.now() + logCreatedWithinMs; performance.now() < untilMs; await pause(50)) {
+      if (this.stateOf(name) === "down") return false;
+      if (existsSync(log) && readdirSync(log).length > 0) break;
+    }
+    // It has created a log, so no peer reported that the cluster knows it. It finds its cluster by itself.
+    this.#wiped.delete(name);
+    this.expectEnd(name, false);
+    return true;
+  }
+
+  override async close(): Promise<void> {
+    this.#isClosed = true;
+    // A copy in progress would create its directory again. Its fault reports its error.
+    await this.#inTurn(this.names, () => Promise.all(this.names.map((name) => this.#kill(name))));
+    await this.#disks?.close();
+    await super.close();
+  }
+
+  /** Returns a separate random stream for each fault, so that one fault does not change the others. */
+  nextRandom(): Random {
+    this.#randomFaults += 1;
+    return this.#options.random.fork(`fault/${this.#randomFaults}`);
+  }
+
+  /** Begins the work when all earlier work on these members has ended. */
+  #inTurn<Result>(names: readonly string[], work: () => Promise<Result>): Promise<Result> {
+    const turn = Promise.allSettled(names.map((name) => this.#turns.get(name))).then(work);
+    for (const name of names) this.#turns.set(name, turn);
+    return turn;
+  }
+}
+
+function linksOf({ machine, random, planned }: ClusterOptions, directory: string): ProxyLinks {
+  const own = random.fork("links");
+  if (machine?.network !== "netns") return new ProxyLinks({ random: own, isDirect: planned.length === 1 });
+  return new NamespaceLinks({
+    directory: join(directory, "networks"),
+    capabilities: machine.capabilities,
+    random: own,
+  });
+}

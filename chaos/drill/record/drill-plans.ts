@@ -1,0 +1,266 @@
+/*
+ * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
+ */
+
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { messageOf } from "../../../core/text.ts";
+import { Progress } from "../../../reports/cli/command.ts";
+import { faultlineLine } from "../../../reports/command-line.ts";
+import { exitCodes } from "../../../reports/exit-code.ts";
+import { judgeCampaign } from "../../../reports/explain/campaign.ts";
+import { longestWriteGap } from "../../../reports/explain/summary.ts";
+import { writeCampaign } from "../../../reports/files/campaign.ts";
+import { tellCi } from "../../../reports/files/ci.ts";
+import { explainedSummaryOf, fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
+import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
+import type { Judgement } from "../../../scenarios/findings/judgement.ts";
+import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { ClusterError } from "../../cluster/cluster-error.ts";
+import { seededRandom } from "../../member/random.ts";
+import { ToolError } from "../machine/tools.ts";
+import type { Machine } from "../members/cluster-options.ts";
+import type { Target } from "../targets/target.ts";
+import { runDrill } from "../world/world.ts";
+
+export interface DrilledRun {
+  readonly run: RunResult;
+  /** The run directory. */
+  readonly directory: string;
+}
+export interface DrillOptions {
+  readonly target: Target;
+  /** The kind of network and the supported faults. */
+  readonly machine: Pick<Machine, "network" | "capabilities">;
+  /** Parent of the run directories. */
+  readonly out: string;
+  /** Aborted: the current run ends in order, and no other starts. */
+  readonly signal: AbortSignal;
+  readonly onRun: (done: DrilledRun) => void;
+}
+
+/** Generates the plan of a drill from a scenario and a seed. */
+export const generateDrill = (scenario: Scenario, seed: number): Plan =>
+  generatePlan(scenario, { seed, random: seededRandom(String(seed)), world: "real" });
+
+/**
+ * Runs the plans one after the other.
+ *
+ * @throws ClusterError when members cannot be started or reached, after the report of that run
+ * @throws OutputError when the run cannot be written
+ */
+export async function drillPlans(plans: readonly Plan[], options: DrillOptions): Promise<void> {
+  for (const plan of plans) {
+    if (options.signal.aborted) return;
+    await drillSideBySide([plan], options);
+  }
+}
+
+/**
+ * Runs the plans at the same time, each on its own cluster, and reports them in order when all have ended. Several plans
+ * need the network `proxy`.
+ *
+ * @throws as {@link drillPlans}, with the error of the first plan that has one
+ */
+export async function drillSideBySide(plans: readonly Plan[], options: DrillOptions): Promise<void> {
+  const progress = new Progress();
+  const beganMs = performance.now();
+  const [first] = plans;
+  const what = plans.length === 1 ? `${first?.scenario} seed ${first?.seed}` : `${plans.length} drills`;
+  const timer = setInterval(
+    () => progress.show(`${what}: ${Math.round((performance.now() - beganMs) / 1_000)} s`),
+    100,
+  );
+  const outcomes = await Promise.allSettled(plans.map((plan) => drillOne(plan, options)));
+  clearInterval(timer);
+  progress.clear();
+  for (const outcome of outcomes) {
+    if (outcome.status === "fulfilled") options.onRun({ run: outcome.value.run, directory: outcome.value.directory });
+  }
+  for (const outcome of outcomes) {
+    if (outcome.status === "rejected") throw outcome.reason;
+    if (outcome.value.failure !== undefined) throw outcome.value.failure;
+  }
+}
+
+/** Prints an error that ends a drill. @returns the exit code @throws the error if it is a bug of Faultline */
+export function exitCodeOfDrillError(error: unknown, signal: AbortSignal): number {
+  const isKnown = error instanceof ClusterError || error instanceof OutputError || error instanceof ToolError;
+  if (!isKnown) throw error;
+  process.stderr.write(`faultline: ${error.message}\n`);
+  return signal.aborted ? exitCodes.interrupted : exitCodes.broken;
+}
+
+/** The run directory cannot be written. The current run has ended in order. */
+export class OutputError extends Error {
+  override readonly name = "OutputProblem";
+
+  constructor(out: string, cause: unknown) {
+    const reason = messageOf(cause);
+    super(`the run cannot be written below ${out}: ${reason}; free some space, or choose another directory with --out`);
+  }
+}
+
+/** @throws OutputError when `body` fails to write */
+export function writing<Result>(out: string, body: () => Result): Result {
+  try {
+    return body();
+  } catch (error) {
+    const cause = error instanceof Error ? (error.cause ?? error) : error;
+    throw cause instanceof Error && "code" in cause ? new OutputError(out, cause) : error;
+  }
+}
+
+/**
+ * Runs one plan in a run directory of its own.
+ *
+ * @param hooks.keeps false: the directory of that run is deleted
+ * @param hooks.onFinalReads called when the load and the faults are over
+ * @returns `failure` if the members could not be started or reached
+ * @throws OutputError
+ */
+export async function drillOne(
+  plan: Plan,
+  options: Omit<DrillOptions, "onRun">,
+  hooks: { readonly keeps?: (run: RunResult) => boolean; readonly onFinalReads?: () => void } = {},
+): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
+  const { target, machine, out, signal } = options;
+  const name = fileNameOf(`${plan.scenario}-${plan.seed}-${target.shortName ?? target.name}${networkSuffix(machine)}`);
+  const { directory, history } = writing(out, () => {
+    const made = RunDirectory.create(pathBesideFailures(join(out, name)), plan);
+    return { directory: made, history: made.openHistory() };
+  });
+  const failing = new AbortController();
+  let failure: unknown;
+  const record = (body: () => void): void => {
+    if (failure !== undefined) return;
+    try {
+      writing(out, body);
+    } catch (error) {
+      failure = error;
+      failing.abort();
+    }
+  };
+  const flush = setInterval(() => record(() => history.flush()), 100);
+  try {
+    const { failure: clusterFailure, ...checked } = await runOrFail(plan, {
+      plan,
+      target,
+      ...machine,
+      random: seededRandom(`${plan.seed}/world`),
+      sink: (event) => {
+        record(() => history.append(event));
+        if (event.type === "phase" && event.phase === "final") hooks.onFinalReads?.();
+      },
+      logFileOf: (member) => directory.memberLog(member),
+      directory: directory.path,
+      signal: AbortSignal.any([signal, failing.signal]),
+    });
+    if (failure !== undefined) throw failure;
+    if (hooks.keeps?.(checked) === false) {
+      writing(out, () => rmSync(directory.path, { recursive: true }));
+      return { run: checked, directory: directory.path, failure: clusterFailure };
+    }
+    const gap = longestWriteGap(checked.history);
+    const repeatPlan = repeatCommandOf(join(directory.path, "plan.json"), options);
+    const run: RunResult = {
+      ...checked,
+      repeat: repeatOf(plan, options) ?? repeatPlan,
+      repeatPlan,
+      ...(gap === undefined ? {} : { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
+    };
+    writing(out, () => {
+      history.close();
+      directory.writeVerdict(run);
+    });
+    return { run, directory: directory.path, failure: clusterFailure };
+  } finally {
+    clearInterval(flush);
+    record(() => history.close());
+  }
+}
+
+/**
+ * Returns the first of `path`, `path-2`, … that is free or holds a run that passed. A drill need not fail again, so a
+ * failed or unfinished run is never overwritten.
+ */
+function pathBesideFailures(path: string): string {
+  for (let number = 1; ; number++) {
+    const candidate = number === 1 ? path : `${path}-${number}`;
+    if (!existsSync(join(candidate, "history.jsonl"))) return candidate;
+    const verdict = join(candidate, "verdict.json");
+    if (existsSync(verdict) && /^ {2}"verdict": "holds"/m.test(readFileSync(verdict, "utf8"))) return candidate;
+  }
+}
+
+/** Runs the plan. If the cluster does not start, the result has no history and says why. */
+async function runOrFail(
+  plan: Plan,
+  options: Parameters<typeof runDrill>[0],
+): Promise<RunResult & { readonly failure?: ClusterError }> {
+  const beganMs = performance.now();
+  try {
+    return await runDrill(options);
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+    return {
+      scenario: plan.scenario,
+      seed: plan.seed,
+      world: "real",
+      target: options.target.name,
+      tested: await options.target.tested(plan.members, []),
+      ...(options.network === "netns" ? { network: options.network } : {}),
+      plan,
+      history: [],
+      checks: [{ name: "run-complete", verdict: "unknown", detail: error.message, violations: [], judged: 0 }],
+      verdict: "unknown",
+      wallMs: Math.round(performance.now() - beganMs),
+      operations: 0,
+      failure: error,
+    };
+  }
+}
+
+/** The command that repeats the run by its seed. Undefined for a plan from a file, and for the shorter ones of `all`. */
+function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">): string | undefined {
+  const scenario = scenarioNamed(plan.scenario);
+  const generated = scenario?.worlds.includes("real") ? serialisePlan(generateDrill(scenario, plan.seed)) : undefined;
+  if (generated !== serialisePlan(plan)) return undefined;
+  return drillLine([plan.scenario], options, ["--seed", String(plan.seed)]);
+}
+
+/** The command that runs this plan file on the same target and network. */
+export const repeatCommandOf = (file: string, options: Omit<DrillOptions, "onRun">): string =>
+  drillLine(["--plan", file], options);
+
+function drillLine(
+  source: readonly string[],
+  { target, machine }: Omit<DrillOptions, "onRun">,
+  seed: readonly string[] = [],
+): string {
+  const network = machine.network === "netns" ? ["--network", "netns"] : [];
+  return faultlineLine(
+    ["drill", ...source, "--target", target.name, ...seed, ...network, ...(target.selection?.options ?? [])],
+    target.selection?.environment,
+  );
+}
+
+const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");
+
+/**
+ * Writes an HTML page and a JUnit file over all runs of this command, if it has several, and prints the path.
+ *
+ * @param planned number of runs that were requested
+ * @throws OutputError
+ */
+export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): Judgement {
+  const runs = results.map(({ run, directory }) => ({ summary: explainedSummaryOf(run), directory }));
+  const campaign = judgeCampaign({ runs, planned });
+  tellCi(out, campaign);
+  if (planned > 1) process.stderr.write(`report   ${writing(out, () => writeCampaign(out, campaign))}\n`);
+  return campaign.judgement;
+}

@@ -1,0 +1,129 @@
+/*
+ * Makes the faults of a plan on an operator's nodes. Disks, clocks, alarms and the member list are never changed.
+ */
+import type { Request } from "../../../../core/index.ts";
+import type { Fault } from "../../../../scenarios/plan/faults.ts";
+import type { Link } from "../../../cluster/link/links.ts";
+import { type FaultResult, roleNote, skipped, skippedFault, withMember } from "../../faults/fault-targets.ts";
+import { makeCut } from "../../faults/link-faults.ts";
+import { whyNot } from "../../machine/abilities.ts";
+import { type Cluster, emptyRead } from "../../members/cluster.ts";
+import type { ClusterOptions } from "../../members/cluster-options.ts";
+import { cutOffNodes, type EffectTest, effectWithinMs, keepsAnswering } from "./fault-effect.ts";
+import { commandOf, type NodeFault } from "./node-commands.ts";
+import type { NodeControl } from "./node-control.ts";
+import { abilityOnNodes, notOnNodes } from "./node-plan.ts";
+import { type Damage, type NodesFile, repairOf } from "./nodes-file.ts";
+
+/** The nodes during one drill. */
+export interface Nodes {
+  readonly file: NodesFile;
+  readonly control: NodeControl;
+  readonly cluster: Cluster;
+  readonly onEnd: ClusterOptions["onEnd"];
+  /** A sentence for each fault whose command succeeded without an effect. */
+  readonly faultsWithoutEffect: string[];
+}
+
+export async function makeNodeFault(fault: Fault, nodes: Nodes): Promise<FaultResult> {
+  const { cluster } = nodes;
+  switch (fault.fault) {
+    case "kill":
+    case "pause":
+      return withMember(fault.target, cluster, (name) => stop(nodes, fault.fault, [name], roleNote(fault.target)));
+    case "killAll":
+      return stop(nodes, "kill", cluster.names);
+    case "restart":
+    case "resume": {
+      const damage = fault.fault === "restart" ? "kill" : "pause";
+      if (fault.target === "all") return repair(nodes, damage, cluster.names);
+      return withMember(fault.target, cluster, (name) => repair(nodes, damage, [name]));
+    }
+    case "isolate":
+    case "cutOneWay":
+    case "partition": {
+      const made = unsupported(nodes, "cut") ?? (await makeCut(fault, cluster, { cut: (links) => cut(nodes, links) }));
+      return made.skipped === true ? made : ((await cutWithoutEffect(nodes)) ?? made);
+    }
+    case "healNetwork":
+      return repair(nodes, "cut", cluster.names);
+    // The core of the plan may be no majority of these nodes, so all of them are repaired.
+    case "healCore":
+    case "healAll": {
+      const members = await nodes.control.repair();
+      return { members, detail: `repaired ${members.join(", ") || "no node"}` };
+    }
+    default:
+      // A new kind of fault must be allowed here before it reaches an operator's nodes.
+      return skippedFault(fault, notOnNodes);
+  }
+}
+
+function unsupported({ file }: Nodes, damage: Damage): FaultResult | undefined {
+  const reason = whyNot(abilityOnNodes(file, damage));
+  return reason === undefined ? undefined : skipped(reason);
+}
+
+async function stop(nodes: Nodes, damage: "kill" | "pause", names: readonly string[], note = ""): Promise<FaultResult> {
+  const { file, control } = nodes;
+  const states = damage === "kill" ? ["running", "paused"] : ["running"];
+  const chosen = file.nodes.filter(({ name }) => names.includes(name) && states.includes(control.stateOf(name)));
+  const skip = chosen.length === 0 ? skipped("it is down or paused already", names) : unsupported(nodes, damage);
+  if (skip !== undefined) return skip;
+  const faults = chosen.map((node) => ({ node, damage }));
+  const making = control.make(faults);
+  const answering = await answeringOf(nodes, faults, { type: "status" }, { making, graceMs: effectWithinMs });
+  const made = { members: chosen.map(({ name }) => name), detail: `the command ${damage}${note}` };
+  // The drill must not take a node that serves for one that is down.
+  await control.repair((fault) => answering.includes(fault));
+  for (const name of made.members.filter((each) => control.stateOf(each) === "down")) {
+    nodes.onEnd?.({ name, how: "the command kill", exitCode: null, signal: null, expected: true });
+  }
+  return answering[0] === undefined ? made : withoutEffect(nodes, answering[0], "still answers");
+}
+
+/** A node without a majority must not answer a linearizable read. Other cuts have no effect that a client can rely on. */
+async function cutWithoutEffect(nodes: Nodes): Promise<FaultResult | undefined> {
+  const { file, control } = nodes;
+  const cuts = control.due.filter(({ damage }) => damage === "cut");
+  const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
+  const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
+  const [first] = await answeringOf(nodes, faults, emptyRead, test);
+  return first && withoutEffect(nodes, first, "still reaches a majority");
+}
+
+/** Returns the faults whose nodes keep answering the request. @throws the error of the commands */
+async function answeringOf(
+  { file, cluster: { clients } }: Nodes,
+  faults: readonly NodeFault[],
+  request: Request,
+  test: EffectTest,
+): Promise<NodeFault[]> {
+  const all = faults.map(async (fault) => {
+    const client = clients[file.nodes.indexOf(fault.node)];
+    return client !== undefined && (await keepsAnswering(client, request, test)) ? [fault] : [];
+  });
+  const [answering] = await Promise.all([Promise.all(all), test.making]);
+  return answering.flat();
+}
+
+function withoutEffect(nodes: Nodes, fault: NodeFault, sign: string): FaultResult {
+  const { node, damage } = fault;
+  const detail = `${node.name} (${node.endpoint}) ${sign} after ${commandOf(nodes.file, fault, damage).text}; correct the command ${damage} in ${nodes.file.path}`;
+  nodes.faultsWithoutEffect.push(detail);
+  return skipped(detail, [node.name]);
+}
+
+function cut({ file: { nodes }, control }: Nodes, links: readonly Link[]): Promise<void> {
+  const all = nodes.flatMap((node) => nodes.map((peer) => ({ node, peer, damage: "cut" as const })));
+  return control.make(
+    all.filter(({ node, peer }) => links.some(({ from, to }) => from === peer.name && to === node.name)),
+  );
+}
+
+async function repair({ control }: Nodes, damage: Damage, names: readonly string[]): Promise<FaultResult> {
+  const members = await control.repair((fault) => fault.damage === damage && names.includes(fault.node.name));
+  return members.length === 0
+    ? skipped(`no ${damage} is active`)
+    : { members, detail: `the command ${repairOf[damage]}` };
+}

@@ -1,0 +1,216 @@
+/*
+ * Reads the file in which an operator describes the nodes of a running cluster (YAML or JSON; see README.md).
+ */
+import { createRequire } from "node:module";
+import { dirname, resolve } from "node:path";
+import type * as Yaml from "yaml";
+import { messageOf } from "../../../../core/text.ts";
+import {
+  describeValue,
+  listOf,
+  objectOf,
+  type Shape,
+  type ValidationIssue,
+  wholeNumber,
+} from "../../../../scenarios/shape.ts";
+import { readText } from "../../../client/text-file.ts";
+import { nestingProblem } from "../../../client/yaml-limits.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
+import type { Credentials } from "../../../cluster/credentials.ts";
+
+/** Each command that makes a fault, with the command that repairs it. */
+export const repairOf = { cut: "heal", pause: "resume", kill: "start" } as const;
+export type Damage = keyof typeof repairOf;
+export const damages = ["cut", "pause", "kill"] as const;
+export type CommandName = Damage | (typeof repairOf)[Damage];
+type Commands = { readonly [Name in CommandName]?: string };
+
+export interface Node {
+  /** n1, n2, … in the order of the file, as plans name members. */
+  readonly name: string;
+  readonly endpoint: string;
+  /** The destination for ssh. */
+  readonly ssh?: string;
+  /** Replaces `{container}` in its commands. Without `ssh`, they run on this machine. */
+  readonly container?: string;
+  /** The address that other nodes see. It replaces `{peer}` in their commands. */
+  readonly address: string;
+  readonly commands: Commands;
+}
+
+export interface NodesFile {
+  readonly path: string;
+  readonly nodes: readonly Node[];
+  readonly sshOptions: readonly string[];
+  readonly credentials: Credentials;
+  readonly electionTimeoutMs: number;
+  /** Time limit of each command. */
+  readonly commandSeconds: number;
+}
+
+interface Written {
+  readonly nodes: readonly (Pick<Node, "endpoint" | "ssh" | "container"> &
+    Partial<Pick<Node, "address" | "commands">>)[];
+  readonly commands?: Commands;
+  readonly "ssh-options"?: readonly (string | number)[];
+  readonly "election-timeout"?: number;
+  readonly "command-timeout"?: number;
+  readonly user?: string;
+  readonly password?: string;
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+const matching =
+  (pattern: RegExp, what: string): Shape =>
+  (value, place) =>
+    typeof value === "string" && pattern.test(value)
+      ? undefined
+      : { place, problem: `${describeValue(value)} is not valid`, remedy: `write ${what}` };
+
+const endpointPattern = /^(?:https?:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+)):\d{1,5}\/?$/i;
+const text = matching(/\S/, "a string that is not empty");
+const commands = objectOf({}, { kill: text, start: text, pause: text, resume: text, cut: text, heal: text });
+const node = objectOf(
+  { endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379") },
+  {
+    ssh: matching(/^\w\S*$/, "HOST or USER@HOST; options belong in ssh-options"),
+    container: matching(/^\w[\w./-]*$/, "the name of a container or a pod"),
+    address: matching(/^[\w:][\w.:-]*$/, "an IP address or a host name"),
+    commands,
+  },
+);
+const word: Shape = (value, place) => (typeof value === "number" ? undefined : text(value, place));
+/** A message must not repeat the value. */
+const secret: Shape = (value, place) =>
+  typeof value === "string" ? undefined : { place, problem: "is not a string", remedy: "put it in quotes" };
+/** Longer than the 90 s for which systemd waits for a service. */
+const standardCommandSeconds = 120;
+const file = objectOf(
+  { nodes: listOf(node) },
+  {
+    commands,
+    "ssh-options": listOf(word),
+    "election-timeout": wholeNumber({ min: 10, max: 50_000 }),
+    "command-timeout": wholeNumber({ min: 1, max: 3_600 }),
+    user: text,
+    password: secret,
+    cacert: text,
+    cert: text,
+    key: text,
+  },
+);
+
+/** @throws OptionError that names the file, the line and the remedy */
+export function readNodesFile(path: string): NodesFile {
+  // Loaded on demand: the module is large, and most drills have no such file.
+  const yaml: typeof Yaml = createRequire(import.meta.url)("yaml");
+  const lineCounter = new yaml.LineCounter();
+  const source = textAt(path);
+  const tooDeep = nestingProblem(yaml, { path, text: source });
+  if (tooDeep !== undefined) throw new OptionError(tooDeep);
+  const document = yaml.parseDocument(source, { lineCounter, prettyErrors: false, merge: true });
+  const errorAt = (offset: number, message: string) =>
+    new OptionError(`${path}:${lineCounter.linePos(offset).line}: ${message}`);
+  const refuse = (issue: ValidationIssue | undefined): void => {
+    if (issue === undefined) return;
+    const keys = issue.place.match(/[^.[\]]+/g) ?? [];
+    const nearest = keys.map((_key, last) => document.getIn(keys.slice(0, last + 1), true)).findLast(yaml.isNode);
+    const remedy = issue.problem === "is missing" ? "add it" : issue.remedy;
+    throw errorAt(nearest?.range?.[0] ?? 0, `${issue.place.slice(1) || "the file"}: ${issue.problem}; ${remedy}`);
+  };
+  // Copied from a web page, such a space could make a repair fail after its fault has succeeded.
+  const noBreak = source.indexOf("\u00a0");
+  if (noBreak >= 0) throw errorAt(noBreak, "this line has a no-break space; replace it by a plain space");
+  const [broken] = document.errors;
+  if (broken !== undefined) throw errorAt(broken.pos[0], `this is not valid YAML: ${broken.message}`);
+  yaml.visit(document, {
+    Alias(_key, alias) {
+      if (alias.resolve(document) === undefined) throw errorAt(alias.range?.[0] ?? 0, `*${alias.source} has no anchor`);
+    },
+  });
+  const written: Written = valuesOf(document, errorAt);
+  refuse(file(written, ""));
+  const nodes = nodesOf(written);
+  if (nodes.length === 0) refuse({ place: ".nodes", problem: "is empty", remedy: "list each voter of the cluster" });
+  for (const each of nodes) refuse(issueOf(each, nodes));
+  const { user: name, password = process.env["ETCDCTL_PASSWORD"] } = written;
+  if (name !== undefined && password === undefined) {
+    refuse({ place: ".user", problem: "has no password", remedy: "add password, or set ETCDCTL_PASSWORD" });
+  }
+  if (name === undefined && written.password !== undefined) {
+    refuse({ place: ".password", problem: "has no user", remedy: "add user" });
+  }
+  const user = name === undefined || password === undefined ? undefined : { name, password };
+  const beside = (name: string | undefined) => name && resolve(dirname(path), name);
+  return {
+    path,
+    nodes,
+    sshOptions: written["ssh-options"]?.map(String) ?? [],
+    credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },
+    commandSeconds: written["command-timeout"] ?? standardCommandSeconds,
+    electionTimeoutMs: written["election-timeout"] ?? 1_000,
+  };
+}
+
+/** The parser refuses aliases that multiply a value without bound, and a merge of something that is no map. */
+function valuesOf(document: Yaml.Document, errorAt: (offset: number, message: string) => Error): Written {
+  try {
+    return document.toJS();
+  } catch (error) {
+    throw errorAt(0, `its aliases cannot be resolved: ${messageOf(error)}; write the values in their places`);
+  }
+}
+
+function textAt(path: string): string {
+  try {
+    const decoded = readText(path);
+    if (decoded.ok) return decoded.text;
+    throw new OptionError(decoded.error);
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error)) throw error;
+    throw new OptionError(`"${path}" cannot be read (${error.code}); give the file that describes your nodes`);
+  }
+}
+
+const nodesOf = (written: Written): Node[] =>
+  written.nodes.map((each, position) => ({
+    name: `n${position + 1}`,
+    address: each.endpoint.replace(endpointPattern, "$1$2"),
+    ...each,
+    commands: { ...written.commands, ...each.commands },
+  }));
+
+function issueOf(own: Node, all: readonly Node[]): ValidationIssue | undefined {
+  const place = `.nodes[${all.indexOf(own)}]`;
+  const lines = Object.values(own.commands);
+  // A forgotten `ssh` must not stop the services of the operator's own machine.
+  if (own.container === undefined && lines.some((line) => own.ssh === undefined || line.includes("{container}"))) {
+    return {
+      place,
+      problem: "its commands have no place to run",
+      remedy: "add ssh, or container for commands that run on this machine or contain {container}",
+    };
+  }
+  const lasting = damages.find((name) => name in own.commands && !(repairOf[name] in own.commands));
+  if (lasting !== undefined) {
+    return {
+      place,
+      problem: `its command ${lasting} cannot be undone`,
+      remedy: `add the command ${repairOf[lasting]}`,
+    };
+  }
+  if (own.commands.cut === undefined) return undefined;
+  if (!own.commands.cut.includes("{peer}")) {
+    return {
+      place,
+      problem: "its command cut has no {peer}",
+      remedy: "write {peer} for the address whose packets it drops",
+    };
+  }
+  const twin = all.find((other) => other !== own && other.address === own.address);
+  return (
+    twin && { place, problem: `${twin.name} has the address ${own.address} too`, remedy: "set address for each node" }
+  );
+}

@@ -1,0 +1,389 @@
+/*
+ * Runs a plan on real processes in real time. It starts a cluster, drives the sessions and the phase schedule, makes
+ * the faults, and returns the history with the verdicts of the checks. Each event goes to the sink as it happens.
+ */
+
+import type { Random } from "../../../core/index.ts";
+import { checkFlags } from "../../../scenarios/check/flags.ts";
+import { type CheckResult, resultOf, type Violation, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { crashViolation } from "../../../scenarios/drive/member-log.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { Tested } from "../../../scenarios/history/tested.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { requestOf } from "../../../scenarios/session/convert.ts";
+import { Recorder } from "../../../scenarios/session/recorder.ts";
+import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
+import type { ProcessEnd } from "../../cluster/supervisor.ts";
+import { beginExercises, type ExerciseRun } from "../exercise/exercise-run.ts";
+import { exercisedClusterOf } from "../exercise/exercised-cluster.ts";
+import { Faults } from "../faults/faults.ts";
+import { withoutUnpromised } from "../faults/unpromised.ts";
+import { Contenders } from "../load/contenders.ts";
+import { type PlanOutcome, runPlan } from "../load/plan-runner.ts";
+import type { Ability, Capabilities, NetworkKind } from "../machine/abilities.ts";
+import type { Cluster } from "../members/cluster.ts";
+import type { SettingNote } from "../members/cluster-options.ts";
+import { AlarmObserver } from "../observe/alarm-observer.ts";
+import { excuseMissedLimits, whyTooBusy } from "../observe/busy-machine.ts";
+import { checkHistory } from "../observe/check-history.ts";
+import { checkLearners } from "../observe/learners.ts";
+import { LostTime } from "../observe/lost-time.ts";
+import { MemberLogs } from "../observe/member-logs.ts";
+import { checkResponses, responseSilenceMs } from "../observe/responses.ts";
+import { RoleObserver } from "../observe/roles.ts";
+import { checkSituations, situationsOf } from "../observe/situations.ts";
+import type { Aftermath, OpenTarget, Target } from "../targets/target.ts";
+
+/** A running drill, for code that makes its own calls and faults. */
+export interface DrillStage {
+  readonly cluster: Cluster;
+  readonly recorder: Recorder;
+  readonly nowMs: () => number;
+  readonly makeFault: (fault: Fault) => Promise<void>;
+}
+
+export interface DrillOptions {
+  readonly plan: Plan;
+  readonly target: Target;
+  readonly random: Random;
+  /** Receives each event before the next one happens. */
+  readonly sink: (event: HistoryEvent) => void;
+  readonly logFileOf: (member: string) => string;
+  /** The run directory, if the run has one. */
+  readonly directory?: string;
+  /** Aborted: the run ends early and in order, and returns what it has. */
+  readonly signal: AbortSignal;
+  readonly network: NetworkKind;
+  /** The faults that this machine supports. */
+  readonly capabilities: Capabilities;
+  /** Runs first, when the cluster serves. Returns the plan for the rest of the run. */
+  readonly prologue?: (stage: DrillStage) => Promise<Plan>;
+  /** The faults that the prologue may make. The disks of the members depend on them. */
+  readonly prologueFaults?: readonly Fault[];
+}
+
+/**
+ * Runs one plan. No process and no file of the cluster is left afterwards, even after an error.
+ *
+ * @throws ClusterError when the cluster does not start
+ */
+export const runDrill = (options: DrillOptions): Promise<RunResult> => new DrillRun(options).run();
+
+class DrillRun {
+  readonly #options: DrillOptions;
+  readonly #plan: Plan;
+  readonly #recorder: Recorder;
+  readonly #beganMs = performance.now();
+  /** Time 0 of the history: all members serve. */
+  #zeroMs = 0;
+  readonly #unexpectedEnds: Violation[] = [];
+  #roles: RoleObserver | undefined;
+  #alarms: AlarmObserver | undefined;
+  readonly #lostTime = new LostTime();
+  /** On the clock of `#lostTime`. */
+  #healedMs: number | undefined;
+  #logs: MemberLogs | undefined;
+  /** The checks that need the running cluster. */
+  readonly #liveChecks: CheckResult[] = [];
+  #faults: Faults | undefined;
+  /** Aborts when so many members have crashed after healing that waiting for progress is pointless. */
+  readonly #quorumLost = new AbortController();
+  readonly #settings = new Map<string, SettingNote>();
+  #recordedSettings = 0;
+  #exercises: ExerciseRun | undefined;
+  /** The history is complete. Exercises stop and start members afterwards. */
+  #isRecorded = false;
+  #closing = false;
+  #open: OpenTarget | undefined;
+
+  constructor(options: DrillOptions) {
+    this.#options = options;
+    this.#plan = options.plan;
+    this.#recorder = new Recorder({ plan: options.plan, sink: options.sink });
+  }
+
+  async run(): Promise<RunResult> {
+    const { target, network, capabilities } = this.#options;
+    const open = await target
+      .open({
+        ...this.#options,
+        planned: this.#plan.members,
+        users: usersOf(this.#plan),
+        machine: { network, capabilities, needs: needsOf(this.#options) },
+        onEnd: (end) => this.#handleEnd(end),
+        onSetting: (note) => this.#settings.set(JSON.stringify(note), note),
+      })
+      .catch((error: unknown) => {
+        this.#lostTime.close();
+        // A busy machine explains only a missed time limit.
+        const busy = whyTooBusy(this.#lostTime.samples);
+        throw error instanceof LateStartError && busy !== undefined
+          ? new ClusterError(`${error.message}\n${busy}`)
+          : error;
+      });
+    this.#open = open;
+    const { cluster } = open;
+    let outcome: PlanOutcome;
+    let tested: Tested;
+    try {
+      const startRevision = await emptyStoreRevision(cluster);
+      const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
+      tested = await target.tested(this.#plan.members, running);
+      this.#zeroMs = performance.now();
+      const { names, logFileOf } = cluster;
+      this.#logs = logFileOf && new MemberLogs(new Map(names.map((name) => [name, logFileOf(name)])));
+      // Reading the waits of members costs time, so it begins with the first limit that needs them.
+      if (open.pids && this.#plan.faults.some(({ fault }) => fault.fault === "shutDown"))
+        this.#lostTime.observe(open.pids);
+      this.#recordMeta(cluster, startRevision, tested);
+      this.#recordSettings();
+      outcome = await this.#drive(open);
+    } catch (error) {
+      // If the cluster cannot be closed either, the user needs both errors.
+      await this.#close(open).catch((later: Error) => {
+        throw error instanceof ClusterError ? new ClusterError(`${error.message}\n${later.message}`) : later;
+      });
+      throw error;
+    }
+    return { ...(await this.#resultOf(outcome, await this.#close(open))), tested };
+  }
+
+  async #close(open: OpenTarget): Promise<Aftermath> {
+    this.#closing = true;
+    this.#lostTime.close();
+    this.#logs?.endCalm();
+    this.#roles?.close();
+    this.#alarms?.close();
+    const endWork = async (): Promise<void> => {
+      if (this.#exercises !== undefined) this.#liveChecks.push(await this.#exercises.close());
+      await this.#faults?.close();
+    };
+    return endWork().then(open.close, (error: unknown) => open.close().then(() => Promise.reject(error)));
+  }
+
+  readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
+
+  #recordMeta(cluster: Cluster, startRevision: number, tested: Tested): void {
+    this.#recorder.record({
+      type: "meta",
+      format: 1,
+      promises: 2,
+      scenario: this.#plan.scenario,
+      seed: this.#plan.seed,
+      world: "real",
+      target: this.#options.target.name,
+      tested,
+      members: cluster.names,
+      startRevision,
+    });
+    for (const member of cluster.names.filter(cluster.isMember)) {
+      this.#recorder.record({ type: "life", atMs: this.#nowMs(), member, event: "started", detail: "serves clients" });
+    }
+  }
+
+  /** Records the notes that the starts since the last call have added. Another release may lack other flags. */
+  #recordSettings(): void {
+    const atMs = this.#nowMs();
+    for (const note of [...this.#settings.values()].slice(this.#recordedSettings)) {
+      if ("given" in note) this.#recorder.record({ type: "flag", atMs, ...note });
+      else this.#recorder.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", ...note });
+    }
+    this.#recordedSettings = this.#settings.size;
+  }
+
+  #handleEnd(end: ProcessEnd): void {
+    if (this.#closing || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
+    const { name, how, expected } = end;
+    const detail = expected ? how : `${how}, by itself`;
+    this.#recorder.record({
+      type: "life",
+      atMs: this.#nowMs(),
+      member: name,
+      event: "ended",
+      detail,
+      ...(!expected && { byItself: true }),
+    });
+    this.#roles?.note(name, "down");
+    if (expected || this.#faults?.explains(end) === true) return;
+    const log = this.#open?.processes?.lastLog(name) ?? [];
+    this.#unexpectedEnds.push(crashViolation(name, `at ${Math.round(this.#nowMs())} ms (${how})`, log));
+    const voters = this.#open?.cluster.names.filter((_name, member) => this.#open?.cluster.servesClients(member)) ?? [];
+    const crashed = voters.filter((voter) => this.#hasCrashed(voter));
+    if (this.#healedMs !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
+  }
+
+  /** Runs the plan and records roles and alarms meanwhile. */
+  async #drive(target: OpenTarget): Promise<PlanOutcome> {
+    const { cluster } = target;
+    const record = (event: HistoryEvent) => this.#recorder.record(event);
+    this.#roles = new RoleObserver({ cluster, nowMs: this.#nowMs, record });
+    this.#roles.begin();
+    if (this.#plan.checks.includes("corruption")) {
+      this.#alarms = new AlarmObserver({ cluster, nowMs: this.#nowMs, record });
+      this.#alarms.begin();
+    }
+    const makeFault = (fault: Fault) => this.#makeFault(fault, target);
+    const { capabilities } = this.#options;
+    this.#faults = new Faults({ target, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
+    const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
+    const contending = new AbortController();
+    const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
+    const { contenders } = this.#plan;
+    const contended = contenders && new Contenders(contenders, { ...world, signal: contending.signal }).run();
+    this.#exercises = beginExercises(this.#plan, exercisedClusterOf(target, this.#options.target.facilities), {
+      random: this.#options.random.fork("exercises"),
+      signal: this.#options.signal,
+      defragment: (member) => makeFault({ fault: "defragment", target: member }),
+    });
+    const outcome = await runPlan({
+      plan: rest ?? this.#plan,
+      recorder: this.#recorder,
+      members: cluster.names,
+      clients: cluster.clients,
+      allServe: () => cluster.allServe(),
+      clientsOf: (user) => cluster.clientsOf(user),
+      // The end of a member is a violation already, and its final reads would only delay the verdict.
+      servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),
+      withoutHashes: target.withoutHashes === true,
+      nowMs: this.#nowMs,
+      makeFault,
+      skipFault: (fault, reason) => this.#faults?.skip(fault, reason),
+      signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
+    }).finally(() => contending.abort());
+    if (contended !== undefined) this.#liveChecks.push(await contended);
+    const { signal } = this.#options;
+    const allAnswer = !outcome.interrupted && outcome.missing.length === 0;
+    if (allAnswer) this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, signal)));
+    const waiting = allAnswer ? { signal, silenceMs: responseSilenceMs } : undefined;
+    this.#liveChecks.push(...(await checkResponses(cluster, waiting)));
+    if (allAnswer && this.#exercises !== undefined) {
+      this.#roles.close();
+      this.#isRecorded = true;
+      await this.#exercises.finish();
+    }
+    return outcome;
+  }
+
+  #hasCrashed(name: string): boolean {
+    return this.#open?.cluster.stateOf(name) === "down" && this.#unexpectedEnds.some(({ member }) => member === name);
+  }
+
+  async #makeFault(fault: Fault, { cluster, pids }: OpenTarget): Promise<void> {
+    if (this.#closing) return;
+    this.#logs?.endCalm();
+    if (fault.fault === "healAll" || fault.fault === "healCore") {
+      if (pids !== undefined) this.#lostTime.observe(pids);
+      this.#healedMs ??= performance.now();
+    }
+    const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
+    await this.#faults?.make(fault);
+    this.#recordSettings();
+    for (const name of cluster.names) {
+      const state = cluster.stateOf(name);
+      if (before.get(name) === "down" && state === "running") {
+        const detail = "process started";
+        this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "started", detail });
+      }
+      if (state === "paused") this.#roles?.note(name, "paused");
+    }
+  }
+
+  async #resultOf(outcome: PlanOutcome, { otherRevisions = [], revise }: Aftermath): Promise<RunResult> {
+    if (otherRevisions.length > 0) {
+      // The checks take the time of the last event as the end of the run.
+      const atMs = this.#recorder.history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
+      this.#recorder.record({ type: "otherWrites", atMs, revisions: otherRevisions });
+    }
+    const { history } = this.#recorder;
+    const logs = this.#logs?.read();
+    const situations = situationsOf(history, logs?.snapshots);
+    const planned = await checkHistory(history, this.#plan, this.#options.signal);
+    const { meets, faults, phases } = this.#plan;
+    const all = [
+      ...(revise?.(planned) ?? planned),
+      ...this.#ownChecks(outcome),
+      ...checkFlags(history),
+      ...this.#liveChecks,
+      ...(logs === undefined ? [] : [logs.check]),
+      ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
+    ];
+    const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
+    const measured = { ...phases, faults, samples: this.#lostTime.samples, healedMs: this.#healedMs };
+    const { checks, tooBusy } = excuseMissedLimits(promised, measured);
+    const verdict = worstVerdict(checks.map((check) => check.verdict));
+    return {
+      scenario: this.#plan.scenario,
+      seed: this.#plan.seed,
+      world: "real",
+      target: this.#options.target.name,
+      ...(this.#options.network === "netns" ? { network: this.#options.network } : {}),
+      plan: this.#plan,
+      history,
+      checks,
+      verdict,
+      ...(tooBusy === undefined || verdict !== "unknown" ? {} : { tooBusy }),
+      situations,
+      wallMs: Math.round(performance.now() - this.#beganMs),
+      operations: history.filter(({ type }) => type === "call").length,
+    };
+  }
+
+  /**
+   * Checks that need more than the history: members that ended by themselves, unanswered final reads, an interrupted
+   * run, a run without its faults.
+   */
+  #ownChecks({ missing, interrupted }: PlanOutcome): CheckResult[] {
+    const success = "no member's process ended by itself";
+    const stayUp = resultOf("members-stay-up", this.#unexpectedEnds, this.#plan.members.length, success);
+    const results = this.#open?.processes === undefined ? [] : [stayUp];
+    if (interrupted) {
+      const why = this.#quorumLost.signal.aborted ? "ended early, because its members crashed" : "was interrupted";
+      const detail = `the run ${why}; the other checks cover what happened before`;
+      return [...results, { name: "run-complete", verdict: "unknown", detail, violations: [], judged: 0 }];
+    }
+    const judged = this.#plan.members.length * 2;
+    const final = resultOf("final-reads", missing, judged, "every member answered the final reads");
+    return [...results, final, ...(this.#faults?.check() ?? [])];
+  }
+}
+
+/** The abilities that the plan needs. */
+function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Ability> {
+  const needs = new Set([...plan.faults.map(({ fault }) => fault), ...prologueFaults].flatMap(allAbilitiesOf));
+  if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
+  return needs;
+}
+
+function usersOf({ clients, watches }: Plan): string[] {
+  const users = [...clients, ...watches].flatMap(({ user }) => user ?? []);
+  return users.length === 0 ? [] : [...new Set(["root", ...users])];
+}
+
+const firstReadsMax = 3;
+
+/**
+ * Returns the current revision of an empty store. The store must be empty because the checks know only what the drill
+ * wrote.
+ *
+ * @throws ClusterError when the store has keys
+ */
+async function emptyStoreRevision(cluster: Cluster): Promise<number> {
+  const count = requestOf({ op: "range", key: "\0", rangeEnd: "\0", countOnly: true });
+  const read = () => cluster.clients[0]?.call(count, { timeoutMs: 10_000 }).result;
+  let result = await read();
+  // A read fails if the leader changes meanwhile.
+  for (let attempts = 1; attempts < firstReadsMax && result?.type !== "reply"; attempts++) result = await read();
+  if (result?.type !== "reply" || result.reply.answer.type !== "range") {
+    throw new ClusterError(`${cluster.names[0]} did not answer how many keys it has`);
+  }
+  const { header, answer } = result.reply;
+  if (answer.count > 0) {
+    throw new ClusterError(
+      `the cluster holds ${answer.count} keys; a drill needs an empty key space, because its checks know only what it wrote; with --target nodes:FILE it keeps to a prefix`,
+    );
+  }
+  return header.revision;
+}
