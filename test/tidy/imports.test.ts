@@ -42,12 +42,15 @@ const rules: { readonly [folder: string]: FolderRule } = {
   },
   reports: { may: ["scenarios"], cliMay: ["core"], packages: [node, /^commander$/, /^esbuild$/, /^uplot$/] },
 };
-/** Whether a file implements a command of the command line. */
-const isCli = (file: SourceFile): boolean =>
-  /(?:^|\/)(?:cli|[a-z-]*command)\.ts$/.test(file.path) ||
-  /^sim\/(?:commands\/|campaign\/(?!search\/|bugs\/))/.test(file.path) ||
-  /^chaos\/(?:ctl|drill\/search)\//.test(file.path) ||
-  file.path === "chaos/member/main.ts";
+/** The folders and entry points that implement the command line, or write the files of its runs. */
+const cliPlaces = [
+  /^(?:sim|chaos\/(?:cluster|drill|runbook))\/commands\//,
+  /^sim\/campaign\/(?!search\/|bugs\/)/,
+  /^chaos\/(?:ctl|drill\/(?:record|search))\//,
+  /^chaos\/(?:etcd-command|member\/main)\.ts$/,
+  /^reports\/cli\//,
+];
+const isCli = (file: SourceFile): boolean => cliPlaces.some((place) => place.test(file.path));
 
 function violations(file: SourceFile): string[] {
   const folder = file.path.split("/")[0] as string;

@@ -1,0 +1,49 @@
+/*
+ * Keeps the kinds of targets behind their interface, so that a new kind needs no change outside `chaos/drill/targets`.
+ */
+import { expect, test } from "vitest";
+import { resolveImport, sourceFiles } from "./sources.ts";
+
+const files = sourceFiles(["chaos/cluster", "chaos/drill", "chaos/program", "chaos/runbook"]);
+const others = files.filter(({ path }) => !path.startsWith("chaos/drill/targets/"));
+
+/** These files describe the two programs that take etcd's flags, or read an option that names one. */
+const knowsPrograms =
+  /^chaos\/(?:cluster\/(?:options|programs|releases|settings|tested)|runbook\/commands\/runbook-command)\.ts$/;
+const asksForKind =
+  /(?:[!=]==|case) "(?:faultline|etcd|server|endpoints|nodes)(?:-tls)?"|[tT]arget\??\.(?:name|shortName)(?: [!=]==|\.)/;
+
+test("no code outside the targets asks for the kind of a target", () => {
+  const found = others.filter(({ path, text }) => !knowsPrograms.test(path) && asksForKind.test(text));
+  expect(found.map(({ path }) => path)).toEqual([]);
+});
+
+test("the check detects a question for the kind, but not a use of the name", () => {
+  const questions = ['target.kind === "etcd"', 'case "nodes":', 'target.name.startsWith("command:")'];
+  expect(questions.filter((line) => asksForKind.test(line))).toEqual(questions);
+  expect(asksForKind.test("report(target.name)")).toBe(false);
+});
+
+test("other code imports only the interface of targets and their parser", () => {
+  const imported = others.flatMap((file) => file.imports.map((specifier) => resolveImport(file, specifier)));
+  expect(new Set(imported.filter((path) => path.startsWith("chaos/drill/targets/")))).toEqual(
+    new Set(["chaos/drill/targets/parse-target.ts", "chaos/drill/targets/target.ts"]),
+  );
+});
+
+/** The folders of chaos/drill in order. Each may import earlier ones. */
+const folders = "machine link disk load members observe faults targets exercise world record search commands".split(
+  " ",
+);
+const placeOf = (path: string): number => folders.indexOf(/^chaos\/drill\/([^/]+)\//.exec(path)?.[1] ?? "");
+
+test("each file of chaos/drill is in a folder, and imports no later folder", () => {
+  const found = sourceFiles(["chaos/drill"]).flatMap((file) => {
+    if (placeOf(file.path) < 0) return [`${file.path} is in no known folder`];
+    const later = file.imports
+      .map((name) => resolveImport(file, name))
+      .filter((to) => placeOf(to) > placeOf(file.path));
+    return later.map((to) => `${file.path} imports ${to}`);
+  });
+  expect(found).toEqual([]);
+});
