@@ -118,7 +118,7 @@ function textOf(verdict: HistoryVerdict, { contents }: History): string {
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
   if (verdict.verdict === "unknown") {
-    const isLimited = verdict.checks.some(({ detail }) => /within \d+ steps|reached its limit/.test(detail));
+    const isLimited = verdict.checks.some(({ isOutOfSteps }) => isOutOfSteps);
     lines.push(`  unknown is not a pass${isLimited ? "; --budget-s raises the limit of the search" : ""}`);
   }
   return `${lines.join("\n")}\n`;

@@ -107,6 +107,16 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
       );
     }
   }
+  const tested = blobs.flatMap(({ path, blob }) => {
+    const version = blob.runs.find((run) => run.tested?.version !== undefined)?.tested?.version;
+    return version === undefined ? [] : { path, version };
+  });
+  const other = tested.find(({ version }) => version !== tested[0]?.version);
+  if (other !== undefined) {
+    throw new UsageError(
+      `${other.path} and ${tested[0]?.path} tested different versions (${other.version} and ${tested[0]?.version}); only shards of one campaign can be merged`,
+    );
+  }
   const pathOfIndex = new Map<number, string>();
   for (const { path, blob } of blobs) {
     const known = pathOfIndex.get(blob.shard.index);

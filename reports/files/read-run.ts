@@ -5,9 +5,10 @@
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { messageOf, shellWord, tooDeepAt } from "../../core/text.ts";
+import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
+import { revisionInText, upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
@@ -49,9 +50,21 @@ export function readRun(path: string): StoredRun {
   const cluster = result.cluster ?? steps?.cluster;
   if (cluster?.failure !== undefined)
     files.expect("cluster/report.html", "The link to the whole cluster leads nowhere.");
-  const run = { ...result, plan, history, ...(trace && { trace }), ...(cluster && { cluster }) };
+  const run = {
+    ...result,
+    checks: result.checks.map(upgradedCheck),
+    plan,
+    history,
+    ...(trace && { trace }),
+    ...(cluster && { cluster }),
+  };
   return { run, shrunk, steps, missing: files.missing };
 }
+
+const upgradedCheck = (check: CheckResult): CheckResult => ({
+  ...check,
+  violations: check.violations.map((it) => (it.watches.length === 0 ? it : { ...revisionInText(it.text), ...it })),
+});
 
 class RunFiles {
   readonly missing: string[] = [];

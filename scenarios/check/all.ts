@@ -26,8 +26,8 @@ interface CheckDefinition {
 }
 
 function checkLinearizable(context: CheckContext): CheckResult {
-  const { verdict, detail, violations, method, judged } = context.decision;
-  return { name: "linearizable", verdict, detail, violations, method, judged };
+  const { verdict, detail, violations, method, judged, isOutOfSteps } = context.decision;
+  return { name: "linearizable", verdict, detail, violations, method, judged, ...(isOutOfSteps && { isOutOfSteps }) };
 }
 
 const definitions: { readonly [Name in CheckName]: CheckDefinition } = {

@@ -23,7 +23,14 @@ export function checkSerializable(context: CheckContext): CheckResult {
   if (violations.length === 0 && context.fit.readsUnsettled) {
     const detail =
       "the reads contradict the order that was found, and the search for another one reached its limit; a watch on all keys would settle it";
-    return { name: "serializable", verdict: "unknown", detail, violations: [], judged: reads.length };
+    return {
+      name: "serializable",
+      verdict: "unknown",
+      detail,
+      violations: [],
+      judged: reads.length,
+      isOutOfSteps: true,
+    };
   }
   return resultOf(
     "serializable",

@@ -72,6 +72,8 @@ export interface CheckResult {
   readonly violations: readonly Violation[];
   /** How it was decided. "witness": by the revisions in the answers. "search": without revisions. */
   readonly method?: "witness" | "search";
+  /** The check is unknown because it used up its budget, so a larger one may decide it. */
+  readonly isOutOfSteps?: boolean;
   /** Number of operations or events that were checked. With 0, "holds" says little. */
   readonly judged: number;
   /**

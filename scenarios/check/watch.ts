@@ -10,7 +10,7 @@ export function checkWatches(context: CheckContext): CheckResult {
   const { violations, events } = fit.watches;
   if (violations.length === 0 && fit.watchesUnsettled) {
     const detail = "the events contradict the order that was found, and the search for another one reached its limit";
-    return { name: "watch", verdict: "unknown", detail, violations: [], judged: events };
+    return { name: "watch", verdict: "unknown", detail, violations: [], judged: events, isOutOfSteps: true };
   }
   const against = log.exact ? "the complete log" : "what answered writes report (there is no verified order)";
   return resultOf(

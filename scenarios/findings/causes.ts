@@ -87,14 +87,17 @@ export function withViolationFirst(checks: readonly CheckResult[], name: string,
 const generalRules = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
 const messageLengthMax = 200;
 
-function symptomOf(check: string, violation: Pick<Violation, "rule" | "text" | "message" | "place">): string {
+function symptomOf(
+  check: string,
+  violation: Pick<Violation, "rule" | "text" | "message" | "place" | "missed">,
+): string {
   const {
     text,
     place,
     message = generalRules.includes(violation.rule) ? text.replace(/[\n(].*/s, "") : "",
   } = violation;
-  // One stale read breaks either rule: that depends on whether a watch or a reply showed the newer revision first.
-  const rule = violation.rule === "seen-too-early" ? "real-time" : violation.rule;
+  // The calls around a stale read or a missed event decide which of several rules it breaks first.
+  const rule = violation.missed ? "watch-gap" : violation.rule === "seen-too-early" ? "real-time" : violation.rule;
   const parts = [check, rule === check ? "" : rule, withoutValues(message).slice(0, messageLengthMax).trim()];
   return `${parts.filter((part) => part !== "").join(": ")}${place === undefined ? "" : ` at ${place}`}`;
 }

@@ -116,7 +116,7 @@ const gaps = violated(
   "watch",
   { rule: "watch-gap", watches: [1], revision: 3, missed: { type: "put", beforeProgress: true } },
   { rule: "watch-repeat", watches: [1], revision: 3 },
-  { rule: "watch-gap", watches: [2], revision: 7, missed: { type: "delete" } },
+  { rule: "watch-incomplete", watches: [2], revision: 7, missed: { type: "delete" } },
   { rule: "watch-progress-early", watches: [3] },
   { rule: "watch-gap", watches: [3], revision: 9, missed: { type: "put" } },
 );

@@ -32,6 +32,15 @@ test("a merge refuses shards of different commits, settings or counts, and names
   expect(() => mergeBlobs([whole, blobOf(2, 3, [1])])).toThrow(/one of 3 shards/);
 });
 
+test("a merge refuses shards that tested different versions of a server", () => {
+  const shardOf = (index: number, version: string) => {
+    const run = { ...summaryOf(syntheticRun({ operations: 10 })), tested: { program: "etcd", version, flags: [] } };
+    return blobOf(index, 2, [], { runs: [run] });
+  };
+  expect(mergeBlobs([shardOf(1, "3.6.0"), shardOf(2, "3.6.0")]).runs).toHaveLength(2);
+  expect(() => mergeBlobs([shardOf(1, "3.6.0"), shardOf(2, "3.5.2")])).toThrow("different versions (3.5.2 and 3.6.0)");
+});
+
 test("a merge names missing shards, and refuses one that occurs twice", () => {
   expect(mergeBlobs([blobOf(1, 3, [0]), blobOf(3, 3, [2])]).missingShards.numbers).toEqual([2]);
   expect(() => mergeBlobs([blobOf(1, 2, [0]), blobOf(1, 2, [0])])).toThrow(/both shard 1/);

@@ -161,11 +161,12 @@ export class Instance implements TargetProcess {
     const { isServer, onEvent, onExit } = this.#options;
     // The tree remembers the descendants that it has seen.
     const scanning = setInterval(() => tree.scan(), scanEveryMs);
-    const how = await new Promise<string>((resolve) =>
-      child.once("exit", (code, signal) => resolve(signal ?? `exit code ${code}`)),
+    const [code, signal] = await new Promise<[number | null, string | null]>((resolve) =>
+      child.once("exit", (...end) => resolve(end)),
     );
+    const how = signal ?? `exit code ${code}`;
     clearInterval(scanning);
-    const failure = how === "exit code 0" ? undefined : how;
+    const failure = code === 0 ? undefined : how;
     while (isServer && failure === undefined && !incarnation.isEnded && tree.scan().length > 0)
       await sleep(lastOutputMs);
     await lastOutputOf(incarnation);

@@ -6,6 +6,7 @@
 import { checksByNames } from "../../../scenarios/check/all.ts";
 import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
+import { checkFlags } from "../../../scenarios/check/flags.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
@@ -65,7 +66,8 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
   const { contents } = history;
   requireHeap(history.name, heapBytesFor(contents));
   const isCut = contents.type === "events" && endsEarly(contents.events);
-  const checks = [...resultsOf(history, options), ...(isCut ? [withoutFinalReads] : [])];
+  const dropped = contents.type === "events" ? checkFlags(contents.events) : [];
+  const checks = [...resultsOf(history, options), ...dropped, ...(isCut ? [withoutFinalReads] : [])];
   const verdict = worstVerdict(checks.map((result) => result.verdict));
   const first = checks.find((result) => result.verdict === verdict);
   const name = first === undefined || first.name === "linearizable" ? "" : `${first.name}: `;

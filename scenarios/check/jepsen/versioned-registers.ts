@@ -39,7 +39,7 @@ export function checkVersionedRegisters(calls: JepsenCalls, stepsMax: number): C
   const found = certain.length > 0 ? undefined : searchInTurn(registers, stepsMax);
   if (found?.type === "exhausted") {
     const detail = `found no order of the operations on ${found.part.name} ${boundText(found.bound, stepsMax)}`;
-    return { ...unknownResult(name, judged, detail), method: "search" };
+    return { ...unknownResult(name, judged, detail), method: "search", isOutOfSteps: found.bound === "steps" };
   }
   const violations = found?.type === "impossible" ? [found.part.violation(found.stuck, found.deepest)] : certain;
   const detail = `${judged} operations on ${registers.length} registers fit one legal order for each, with their versions`;

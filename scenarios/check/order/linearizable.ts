@@ -33,6 +33,7 @@ export interface Decision {
   readonly order: Order | undefined;
   readonly claims: RevisionClaims | undefined;
   readonly steps: number;
+  readonly isOutOfSteps?: boolean;
 }
 
 export function decideLinearizable(history: CompactHistory, stepsMax: number): Decision {
@@ -53,8 +54,8 @@ export function decideLinearizable(history: CompactHistory, stepsMax: number): D
 function decide(history: CompactHistory, stepsMax: number): Decision {
   const judged = history.orderedCount;
   const decided = (result: PartialDecision, method: Decision["method"], claims?: RevisionClaims): Decision => {
-    const { verdict, detail, violations, steps, order } = result;
-    return { verdict, method, detail, violations, judged, order, claims, steps };
+    const { verdict, detail, violations, steps, order, isOutOfSteps } = result;
+    return { verdict, method, detail, violations, judged, order, claims, steps, ...(isOutOfSteps && { isOutOfSteps }) };
   };
   if (history.malformed !== undefined) {
     const detail = `the file is not a valid history: ${history.malformed}`;
@@ -76,7 +77,8 @@ function decide(history: CompactHistory, stepsMax: number): Decision {
   return decided(decideByPlacement(history, claims, stepsMax), "witness", claims);
 }
 
-type PartialDecision = Pick<Decision, "verdict" | "detail" | "violations" | "steps"> & Partial<Pick<Decision, "order">>;
+type PartialDecision = Pick<Decision, "verdict" | "detail" | "violations" | "steps"> &
+  Partial<Pick<Decision, "order" | "isOutOfSteps">>;
 
 /** First uses all observations. If they contradict each other, uses only those that must be linearizable themselves. */
 function decideByPlacement(history: CompactHistory, claims: RevisionClaims, stepsMax: number): PartialDecision {
@@ -98,6 +100,7 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
       return {
         verdict: "unknown",
         detail: `${where}; a watch on all keys or a read of the key would show it`,
+        isOutOfSteps: true,
         violations: [],
         steps,
       };
@@ -137,7 +140,12 @@ function decideByValues(history: CompactHistory, stepsMax: number): PartialDecis
     case "impossible":
       return { ...base, ...violated(result.violation(), steps) };
     case "exhausted":
-      return { ...base, verdict: "unknown", detail: `found no order of ${result.detail}` };
+      return {
+        ...base,
+        verdict: "unknown",
+        detail: `found no order of ${result.detail}`,
+        isOutOfSteps: result.bound === "steps",
+      };
     default:
       return unreachable(result);
   }

@@ -32,7 +32,10 @@ function decide(history: IndependentKeys, stepsMax: number): CheckResult {
   if (found.type === "impossible") return resultOf(name, [found.part.violation()], judged, "");
   if (found.type === "exhausted") {
     const where = `${found.part.key.name} ${boundText(found.bound, stepsMax)}`;
-    return unknownResult(name, judged, `found no order of the operations on ${where}`);
+    return {
+      ...unknownResult(name, judged, `found no order of the operations on ${where}`),
+      isOutOfSteps: found.bound === "steps",
+    };
   }
   const wrong = parts.find(({ isVerified }) => !isVerified)?.key.name;
   if (wrong !== undefined) {

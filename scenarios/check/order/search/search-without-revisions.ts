@@ -18,7 +18,7 @@ export type ValueSearchResult =
   | { readonly type: "order"; readonly order: Order; readonly steps: number }
   | { readonly type: "impossible"; readonly violation: () => Violation; readonly steps: number }
   /** `detail`: which operations have no order yet, and the limit that was reached. */
-  | { readonly type: "exhausted"; readonly detail: string; readonly steps: number };
+  | { readonly type: "exhausted"; readonly detail: string; readonly bound: "steps" | "memory"; readonly steps: number };
 
 /** Revisions in the answers are ignored, except that they determine what is tried first. */
 export function searchWithoutRevisions(history: CompactHistory, stepsMax: number): ValueSearchResult {
@@ -28,7 +28,12 @@ export function searchWithoutRevisions(history: CompactHistory, stepsMax: number
     return { type: "impossible", violation: () => found.part.violation(found.stuck, found.deepest), steps };
   }
   if (found.type === "exhausted") {
-    return { type: "exhausted", detail: `${found.part.where} ${boundText(found.bound, stepsMax)}`, steps };
+    return {
+      type: "exhausted",
+      detail: `${found.part.where} ${boundText(found.bound, stepsMax)}`,
+      bound: found.bound,
+      steps,
+    };
   }
   const points: { readonly at: number; readonly entry: number }[] = [];
   const expiries: string[] = [];
