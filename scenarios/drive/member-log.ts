@@ -87,8 +87,22 @@ export function crashViolation(member: string, how: string, log: readonly string
   const message = words ?? "its log is empty";
   const text = `${member} ended by itself ${how}; ${words === undefined ? "" : "last log message: "}${message}`;
   const stack = stackFrom(fromCrashReason(log));
-  return { rule: "members-stay-up", text, calls: [], watches: [], member, message, ...(stack && { stack }) };
+  const place = message.includes("runtime error: ") ? failedFunctionOf(stack ?? "") : undefined;
+  return {
+    rule: "members-stay-up",
+    text,
+    calls: [],
+    watches: [],
+    member,
+    message,
+    ...(stack && { stack }),
+    ...(place && { place }),
+  };
 }
+
+/** Go's runtime errors have the same text wherever they occur, so only the first function of the program tells them apart. */
+const failedFunctionOf = (stack: string): string | undefined =>
+  /^(?!runtime[./]|panic\()(?:\S*\/)?(\w+\.[^\s/]+)\([^()]*\)$/m.exec(stack)?.[1];
 
 const stackLinesMax = 60;
 

@@ -83,6 +83,7 @@ describe("faultline check", () => {
     expect(checkHistory(history, { steps: 1 })).toMatchObject({
       verdict: "unknown",
       detail: expect.stringContaining("within 1 steps"),
+      checks: expect.arrayContaining([expect.objectContaining({ isOutOfSteps: true })]),
     });
     expect(checkHistory(history, { steps: 1_000 }).verdict).toBe("holds");
   });

@@ -8,6 +8,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import { crashViolation } from "../../scenarios/drive/member-log.ts";
 import { causeOf, type Finding, findingsOf } from "../../scenarios/findings/causes.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
@@ -140,6 +141,25 @@ test("crashes that differ only in numbers and paths have the same cause, in ever
   expect(causeOf({ checks: [second] })).toBe("members-stay-up: panic: N of PATH is N");
   const asserted = violated("invariants", { rule: "assertion", text: "n2: an index grows (7, 5)" });
   expect(causeOf({ checks: [asserted] })).toBe("invariants: assertion: N: an index grows");
+});
+
+test("two nil pointers in different functions of a Go program have different causes", () => {
+  const causeIn = (frame: string) => {
+    const log = [
+      "panic: runtime error: nil pointer",
+      "",
+      "goroutine 7 [running]:",
+      "panic({0x1, 0x2})",
+      "runtime.sigpanic()",
+      frame,
+      "",
+    ];
+    return causeOf({ checks: [violated("members-stay-up", crashViolation("n1", "(exit code 2)", log))] });
+  };
+  expect(["go.etcd.io/etcd/backend.(*batchTx).put(0x0, {0x1, 0x2})", "main.apply(...)"].map(causeIn)).toEqual([
+    "members-stay-up: panic: runtime error: nil pointer at backend.(*batchTx).put",
+    "members-stay-up: panic: runtime error: nil pointer at main.apply",
+  ]);
 });
 
 describe("known causes", () => {

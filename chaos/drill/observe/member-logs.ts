@@ -5,7 +5,7 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { alarmingLines, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
+import { alarmingLines, logMessageOf, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { tailOf } from "../../cluster/crash-reason.ts";
 
@@ -34,8 +34,6 @@ export class MemberLogs {
 
   read(): { readonly check: CheckResult; readonly snapshots: number } {
     const violations: Violation[] = [];
-    const report = (rule: string, text: string, stack?: string) =>
-      violations.push({ rule, text, calls: [], watches: [], ...(stack && { stack }) });
     let snapshots = 0;
     for (const [member, file] of this.#files) {
       const log = sizeOf(file) === 0 ? "" : readFileSync(file, "latin1");
@@ -44,11 +42,14 @@ export class MemberLogs {
         const match = pattern.exec(log);
         if (match === null) continue;
         const stack = stackFrom(log.slice(match.index, match.index + stackBytesMax).split("\n"));
-        report(rule, `${member} logged ${match[0].slice(0, quotedMax)}`, stack);
+        const text = `${member} logged ${match[0].slice(0, quotedMax)}`;
+        const message = logMessageOf(match[0]).slice(0, quotedMax);
+        violations.push({ rule, text, calls: [], watches: [], member, message, ...(stack && { stack }) });
       }
       const lost = log.slice(this.#calmFrom.get(member), this.#calmUntil?.get(member)).match(lostConnection) ?? [];
       if (lost.length > lostConnectionsMax) {
-        report("connections-break", `${member} logged ${lost.length} lost connections to peers before any fault`);
+        const text = `${member} logged ${lost.length} lost connections to peers before any fault`;
+        violations.push({ rule: "connections-break", text, calls: [], watches: [], member });
       }
     }
     const holds = "no member logged a panic, a rejected frame, or connections that break without a fault";
