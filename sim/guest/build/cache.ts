@@ -1,0 +1,102 @@
+/*
+ * Keeps compiled programs. The name of a file ends with the hash of its content, so a damaged one is recognized.
+ */
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync } from "node:fs";
+import { homedir } from "node:os";
+import { join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { BuildError } from "./build-error.ts";
+
+export interface CachedProgram {
+  readonly path: string;
+  /** The first 16 hex digits of its SHA-256. */
+  readonly hash: string;
+}
+
+export interface CacheRequest {
+  /** Begins the names of the files. Equal keys must give equal programs. */
+  readonly key: string;
+  readonly signal: AbortSignal;
+  readonly onNote: (text: string) => void;
+  /** Builds the program in an empty folder, and returns its path. */
+  build(work: string): Promise<string>;
+}
+
+/** A builder touches its lock this often. A lock that is much older belongs to a command that was killed. */
+const touchEveryMs = 1_000;
+const abandonedAfterMs = 15_000;
+
+export function cacheFolder(): string {
+  const { FAULTLINE_CACHE, XDG_CACHE_HOME } = process.env;
+  return resolve(FAULTLINE_CACHE || join(XDG_CACHE_HOME || join(homedir(), ".cache"), "faultline"));
+}
+
+export const hashOf = (bytes: Uint8Array | string): string =>
+  createHash("sha256").update(bytes).digest("hex").slice(0, 16);
+
+/** The file of a program that {@link cachedOrBuilt} has returned. @throws BuildError */
+export function cachedPathOf(hash: string): string {
+  const folder = cacheFolder();
+  const file = readdirSync(folder).find((name) => name.endsWith(`-${hash}.wasm`));
+  if (file === undefined) throw new BuildError(`the build ${hash} was removed from ${folder}: start the command again`);
+  return join(folder, file);
+}
+
+/** Returns the program, and builds it if necessary. Commands that ask at the same time share one build. */
+export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgram> {
+  const folder = cacheFolder();
+  const lock = join(folder, `${request.key}.building`);
+  try {
+    mkdirSync(folder, { recursive: true });
+    for (let hasTold = false; ; hasTold = true) {
+      const cached = lookUp(folder, request);
+      if (cached !== undefined) return cached;
+      if (tryLock(lock)) return await buildLocked(lock, request);
+      if (!hasTold) request.onNote("another command builds the same program; waiting for it");
+      await pause(touchEveryMs, undefined, { signal: request.signal });
+    }
+  } catch (error) {
+    if (!(error instanceof Error && "syscall" in error) || request.signal.aborted) throw error;
+    throw new BuildError(
+      `the cache ${folder} cannot be used (${error.message}): set FAULTLINE_CACHE to another folder`,
+    );
+  }
+}
+
+function lookUp(folder: string, { key, onNote }: CacheRequest): CachedProgram | undefined {
+  for (const file of readdirSync(folder).filter((name) => name.startsWith(`${key}-`) && name.endsWith(".wasm"))) {
+    const path = join(folder, file);
+    const hash = hashOf(readFileSync(path));
+    if (file === `${key}-${hash}.wasm`) return { path, hash };
+    onNote(`${path} is damaged, and is built again`);
+    rmSync(path, { force: true });
+  }
+  return undefined;
+}
+
+/** If two commands remove one abandoned lock, both may build. Each still publishes a complete file. */
+function tryLock(lock: string): boolean {
+  const touchedMs = statSync(lock, { throwIfNoEntry: false })?.mtimeMs;
+  if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeFolder(lock);
+  return mkdirSync(lock, { recursive: true }) !== undefined;
+}
+
+async function buildLocked(lock: string, request: CacheRequest): Promise<CachedProgram> {
+  const touching = setInterval(() => {
+    if (statSync(lock, { throwIfNoEntry: false })) utimesSync(lock, new Date(), new Date());
+  }, touchEveryMs);
+  try {
+    const built = await request.build(mkdtempSync(join(lock, "work-")));
+    const hash = hashOf(readFileSync(built));
+    const path = join(cacheFolder(), `${request.key}-${hash}.wasm`);
+    renameSync(built, path);
+    return { path, hash };
+  } finally {
+    clearInterval(touching);
+    removeFolder(lock);
+  }
+}
+
+/** An interrupted compiler may still be writing. */
+const removeFolder = (path: string): void => rmSync(path, { recursive: true, force: true, maxRetries: 5 });

@@ -1,0 +1,144 @@
+/*
+ * Writes the overlay with which `go build` compiles a program for the simulator: the files in `overlay/`, and small edits
+ * of Go's library and of etcd. Neither Go's installation nor the module cache changes.
+ */
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+interface Edit {
+  readonly file: string;
+  readonly pattern: RegExp;
+  /** As for `String.replace`. */
+  readonly replacement: string;
+}
+
+/** Continues a suspended instance. If the host has interrupted it instead, prints the stack of its goroutine. */
+const resumption = `$&
+	I32Const $$runtime·simSP(SB)
+	I32Load $$0
+	If
+		I32Const $$runtime·simSP(SB)
+		I32Load $$0
+		Set SP
+		I32Const $$runtime·simG(SB)
+		I64Load $$0
+		Set g
+		MOVD $$0, runtime·simSP(SB)
+		Call wasm_pc_f_loop(SB)
+		Return
+	End
+	Get SP
+	If
+		MOVD SP, runtime·simInterruptedSP(SB)
+		MOVD g, runtime·simG(SB)
+		MOVD $$runtime·wasmStack+(m0Stack__size-16)(SB), SP
+		MOVD $$runtime·g0(SB), g
+		I32Const $$0
+		Call runtime·simPrintInterrupted(SB)
+		Drop
+		Return
+	End`;
+const stallPoint = "$&\n\tsimPoint(sys.GetCallerPC())";
+
+/** Each must apply to the pinned release of Go. */
+const libraryEdits: readonly Edit[] = [
+  { file: "runtime/rt0_wasip1_wasm.s", pattern: /^TEXT _rt0_wasm_wasip1\(SB\).*/m, replacement: resumption },
+  { file: "runtime/proc.go", pattern: /^\tfn := main_main /m, replacement: "\tsimBeforeMain()\n$&" },
+  { file: "runtime/proc.go", pattern: /^func findRunnable\(.*/m, replacement: "$&\n\tsimSchedule(getg().m.p.ptr())" },
+  { file: "runtime/chan.go", pattern: /^func chansend1\(.*/m, replacement: stallPoint },
+  { file: "runtime/select.go", pattern: /^func selectgo\(.*/m, replacement: stallPoint },
+  { file: "runtime/lock_wasip1.go", pattern: /\tGosched\(\)/, replacement: "\tsimWaitForNote(n)" },
+  { file: "runtime/mem_wasm.go", pattern: /:= growMemory\(/, replacement: ":= simRefuseGrowth(" },
+  { file: "runtime/os_wasm.go", pattern: /\tblocMax = .*/, replacement: "\tblocMax = simHeapLimit" },
+  { file: "runtime/os_wasm.go", pattern: /const _NSIG = 0/, replacement: "const _NSIG = 32" },
+  { file: "runtime/os_wasip1.go", pattern: /^func (walltime|nanotime1)\(/gm, replacement: "func wasi_$1(" },
+  { file: "sync/mutex.go", pattern: /^(func \(m \*Mutex\) )Lock\(/m, replacement: "$1simLock(" },
+  { file: "sync/rwmutex.go", pattern: /^(func \(rw \*RWMutex\) )(R?Lock)\(/gm, replacement: "$1sim$2(" },
+  {
+    file: "syscall/fs_wasip1.go",
+    pattern: /^func (Write|Pwrite|Fsync|Ftruncate|Rename|Unlink)\(/gm,
+    replacement: "func sim$1(",
+  },
+  // bbolt takes its page size from here, and wasm has pages of 64 kB.
+  { file: "os/types.go", pattern: /return (syscall.Getpagesize\(\))/, replacement: "return min(4096, $1)" },
+  { file: "net/net_fake.go", pattern: /^func socket\(/m, replacement: "func fakeSocket(" },
+  { file: "net/fd_fake.go", pattern: /netfd = newFD\("tcp", d\)/, replacement: "$&\n\tnetfd.simSetAddresses()" },
+  { file: "net/sockopt_fake.go", pattern: /syscall.ENOPROTOOPT/g, replacement: "syscall.SimOptionIgnored" },
+  { file: "net/tcpsockopt_stub.go", pattern: /syscall.ENOPROTOOPT/g, replacement: "syscall.SimOptionIgnored" },
+];
+
+const server = "go.etcd.io/etcd/server/v3";
+/** Each applies only to the releases that have its file and its pattern. */
+const moduleEdits: readonly Edit[] = [
+  // The option that etcd sets on Linux.
+  ...["mvcc", "storage"].map((folder) => ({
+    file: `${server}/${folder}/backend/config_default.go`,
+    pattern: /^var boltOpenOptions \*bolt.Options$/m,
+    replacement: "var boltOpenOptions = &bolt.Options{NoFreelistSync: true}",
+  })),
+  // Early releases of 3.5 have this setting only in their configuration file. The flag stays on the same line, so that
+  // all line numbers are those of the release.
+  {
+    file: `${server}/etcdmain/config.go`,
+    pattern: /^(?![\s\S]*snapshot-catchup-entries)[\s\S]*?fs.Uint64Var\(&cfg.ec.SnapshotCount, .*/,
+    replacement:
+      '$&; fs.Uint64Var(&cfg.ec.SnapshotCatchUpEntries, "experimental-snapshot-catchup-entries", cfg.ec.SnapshotCatchUpEntries, "")',
+  },
+];
+
+/** The sources lie beside `dist`, in a checkout and in the package. */
+const root = join(import.meta.dirname, "../../..", import.meta.url.endsWith(".ts") ? "." : "..");
+export const overlayFolder = join(root, "sim/guest/build/overlay");
+
+const filesIn = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((file) => /\.(?:go|s)$/.test(file))
+    .sort();
+
+/** Changes with everything that the overlay adds or edits. */
+export function overlayHash(): string {
+  const hash = createHash("sha256");
+  for (const file of filesIn(overlayFolder)) hash.update(file).update(readFileSync(join(overlayFolder, file)));
+  for (const edit of [...libraryEdits, ...moduleEdits]) hash.update(`${edit.file} ${edit.pattern} ${edit.replacement}`);
+  return hash.digest("hex");
+}
+
+/**
+ * Returns the path of the file for `-overlay`.
+ *
+ * @param work a module with a `vendor` folder. An overlay cannot add files to the module cache
+ */
+export function writeOverlay({ goRoot, work }: { readonly goRoot: string; readonly work: string }): string {
+  const [library, vendor] = [join(goRoot, "src"), join(work, "vendor")];
+  const replace = { ...addedFiles("std", library), ...addedFiles("modules", vendor) };
+  const apply = (base: string, { file, pattern, replacement }: Edit): boolean => {
+    const original = join(base, file);
+    const current = replace[original] ?? original;
+    const text = existsSync(current) ? readFileSync(current, "utf8") : "";
+    if (text.search(pattern) < 0) return false;
+    const edited = join(work, "_edited", file);
+    mkdirSync(dirname(edited), { recursive: true });
+    writeFileSync(edited, text.replace(pattern, replacement));
+    replace[original] = edited;
+    return true;
+  };
+  for (const edit of libraryEdits) {
+    if (!apply(library, edit)) throw new Error(`${join(library, edit.file)} does not contain ${edit.pattern}`);
+  }
+  for (const edit of moduleEdits) apply(vendor, edit);
+  const path = join(work, "overlay.json");
+  writeFileSync(path, JSON.stringify({ Replace: replace }));
+  return path;
+}
+
+/** A file is added if its package is in use, unless its first line names a file of the package that does the same. */
+function addedFiles(part: string, base: string): Record<string, string> {
+  const pairs = filesIn(join(overlayFolder, part)).flatMap((file) => {
+    const [own, target] = [join(overlayFolder, part, file), join(base, file)];
+    const rival = /^\/\/ Skipped if (\S+) exists/.exec(readFileSync(own, "utf8"))?.[1];
+    const isNeeded = existsSync(dirname(target)) && (rival === undefined || !existsSync(join(dirname(target), rival)));
+    return isNeeded ? [[target, own] as const] : [];
+  });
+  return Object.fromEntries(pairs);
+}
