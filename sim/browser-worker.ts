@@ -7,7 +7,7 @@ import { type AnyPlan, parseAnyPlan } from "../scenarios/plan/any-plan.ts";
 import type { ReplayOrder, ReplaySource, SimulatorReply, SimulatorRequest } from "../scenarios/replay.ts";
 import { issueText } from "../scenarios/shape.ts";
 import type { Recording } from "./scope.ts";
-import { scopeOf, scopes } from "./scopes.ts";
+import { ownScopeOf, scopes } from "./scopes.ts";
 
 /** The globals of a worker, which the types of Node lack. */
 declare const self: {
@@ -28,7 +28,7 @@ self.addEventListener("message", ({ data: request }) => {
 
 function run({ source, invariants = true, verify = false }: ReplayOrder): SimulatorReply {
   const plan = planOf(source);
-  const scope = scopeOf(plan);
+  const scope = ownScopeOf(plan);
   recording = scope.record(plan, { invariants, verify });
   const { result, trace } = recording;
   const stepTexts = "steps" in plan ? plan.steps.map((step) => scope.stepText?.(step) ?? "") : [];
@@ -39,7 +39,7 @@ function run({ source, invariants = true, verify = false }: ReplayOrder): Simula
 function planOf(source: ReplaySource): AnyPlan {
   const reading = parseAnyPlan(JSON.stringify("plan" in source ? source.plan : generate(source)));
   if (!reading.ok) throw new Error(reading.error);
-  const issue = scopeOf(reading.plan).issueOf?.(reading.plan);
+  const issue = ownScopeOf(reading.plan).issueOf?.(reading.plan);
   if (issue !== undefined) throw new Error(issueText(issue));
   return reading.plan;
 }

@@ -6,28 +6,12 @@ import type { ScopeName } from "../scenarios/plan/step-plan.ts";
 import type { RunResult, Trace } from "../scenarios/run.ts";
 import type { ValidationIssue } from "../scenarios/shape.ts";
 
-/**
- * `Kind` is the type of its plans. `Draft` is a plan that need not be written out yet: a small scope chooses each step
- * from the state of its members, so its plan is complete only after a run.
- */
-export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> {
-  readonly name: ScopeName;
+/** What commands do with a plan. `Kind` is the type of the plans. */
+export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
   /** A small scope has no clients, no scenarios and no timeline. One of its runs takes about a millisecond. */
   readonly isSmall: boolean;
-  /** The scenario whose runs {@link vary} accepts. A small scope uses its own name. */
-  readonly variedScenario: string;
-  /** @throws Error if no built-in scenario has this name */
-  generate(origin: { readonly scenario: string; readonly seed: number }): Draft;
-  /** Returns a draft whose run is the same up to the variation, and then meets other faults. */
-  vary(draft: Draft, variation: Variation): Draft;
   /** Simulates the plan and checks the run. */
-  run(plan: Kind | Draft, mode?: RunMode): RunResult<Kind>;
-  /**
-   * The first half of {@link run}, for callers that simulate many plans before they check any.
-   *
-   * @param onClock receives a function that returns the current moment (see {@link Variation}), or 0 after the faults
-   */
-  simulate(plan: Kind | Draft, mode: RunMode, onClock?: (now: () => number) => void): SimulatedRun<Kind>;
+  run(plan: Kind, mode?: RunMode): RunResult<Kind>;
   /** The number of parts that {@link shrink} can remove. */
   sizeOf(plan: Kind): number;
   /** The attempts depend only on the plan and on their results. */
@@ -36,14 +20,40 @@ export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> {
   explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
   /** Runs the plan and describes each of its events. */
   trace(plan: Kind, options: TraceOptions): Trace;
-  /** One step of a small scope's plan in plain words. */
-  stepText?(step: unknown): string;
-  /** As {@link explain}, with all events and with the members at each of them, for a replay. Recording does not change the run. */
-  record(plan: Kind, mode: RunMode): Recording<Kind>;
+  /**
+   * For members that may have several bugs at once: returns the run with the finding of the lowest rank first, and with
+   * its `causes`. Undefined if no finding has a finite rank. Absent: the first violation is the cause of a run.
+   */
+  focus?(run: RunResult<Kind>, rankOf: (cause: string) => number): RunResult<Kind> | undefined;
   /** The first mistake in a plan file that `parseAnyPlan` cannot find, because only the scope knows its steps. */
   issueOf?(plan: Kind): ValidationIssue | undefined;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
   toCluster?(plan: Kind, attempt: number): Plan;
+}
+
+/**
+ * A scope of Faultline's own core. `Draft` is a plan that need not be written out yet: a small scope chooses each step
+ * from the state of its members, so its plan is complete only after a run.
+ */
+export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> extends PlanScope<Kind> {
+  readonly name: ScopeName;
+  /** The scenario whose runs {@link vary} accepts. A small scope uses its own name. */
+  readonly variedScenario: string;
+  /** @throws Error if no built-in scenario has this name */
+  generate(origin: { readonly scenario: string; readonly seed: number }): Draft;
+  /** Returns a draft whose run is the same up to the variation, and then meets other faults. */
+  vary(draft: Draft, variation: Variation): Draft;
+  run(plan: Kind | Draft, mode?: RunMode): RunResult<Kind>;
+  /**
+   * The first half of {@link run}, for callers that simulate many plans before they check any.
+   *
+   * @param onClock receives a function that returns the current moment (see {@link Variation}), or 0 after the faults
+   */
+  simulate(plan: Kind | Draft, mode: RunMode, onClock?: (now: () => number) => void): SimulatedRun<Kind>;
+  /** One step of a small scope's plan in plain words. */
+  stepText?(step: unknown): string;
+  /** As {@link explain}, with all events and with the members at each of them, for a replay. Recording does not change the run. */
+  record(plan: Kind, mode: RunMode): Recording<Kind>;
 }
 
 /** After `at` steps, or milliseconds in a cluster, the run continues with the faults of another seed. */
@@ -82,4 +92,6 @@ export interface TraceOptions {
   readonly untilMs?: number | undefined;
   /** Only so many events are described: the last ones. */
   readonly eventsMax?: number | undefined;
+  /** The etcd member whose goroutines are printed at the end. */
+  readonly stacksOf?: string | undefined;
 }

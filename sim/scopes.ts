@@ -18,5 +18,5 @@ export const scopes: { readonly [Name in ScopeName]: Scope } = {
 /** The scope that runs scenarios, whether built in or from a file. */
 export const scenarioScope: ScopeName = clusterScope.name;
 
-/** The scope that can run this plan. */
-export const scopeOf = (plan: AnyPlan): Scope => scopes[isStepPlan(plan) ? plan.scope : scenarioScope];
+/** The scope in which Faultline's own core runs this plan. */
+export const ownScopeOf = (plan: AnyPlan): Scope => scopes[isStepPlan(plan) ? plan.scope : scenarioScope];

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { faultCountsOf, latencyOf, skippedOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { faultlineVersion, testedOf } from "../../scenarios/history/tested.ts";
+import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
@@ -81,6 +82,17 @@ export class RunDirectory {
   memberLog(member: string): string {
     writingTo(this.path, () => createDirectory(join(this.path, "members")));
     return join(this.path, "members", `${fileNameOf(member)}.log`);
+  }
+
+  /** Writes the logs that the trace of a simulated run contains. */
+  writeLogs(trace: readonly TraceEvent[]): void {
+    const lines = trace.filter(({ isLog }) => isLog);
+    for (const member of new Set(lines.map(({ lane }) => lane))) {
+      replaceTextFile(
+        this.memberLog(member),
+        lines.flatMap(({ lane, text }) => (lane === member ? `${text}\n` : [])),
+      );
+    }
   }
 
   openHistory(): HistoryWriter {
@@ -158,7 +170,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   const { plan: _plan, history, trace: _trace, ...rest } = run;
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
-  const skipped = run.world === "real" ? skippedOf(history) : [];
+  const skipped = run.world === "real" || run.target !== "faultline" ? skippedOf(history) : [];
   return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tested: testedOf(run), tool: toolVersion };
 }
 

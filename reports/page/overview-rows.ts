@@ -14,8 +14,9 @@ export interface OverviewRow {
 }
 
 /** Whether the seed alone gives the plan. The browser knows only the built-in scenarios. */
-export const isReplayable = ({ world, scope, scenario, varied, known, repeat = "" }: RunSummary): boolean =>
+export const isReplayable = ({ world, target, scope, scenario, varied, known, repeat = "" }: RunSummary): boolean =>
   world === "sim" &&
+  target === "faultline" &&
   varied === undefined &&
   known === undefined &&
   (scope !== undefined || (scenarioNamed(scenario) !== undefined && !repeat.includes("--from")));

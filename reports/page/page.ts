@@ -129,10 +129,10 @@ function replayButtons(run: PicturedRun, shrunk: PicturedRun | undefined): strin
     : [...button(shrunk, "Replay the shrunk run", true), ...button(run, "Replay the whole run", false)];
 }
 
-/** The plan of a program lacks its calls, because the program makes them. */
-function replayablePlanOf({ world, scope, story, plan }: PicturedRun): AnyPlan | undefined {
+/** The plan of a program lacks its calls, because the program makes them. A page contains only Faultline's own core. */
+function replayablePlanOf({ world, target, scope, story, plan }: PicturedRun): AnyPlan | undefined {
   const isProgram = scope === undefined && story !== undefined;
-  return world === "sim" && !isProgram ? plan : undefined;
+  return world === "sim" && target === "faultline" && !isProgram ? plan : undefined;
 }
 
 function historySections(run: PicturedRun, history: readonly ShownEvent[], { shrunk, file }: PageExtras): string[] {

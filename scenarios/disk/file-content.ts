@@ -52,6 +52,11 @@ export class FileContent {
     return bytes;
   }
 
+  /** The pages that were written, each with its offset. All others hold zeros. */
+  storedPages(): Iterable<readonly [number, Uint8Array]> {
+    return this.#cached.stored();
+  }
+
   /** Copies the bytes. */
   write(offset: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;

@@ -31,6 +31,11 @@ export class Pages {
     return length;
   }
 
+  /** The pages that were written, each with its offset. All others hold zeros. */
+  *stored(): Generator<readonly [number, Uint8Array]> {
+    for (const [index, page] of this.#pages) yield [index * pageBytes, page];
+  }
+
   /** Copies the bytes. Returns the pages that contain them, in order. */
   write(offset: number, bytes: Uint8Array): readonly Uint8Array[] {
     const written: Uint8Array[] = [];

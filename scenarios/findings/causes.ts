@@ -5,6 +5,7 @@
  * member that lost a write gives wrong reads, events and hashes. Such consequences have no cause of their own.
  */
 import type { CheckResult, Violation } from "../check/verdict.ts";
+import type { RunCause } from "../run.ts";
 import { type FailedRun, StoreOnset, watchCircumstanceOf, withoutValues } from "./circumstances.ts";
 
 export interface Finding {
@@ -67,6 +68,22 @@ export function findingsOf(run: FailedRun & Checked): Finding[] {
     add(check, violation, check === "watch" ? watchCircumstanceOf(run, violation) : "");
   }
   return [...findings.values()];
+}
+
+/**
+ * Returns the run with its findings as `causes`. The finding with the lowest rank comes first, also among the checks.
+ * Undefined if no finding has a finite rank.
+ */
+export function focusedOn<Run extends FailedRun & Checked>(run: Run, rankOf: (cause: string) => number) {
+  const findings = findingsOf(run).sort((a, b) => Math.sign(rankOf(a.cause) - rankOf(b.cause)) || 0);
+  const [first] = findings;
+  if (first === undefined || !Number.isFinite(rankOf(first.cause))) return undefined;
+  const checks = withViolationFirst(run.checks, first.check, runCauseOf(run, first).position);
+  return { ...run, checks, causes: findings.map((finding) => runCauseOf({ checks }, finding)) };
+}
+
+export function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding): RunCause {
+  return { cause, check, position: checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0 };
 }
 
 /** Puts a violation first, where reports look for the one to explain. */

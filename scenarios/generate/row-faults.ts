@@ -8,6 +8,7 @@ import { type Fault, type FaultName, faultNames, faultShape, faultTable, repairO
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { anyMagnitude, oneOf, someOf, withProbability } from "../random-values.ts";
+import { oneWayDelays, stalls } from "./host-faults.ts";
 import type { Episode, FaultClass } from "./sequence.ts";
 import * as swarm from "./swarm.ts";
 
@@ -34,6 +35,8 @@ const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
       at(untilMs).healNetwork(),
     ],
   },
+  delayLink: oneWayDelays,
+  stall: stalls,
   shutDown: "its time limit holds only without other faults; the topic graceful-stops plans it",
   flipValue: "a compaction or a snapshot may hide it; the scenario silent-corruption plans it",
   addMember: ofMembership,

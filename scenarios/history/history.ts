@@ -258,6 +258,8 @@ export interface FaultEvent {
   readonly result: "done" | "skipped";
   /** In a drill: the members also lost the data that they had not synced. */
   readonly powerLoss?: true;
+  /** For a stall: the number of the function at which a goroutine sleeps. */
+  readonly site?: number;
   /** For a fault of a program's client or process: its name. */
   readonly detail: string;
 }

@@ -30,6 +30,8 @@ export interface TraceEvent {
   readonly fault?: { readonly name: string; readonly members: readonly string[] };
   /** Ticks, heartbeats and the like, which seldom explain anything. */
   readonly isRoutine?: true;
+  /** `text` is a line of the member's own log. */
+  readonly isLog?: true;
   /** Only in a cluster: the time, and the number of history events before this event. */
   readonly atMs?: number;
   readonly historyLength?: number;

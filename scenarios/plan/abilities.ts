@@ -52,6 +52,8 @@ const rows = {
     on: "none",
     because: "only the simulator sees single messages; a drill interrupts at moments of the log and the disk",
   },
+  oneWayDelay: { title: "one-way delay", on: "none", because: "only the simulator of stock etcd delays one direction" },
+  goroutines: { title: "goroutines", on: "none", because: "only the simulator of stock etcd schedules goroutines" },
 } as const satisfies { readonly [name: string]: AbilityRow };
 
 /** Something that a drill needs from its machine and its target to make a fault. */

@@ -27,9 +27,10 @@ import {
   naming,
   several,
   signedMs,
+  site,
   version,
 } from "./fault-fields.ts";
-import { isDiskMoment, isInnerMoment, momentNames } from "./moments.ts";
+import { abilitiesAt, momentNames } from "./moments.ts";
 
 export type { FaultTarget, LinkParameters } from "./fault-fields.ts";
 
@@ -339,7 +340,7 @@ const rows = {
     phrase: ({ members, detail }) =>
       members === "" ? `a fault ${detail}` : `${members} triggers a fault as ${detail}`,
     needs: "processes",
-    alsoNeeds: ({ after }) => (isDiskMoment(after) ? ["fileCalls"] : isInnerMoment(after) ? ["innerMoments"] : []),
+    alsoNeeds: ({ after }) => abilitiesAt(after),
   }),
   /**
    * Restarts a running member with another release, such as 3.6.0. A lower release is skipped unless the member's log
@@ -408,6 +409,32 @@ const rows = {
     phrase: ({ members }) => `the links of ${members} become slow`,
     needs: "slowLinks",
     repair: "healNetwork",
+  }),
+  /** Only simulated etcd members have it. */
+  delayLink: row({
+    meaning: "Messages from one member to another are delayed in one direction only.",
+    fields: { from: target, to: target, delayMs: milliseconds },
+    phrase: ({ names: [from, to], delayMs }) =>
+      `messages from ${from} to ${to} are delayed${delayMs === undefined ? "" : ` by ${delayMs} ms`}`,
+    needs: "oneWayDelay",
+    repair: "healNetwork",
+  }),
+  /** Only simulated etcd members have it. A history has one event for each site at which a goroutine has stalled. */
+  stall: row({
+    meaning: "Goroutines of a member sleep before the locks, sends and selects of some functions.",
+    fields: {
+      target: naming("target or all"),
+      firstSite: site,
+      lastSite: site,
+      /** A goroutine sleeps between half of this time and all of it. */
+      byMs: wholeNumber({ min: 1, max: 60_000 }),
+      /** The mean time after which the same site stalls again. */
+      restMs: milliseconds,
+      /** The time after which the fault ends by itself. */
+      forMs: milliseconds,
+    },
+    phrase: ({ members, detail }) => `a goroutine of ${members} stalls for ${detail}`,
+    needs: "goroutines",
   }),
   /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */
   failpoint: row({

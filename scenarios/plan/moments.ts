@@ -2,6 +2,7 @@
  * The critical moments for which an `interrupt` can wait, grouped by the way in which a drill sees them. Each text
  * continues "A member …". The simulator sees the outputs of members, and skips moments that are none.
  */
+import type { Ability } from "./abilities.ts";
 
 /** A drill reads these in the members' logs. */
 const logMoments = {
@@ -55,7 +56,19 @@ const innerMoments = {
   alarmsChanged: "applies a change of alarms",
 } as const;
 
-export const criticalMoments = { ...logMoments, ...diskMoments, ...requestMoments, ...innerMoments } as const;
+/** Only the host of simulated etcd members sees these. */
+const hostMoments = {
+  hostCalled: "is about to send bytes or to change a file",
+  goroutineStalled: "has a goroutine that begins to stall",
+} as const;
+
+export const criticalMoments = {
+  ...logMoments,
+  ...diskMoments,
+  ...requestMoments,
+  ...innerMoments,
+  ...hostMoments,
+} as const;
 export type CriticalMoment = keyof typeof criticalMoments;
 export type LogMoment = keyof typeof logMoments;
 export type DiskMoment = keyof typeof diskMoments;
@@ -65,3 +78,10 @@ export const momentNames = Object.keys(criticalMoments) as readonly CriticalMome
 export const isLogMoment = (moment: CriticalMoment): moment is LogMoment => moment in logMoments;
 export const isDiskMoment = (moment: CriticalMoment): moment is DiskMoment => moment in diskMoments;
 export const isInnerMoment = (moment: CriticalMoment): boolean => moment in innerMoments;
+
+/** What a world must be able to do in order to see the moment. */
+export function abilitiesAt(moment: CriticalMoment): readonly Ability[] {
+  if (isDiskMoment(moment)) return ["fileCalls"];
+  if (moment in hostMoments) return ["goroutines"];
+  return isInnerMoment(moment) ? ["innerMoments"] : [];
+}

@@ -127,6 +127,17 @@ export interface PlannedContenders {
   readonly clients: number;
 }
 
+/** A stock etcd that is compiled for the simulator. */
+export interface PlannedBuild {
+  /** A release such as 3.7.5, or the path of a working tree. */
+  readonly source: string;
+  readonly version: string;
+  /** Of the compiled program. Only the same program repeats a run exactly. */
+  readonly hash: string;
+  /** The members that begin with it. */
+  readonly members: readonly string[];
+}
+
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */
 export interface Plan {
   readonly format: typeof planFormat;
@@ -147,6 +158,8 @@ export interface Plan {
   readonly contenders?: PlannedContenders;
   /** Only drills run them. Absent: none. */
   readonly exercises?: PlannedExercises;
+  /** The programs of the members in the simulator. Absent: Faultline's core. Drills ignore them. */
+  readonly builds?: readonly PlannedBuild[];
   /** The names of the features that the run combines. They describe the plan, and have no effect. */
   readonly features?: readonly string[];
   readonly phases: {

@@ -50,7 +50,7 @@ export interface WorldProfile {
 }
 
 const unlimited = Number.POSITIVE_INFINITY;
-const onlyInDrills: readonly Ability[] = ["slowLinks", "fileCalls", "failpoints"];
+const onlyForPrograms: readonly Ability[] = ["slowLinks", "fileCalls", "failpoints", "oneWayDelay", "goroutines"];
 
 /** The simulator, and a drill with what every program offers. A search replaces the latter by what its target offers. */
 export const profiles: { readonly [Name in World]: WorldProfile } = {
@@ -71,7 +71,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       plansDelays: true,
       awaitsRestarts: false,
     },
-    abilities: new Set([...abilityNames.filter((name) => !onlyInDrills.includes(name)), "ownMember", "users"]),
+    abilities: new Set([...abilityNames.filter((name) => !onlyForPrograms.includes(name)), "ownMember", "users"]),
   },
   real: {
     world: "real",

@@ -1,6 +1,7 @@
 /*
  * Builds planned faults that read as sentences: `at(2_000).isolate("leader")`.
  */
+import { lastSite } from "./fault-fields.ts";
 import type { FaultName, FaultOf, FaultTarget, Interrupt, LinkParameters, PlannedFault } from "./faults.ts";
 
 type MemberChanges = Omit<FaultOf<"changeMembers">, "fault">;
@@ -69,6 +70,10 @@ function methodsAt(atMs: number) {
     /** By default without a delay and without a limit. */
     slowLinks: (target: FaultTarget | "all", how: Options<"slowLinks">) =>
       planned({ fault: "slowLinks", target, delayMs: 0, bytesPerSecond: 0, ...how }),
+    delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
+    /** By default at every site, each time, and for one second. */
+    stall: (target: FaultTarget | "all", how: Options<"stall", "byMs">) =>
+      planned({ fault: "stall", target, firstSite: 1, lastSite, restMs: 0, forMs: 1_000, ...how }),
     /** By default the member panics at a random failpoint, and restarts after one second. */
     failpoint: (target: FaultTarget, how: Options<"failpoint"> = {}) =>
       planned({ fault: "failpoint", target, point: "*", action: "panic", forMs: 1_000, ...how }),

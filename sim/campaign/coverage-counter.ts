@@ -13,9 +13,12 @@ export class CoverageCounter {
   readonly #limits = new Map<string, number>();
   readonly #points = Object.entries(coveragePoints).map(([name, meaning]) => ({ name, meaning, runs: 0 }));
   readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
+  readonly #hasPoints: boolean;
   #lossUndoneRuns = 0;
 
-  constructor(scenarios: readonly Scenario[]) {
+  /** @param hasPoints false if the members are not Faultline's core */
+  constructor(scenarios: readonly Scenario[], hasPoints = true) {
+    this.#hasPoints = hasPoints && arePointsRecorded;
     this.#scenarios = scenarios.map(({ name, reaches = [] }) => ({ name, runs: 0, missed: reaches }));
   }
 
@@ -23,7 +26,7 @@ export class CoverageCounter {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
     const limits = [...this.#limits].map(([name, runs]) => ({ name, runs }));
     const counts = { scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
-    if (!arePointsRecorded) return { ...counts, points: [], scenarios: [] };
+    if (!this.#hasPoints) return { ...counts, points: [], scenarios: [] };
     return { ...counts, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
   }
 

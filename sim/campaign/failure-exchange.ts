@@ -13,19 +13,23 @@ import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
-import { scopeOf } from "../scopes.ts";
+import { scopeOf } from "../scope-of-plan.ts";
+import { withPresentBuilds } from "./etcd-builds.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
 
 export class FailureExchange {
   readonly #known: KnownFailures;
   readonly #mode: RunMode;
+  readonly #target: string | undefined;
   /** The failures that were known at the start. */
   readonly knownNames: readonly string[];
   /** Directory name by signature, for failures that occur with this code. */
   readonly #names = new Map<string, string>();
 
-  constructor(known: KnownFailures, mode: RunMode) {
+  /** @param target replaces the programs of the known plans */
+  constructor(known: KnownFailures, mode: RunMode, target?: string) {
+    this.#target = target;
     this.#known = known;
     this.#mode = mode;
     this.knownNames = known.names();
@@ -75,8 +79,8 @@ export class FailureExchange {
   }
 
   /** Returns undefined after Ctrl-C. */
-  #runSmallest(name: string): Promise<RunResult<AnyPlan> | undefined> {
-    const plan = readPlan(this.#known.smallest(name));
+  async #runSmallest(name: string): Promise<RunResult<AnyPlan> | undefined> {
+    const plan = await withPresentBuilds(readPlan(this.#known.smallest(name)), this.#target);
     return unlessInterrupted(() => scopeOf(plan).run(plan, this.#mode));
   }
 }

@@ -56,7 +56,7 @@ export class Pool {
       if ("usageError" in outcomes) throw new UsageError(outcomes.usageError);
       for (const [position, task] of first.tasks.entries()) {
         const outcome = outcomes[position];
-        if (outcome !== undefined) yield { task, result: outcome.result, reached: outcome.reached };
+        if (outcome !== undefined) yield { task, ...outcome };
       }
     }
   }

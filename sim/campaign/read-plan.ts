@@ -3,13 +3,14 @@
  */
 
 import { existsSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readJson } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
-import { scopeOf } from "../scopes.ts";
+import { scopeOf } from "../scope-of-plan.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): AnyPlan {
@@ -21,8 +22,20 @@ export function readPlan(path: string): AnyPlan {
 
 /** The digest in the verdict.json of a run directory; undefined for a plan file or a drill. */
 export function recordedDigest(path: string): string | undefined {
-  const file = join(path, "verdict.json");
-  if (!statSync(path).isDirectory() || !existsSync(file)) return undefined;
-  const verdict: unknown = readJson(file);
-  return typeof verdict === "object" && verdict !== null && "digest" in verdict ? String(verdict.digest) : undefined;
+  const { digest } = statSync(path).isDirectory() ? verdictIn(path) : {};
+  return digest === undefined ? undefined : String(digest);
+}
+
+/** If the run has several findings, puts the one first that the report in or beside this path explains. */
+export function withRecordedCause(run: RunResult<AnyPlan>, path: string): RunResult<AnyPlan> {
+  const rankOf = (cause: string): number => {
+    const { causes } = verdictIn(statSync(path).isDirectory() ? path : dirname(path));
+    return cause === causes?.[0]?.cause ? 0 : 1;
+  };
+  return scopeOf(run.plan).focus?.(run, rankOf) ?? run;
+}
+
+function verdictIn(directory: string): Partial<RunSummary> {
+  const file = join(directory, "verdict.json");
+  return (existsSync(file) ? readJson<Partial<RunSummary> | null>(file) : undefined) ?? {};
 }

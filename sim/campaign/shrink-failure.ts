@@ -8,7 +8,7 @@ import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
-import { scopeOf } from "../scopes.ts";
+import { scopeOf } from "../scope-of-plan.ts";
 
 /** The mode in which the failure occurred, and the limit of its shrinking. */
 export interface FailureShrinking {
@@ -43,9 +43,18 @@ export async function shrinkFailure(
     if (result === undefined) break;
     tries += 1;
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    attempt.fails = causeOf(result) === causeOf(failed) && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+    attempt.fails =
+      showingCauseOf(failed, result) !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
   }
   return { plan: smallest.plan, tries };
+}
+
+/** Returns the other run with the cause of the failed one first, or undefined if it lacks that cause. */
+export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyPlan>): RunResult<AnyPlan> | undefined {
+  const { focus } = scopeOf(failed.plan);
+  if (focus === undefined) return causeOf(other) === causeOf(failed) ? other : undefined;
+  const wanted = (failed.causes ?? focus(failed, () => 0)?.causes)?.[0]?.cause;
+  return focus(other, (cause) => (cause === wanted ? 0 : Number.POSITIVE_INFINITY));
 }
 
 /** Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. */

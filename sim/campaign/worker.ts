@@ -5,12 +5,17 @@
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
+import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
+import { runOnEtcd } from "../guest/etcd/scope.ts";
+import { type Build, etcdPlanOf, targetNameOf } from "../guest/etcd/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopes } from "../scopes.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
@@ -21,6 +26,8 @@ import { pointsOf, type ReachedPoints } from "./search/points.ts";
 export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */
   readonly file?: CompiledScenario | undefined;
+  /** The programs of the members. Undefined: Faultline's core. */
+  readonly builds?: readonly Build[] | undefined;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -33,6 +40,8 @@ export interface Batch {
 export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
   readonly reached: ReachedPoints;
+  /** Instead of points, for a run on etcd: the features of its plan, and the names of what it has reached. */
+  readonly feedback?: { readonly features: readonly string[]; readonly situations: readonly string[] };
 }
 /** A mistake in a scenario file is a value, because an error loses its class between threads. */
 export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: string };
@@ -45,6 +54,7 @@ export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: strin
  */
 export function runBatch({ tasks, mode }: Batch): BatchOutcome {
   try {
+    if (tasks[0]?.builds !== undefined) return tasks.map((task) => forTask(task, () => runEtcdTask(task, mode)));
     const planned = tasks.map((task) => ({ task, plan: forTask(task, () => planOfTask(task, mode)) }));
     return [...simulateAll(planned, mode)].map(({ task, run, reached }) => {
       return { result: resultToSend(task, mode, forTask(task, run.check)), reached };
@@ -53,6 +63,15 @@ export function runBatch({ tasks, mode }: Batch): BatchOutcome {
     if (error instanceof UsageError) return { usageError: error.message };
     throw error;
   }
+}
+
+function runEtcdTask(task: RunTask, mode: RunMode): TaskOutcome {
+  const { file, scenario, seed, builds = [] } = task;
+  const generate = (given: Scenario): Plan => etcdPlanOf(given, seed, builds);
+  const plan = file === undefined ? generate(builtInScenario(scenario)) : planOfFile(file, seed, generate);
+  const { result, reached: situations } = runOnEtcd(plan, mode);
+  const feedback = { features: plan.features ?? [], situations };
+  return { result: resultToSend(task, mode, result), reached: { points: [], moments: [] }, feedback };
 }
 
 /** A failure in a small scope ends the batch, because it also ends that scope. */
@@ -91,10 +110,11 @@ function planOfTask(task: RunTask, { verify }: RunMode): object {
 }
 
 function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
-  const { scope, scenario, file, seed, variations } = task;
+  const { scope, scenario, file, seed, variations, builds } = task;
   if (variations.length > 0) return { varied: true };
   const builtIn = scopes[scope].isSmall ? ["--scope", scope] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
-  const repeat = faultlineLine(["sim", ...source, "--seed", String(seed), ...flagsOfMode(mode)]);
+  const target = builds === undefined ? [] : ["--target", targetNameOf({ builds })];
+  const repeat = faultlineLine(["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)]);
   return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

@@ -128,6 +128,9 @@ export class Faults {
       case "slowLinks":
       case "failpoint":
         return { hosts: [], skipped: "only a drill can make this fault" };
+      case "delayLink":
+      case "stall":
+        return { hosts: [], skipped: "only simulated etcd members have this fault" };
       case "killAll":
         for (const host of hosts) host.kill(fault, "killed");
         return { hosts };

@@ -12,6 +12,7 @@ import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
+import { buildsOfTarget } from "../campaign/etcd-builds.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
@@ -23,6 +24,8 @@ import {
 import { type ChosenRun, chooseRuns, parseSeeds, type SeedRange } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
+import { scenariosOfEtcd, whyNotOnEtcd } from "../guest/etcd/scenarios.ts";
+import { type Build, etcdPlanOf } from "../guest/etcd/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { ShrinkLimits } from "./failed-runs.ts";
@@ -30,6 +33,7 @@ import { defaultOut, shrinkSDefault } from "./write-run-command.ts";
 
 export interface CampaignFlags {
   readonly scope?: ScopeName;
+  readonly target?: string;
   readonly searchS?: number;
   readonly points?: true;
   readonly from?: readonly string[];
@@ -51,6 +55,8 @@ export interface CampaignFlags {
 /** The runs that one `faultline sim` makes, and what it does with their results. */
 export interface Campaign {
   readonly scenarios: readonly Scenario[];
+  /** The programs of the members. Undefined: Faultline's core. */
+  readonly builds: readonly Build[] | undefined;
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
   readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
   readonly search: (Omit<SearchOptions, "inherited"> & { readonly durationMs: number }) | undefined;
@@ -72,12 +78,15 @@ interface Selection {
   readonly named: readonly Scenario[];
   readonly scenarios: readonly Scenario[];
   readonly files: readonly ScenarioFile[];
+  readonly builds: Campaign["builds"];
   readonly scopes: readonly ScopeName[];
   readonly shard: Shard | undefined;
 }
 
 /** With --known, the time for shrinking all failures. */
 export const knownShrinkSDefault = 60;
+/** A run on etcd takes seconds. */
+export const etcdShrinkSDefault = 90;
 export const smallSeedsDefault = 10_000;
 
 /** @throws UsageError */
@@ -85,11 +94,16 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   checkCombination([...names, ...(flags.from ?? []).map((path) => `--from ${path}`)], flags);
   const files = await loadScenarioFiles(flags.from ?? [], names);
   const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
-  named.forEach(requireSimulated);
-  const scenarios = named.length > 0 ? named : simulatedScenarios;
-  const only = named.length > 0 || flags.withoutInvariants ? scenarioScope : flags.scope;
+  const isOfEtcd = isEtcdTarget(flags);
+  named.forEach(isOfEtcd ? requireRunsOnEtcd : requireSimulated);
+  const scenarios = named.length > 0 ? named : isOfEtcd ? scenariosOfEtcd() : simulatedScenarios;
+  const only = named.length > 0 || flags.withoutInvariants || isOfEtcd ? scenarioScope : flags.scope;
   const shard = shardOf(flags);
-  const selection = { named, scenarios, files, shard, scopes: only === undefined ? scopeNames : [only] };
+  // Reports a mistake in these flags before a build takes minutes.
+  seedsOf(flags);
+  shrinkLimitsOf(flags);
+  const builds = await buildsOfTarget(flags.target);
+  const selection = { named, scenarios, files, builds, shard, scopes: only === undefined ? scopeNames : [only] };
   const seeds = chooseSeeds(selection, flags);
   const search = chooseSearch(selection, flags);
   if (seeds.count === 0 && search === undefined && flags.shard === undefined) {
@@ -101,13 +115,14 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
   return {
     scenarios,
+    builds,
     seeds,
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
-    shard: shard && { ...shard, config: configOf(scenarios, files, flags), blob: blobPathOf(flags, shard) },
+    shard: shard && { ...shard, config: configOf(selection, flags), blob: blobPathOf(flags, shard) },
     known: flags.known,
-    shrinking: shrinkLimitsOf(flags),
+    shrinking: shrinkLimitsOf(flags, isOfEtcd ? etcdShrinkSDefault : shrinkSDefault),
     out: flags.out,
     json: flags.json === true,
     listsPoints: flags.points === true,
@@ -123,6 +138,10 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (scopes[scope].isSmall && flags.withoutInvariants) {
     throw new UsageError(`--scope ${scope} has no clients, so it needs its invariants: leave --without-invariants out`);
   }
+  const ofCore = scopes[scope].isSmall ? `--scope ${scope}` : flags.points && "--points";
+  if (ofCore !== undefined && isEtcdTarget(flags)) {
+    throw new UsageError(`${ofCore} applies only to Faultline's own core: leave it or --target ${flags.target} out`);
+  }
   if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
     throw new UsageError(`--search-s chooses its own scenarios: leave ${scenarios.join(" ")} out, or use --seeds`);
   }
@@ -132,15 +151,14 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
 }
 
 /** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. @throws UsageError */
-export function shrinkLimitsOf({
-  shrink,
-  shrinkS,
-  known,
-}: Pick<CampaignFlags, "shrink" | "shrinkS" | "known">): ShrinkLimits {
+export function shrinkLimitsOf(
+  { shrink, shrinkS, known }: Pick<CampaignFlags, "shrink" | "shrinkS" | "known">,
+  causeS = shrinkSDefault,
+): ShrinkLimits {
   if (shrink === false && shrinkS !== undefined) throw new UsageError("give --no-shrink or --shrink-s, not both");
   if (shrink === false) return { causeMs: 0, totalMs: 0 };
-  if (known === undefined) return { causeMs: (shrinkS ?? shrinkSDefault) * 1_000, totalMs: Number.POSITIVE_INFINITY };
-  return { causeMs: shrinkSDefault * 1_000, totalMs: (shrinkS ?? knownShrinkSDefault) * 1_000 };
+  if (known === undefined) return { causeMs: (shrinkS ?? causeS) * 1_000, totalMs: Number.POSITIVE_INFINITY };
+  return { causeMs: causeS * 1_000, totalMs: (shrinkS ?? knownShrinkSDefault) * 1_000 };
 }
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {
@@ -160,21 +178,23 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
   };
 }
 
-function clusterTasks({ named, scenarios, files, shard }: Selection, flags: CampaignFlags): readonly RunTask[] {
+function clusterTasks({ named, scenarios, files, builds, shard }: Selection, flags: CampaignFlags): readonly RunTask[] {
   const runs = chooseRuns({ scenarios, seeds: seedsOf(flags), shard });
   const left = scenariosWithoutRun(named, runs);
   if (left.length > 0 && shard === undefined) {
     process.stderr.write(`without a run, because each seed runs one scenario: ${left.join(", ")}\n`);
   }
+  const generate: typeof planOf =
+    builds === undefined ? planOf : (scenario, seed) => etcdPlanOf(scenario, seed, builds);
   // Reports most mistakes in a file before any thread starts.
   for (const { scenario, compiled } of files) {
     const first = runs.find((run) => run.scenario === scenario);
-    if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, planOf);
+    if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, generate);
   }
   const keep = runs.length === 1 && flags.out !== undefined;
   return runs.map(({ scenario, seed }) => {
     const file = files.find((one) => one.scenario === scenario)?.compiled;
-    return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], keep };
+    return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], builds, keep };
   });
 }
 
@@ -194,10 +214,11 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
 }
 
 /** Describes the campaign. It includes a hash of each scenario file, so that shards of two versions cannot be merged. */
-function configOf(scenarios: readonly Scenario[], files: readonly ScenarioFile[], flags: CampaignFlags): string {
+function configOf({ scenarios, files, builds = [] }: Selection, flags: CampaignFlags): string {
   return [
     ...scenarios.map(({ name }) => name),
     ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
+    ...builds.map(({ version, hash }) => `--target etcd@${version} (build ${hash})`),
     `--seeds ${flags.seeds ?? flags.seed ?? 1}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
@@ -218,6 +239,13 @@ function scenariosWithoutRun(named: readonly Scenario[], runs: readonly ChosenRu
 function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
   if (worlds.includes("sim")) return;
   throw new UsageError(`scenario ${name} does not run in the simulator: ${worldsWhy ?? "use faultline drill"}`);
+}
+
+const isEtcdTarget = ({ target = "faultline" }: CampaignFlags): boolean => target !== "faultline";
+
+function requireRunsOnEtcd(scenario: Scenario): void {
+  const reason = whyNotOnEtcd(scenario);
+  if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on etcd: ${reason}`);
 }
 
 function seedsOf(flags: CampaignFlags): SeedRange | { readonly seed: number } {

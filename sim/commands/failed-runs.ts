@@ -11,7 +11,7 @@ import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
-import { scopeOf } from "../scopes.ts";
+import { scopeOf } from "../scope-of-plan.ts";
 import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
 
 /** A directory can take megabytes, and one bug can fail thousands of seeds. */
@@ -43,7 +43,9 @@ export class FailedRuns {
   }
 
   /** @param isLast no run follows, so the failure needs no early notice */
-  add(failed: RunResult<AnyPlan>, isLast: boolean): ListedRun {
+  add(given: RunResult<AnyPlan>, isLast: boolean): ListedRun {
+    // A bug that shows in most runs must not hide a rare one.
+    const failed = scopeOf(given.plan).focus?.(given, (cause) => this.#groups.get(cause)?.count ?? 0) ?? given;
     const path = join(this.#out, runNameOf(failed));
     // The seed does not repeat a plan that was shrunk or varied.
     const needsFile = failed.known !== undefined || failed.varied === true;
@@ -78,8 +80,9 @@ export class FailedRuns {
   /** @returns the number of runs of this cause so far */
   #count(run: RunResult<AnyPlan>): number {
     const candidate = { run, parts: scopeOf(run.plan).sizeOf(run.plan), position: this.runs.length };
-    const group = this.#groups.get(groupOf(run)) ?? { count: 0, smallest: candidate };
-    this.#groups.set(groupOf(run), group);
+    const key = run.causes?.[0]?.cause ?? groupOf(run);
+    const group = this.#groups.get(key) ?? { count: 0, smallest: candidate };
+    this.#groups.set(key, group);
     if (candidate.parts < group.smallest.parts) group.smallest = candidate;
     return ++group.count;
   }

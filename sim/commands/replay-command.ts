@@ -8,13 +8,18 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin } from "../../reports/files/output.ts";
 import { runNameOf } from "../../reports/files/run-directory.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
-import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
-import { scopeOf } from "../scopes.ts";
+import { targetHelp, withPresentBuilds } from "../campaign/etcd-builds.ts";
+import { readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { isEtcdPlan } from "../guest/etcd/target.ts";
+import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { defaultOut, explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags {
+  readonly target?: string;
+  readonly goroutines?: string;
   readonly verify?: true;
   readonly trace?: true;
   readonly withoutInvariants?: true;
@@ -39,6 +44,8 @@ export function run(argv: readonly string[]): Promise<number> {
         "stop at this simulated time, and print the last events and the state of each member",
         wholeNumber({ min: 0, max: 2 ** 40 }),
       )
+      .option("--goroutines <member>", "with --until-ms: also print the stacks of this etcd member")
+      .option("--target <target>", `${targetHelp} (default: those of the plan)`)
       .option("--trace", "print every event instead of a report")
       .option("--without-invariants", "check only what clients observe and whether members crash")
       .option(
@@ -54,23 +61,24 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function replay(path: string, flags: Flags): Promise<number> {
-  const plan = readPlan(path);
+  const plan = await withPresentBuilds(readPlan(path), flags.target);
   const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
-  const { untilMs, trace } = flags;
+  const { untilMs, trace, goroutines: stacksOf } = flags;
+  if (stacksOf !== undefined) requireGoroutines(plan, stacksOf, untilMs);
   if (untilMs !== undefined && scope.isSmall) {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
   }
   if (trace || untilMs !== undefined) {
-    return printTrace(scope.trace(plan, { ...mode, untilMs, eventsMax: trace ? undefined : shownEvents }));
+    return printTrace(scope.trace(plan, { ...mode, untilMs, stacksOf, eventsMax: trace ? undefined : shownEvents }));
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
   const shrinkMs = scope.isSmall || flags.shrinkS !== undefined ? shrinkLimitsOf(flags).causeMs : 0;
-  const result = { ...scope.run(plan, mode), repeat: replayLine(path, mode) };
+  const result = { ...withRecordedCause(scope.run(plan, mode), path), repeat: replayLine(path, mode, flags.target) };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   const notes = agreement === undefined ? [] : [agreement.detail];
   const recorded = recordedDigest(path);
-  if (recorded !== undefined && recorded !== result.digest && !flags.verify) {
+  if (recorded !== undefined && recorded !== result.digest && !flags.verify && flags.target === undefined) {
     notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);
   }
   const usual = join(flags.out, `${runNameOf(result)}-replay`);
@@ -84,6 +92,13 @@ async function replay(path: string, flags: Flags): Promise<number> {
     `${[...linesOfRun({ ...result, ...summary }, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`,
   );
   return exitCodeOfVerdict(result.verdict);
+}
+
+function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | undefined): void {
+  const names = isEtcdPlan(plan) ? plan.members.map(({ name }) => name) : [];
+  if (names.length === 0) throw new UsageError("--goroutines needs etcd members: add --target etcd@RELEASE");
+  if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
+  if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
 }
 
 function printTrace({ parts, broken }: Trace): number {

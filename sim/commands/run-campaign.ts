@@ -17,13 +17,18 @@ import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures
 import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { GuidedSearch } from "../campaign/search/guided-search.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
-import { scopes } from "../scopes.ts";
+import type { RunTask } from "../campaign/worker.ts";
+import { etcdProfile } from "../guest/etcd/profile.ts";
+import { targetNameOf } from "../guest/etcd/target.ts";
+import { SimRandom } from "../random.ts";
+import { scenarioScope, scopes } from "../scopes.ts";
 import type { Campaign } from "./choose-campaign.ts";
 import { Tally } from "./tally.ts";
 import { defaultOut, replayLine } from "./write-run-command.ts";
@@ -53,12 +58,12 @@ class CampaignRunner {
   readonly #tally: Tally;
 
   constructor(campaign: Campaign, signal: AbortSignal) {
-    const { seeds, scenarios, mode, shard, known, json, out = defaultOut } = campaign;
+    const { seeds, scenarios, mode, shard, known, json, builds, out = defaultOut } = campaign;
     this.#campaign = campaign;
     this.#signal = signal;
     this.#known = known === undefined ? undefined : new KnownFailures(known);
-    this.#exchange = this.#known && new FailureExchange(this.#known, mode);
-    this.#counter = new CoverageCounter(scenarios);
+    this.#exchange = this.#known && new FailureExchange(this.#known, mode, builds && targetNameOf({ builds }));
+    this.#counter = new CoverageCounter(scenarios, builds === undefined);
     const planned = seeds.count + (this.#exchange?.knownNames.length ?? 0);
     this.#tally = new Tally({ planned, listedMax: Math.ceil(listedRunsMax / (shard?.count ?? 1)), out, json, mode });
   }
@@ -72,7 +77,7 @@ class CampaignRunner {
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);
-      await this.#search(pool);
+      await (this.#campaign.builds === undefined ? this.#search(pool) : this.#searchEtcd(pool));
     } finally {
       await pool.close();
     }
@@ -137,6 +142,27 @@ class CampaignRunner {
     if (known !== undefined) writeCorpus(known, search.interesting);
   }
 
+  /** It goes on after a failure, because a release has bugs that the user cannot repair first. */
+  async #searchEtcd(pool: Pool): Promise<void> {
+    const { search: options, builds } = this.#campaign;
+    if (options === undefined) return;
+    const search = new PlanSearch({ ...options, profile: etcdProfile, randomOf: (seed) => new SimRandom(seed) });
+    const endMs = performance.now() + options.durationMs;
+    this.#tally.searchEndMs = endMs;
+    function* batches(): Generator<readonly RunTask[]> {
+      for (;;) {
+        const { scenario, seed } = search.next();
+        yield [{ scope: scenarioScope, scenario, seed, variations: [], builds }];
+      }
+    }
+    for await (const finished of pool.run(batches())) {
+      search.learn({ features: finished.feedback?.features ?? [] }, new Set(finished.feedback?.situations));
+      this.#count(finished);
+      this.#tally.add(finished.result, "searched");
+      if (performance.now() >= endMs) break;
+    }
+  }
+
   /** Continues from the plans that were shrunk for their explanation. */
   async #shrinkKnown(budgetMs: number): Promise<void> {
     if (this.#exchange === undefined) return;
@@ -156,7 +182,8 @@ class CampaignRunner {
     const listed = this.#campaign.listsPoints ? rarestFirst(coverage) : [];
     print(listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`));
     print(linesOfCoverage(coverage));
-    if (!arePointsRecorded) print(["points   not recorded, because the bundles are outdated; run: npm run build"]);
+    if (!arePointsRecorded && this.#campaign.builds === undefined)
+      print(["points   not recorded, because the bundles are outdated; run: npm run build"]);
   }
 
   /** Writes an overview page and a JUnit file with --out or after a failure, and the file of a shard unless it was interrupted. */

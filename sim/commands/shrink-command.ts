@@ -14,8 +14,9 @@ import { writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import { readPlan, recordedDigest } from "../campaign/read-plan.ts";
-import { scopeOf } from "../scopes.ts";
+import { withPresentBuilds } from "../campaign/etcd-builds.ts";
+import { readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { scopeOf } from "../scope-of-plan.ts";
 import { shrunkRunOf } from "./write-run-command.ts";
 
 interface Flags {
@@ -39,9 +40,9 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function shrink(path: string, flags: Flags): Promise<number> {
-  const plan = readPlan(path);
+  const plan = await withPresentBuilds(readPlan(path));
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
-  const failed = scopeOf(plan).run(plan, mode);
+  const failed = withRecordedCause(scopeOf(plan).run(plan, mode), path);
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
     throw new UsageError(`the plan in ${path} does not fail: shrinking needs a plan that violates a check`);

@@ -7,7 +7,14 @@ import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { type CampaignFlags, chooseCampaign, knownShrinkSDefault, smallSeedsDefault } from "./choose-campaign.ts";
+import { targetHelp } from "../campaign/etcd-builds.ts";
+import {
+  type CampaignFlags,
+  chooseCampaign,
+  etcdShrinkSDefault,
+  knownShrinkSDefault,
+  smallSeedsDefault,
+} from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { runCampaign } from "./run-campaign.ts";
 import { defaultOut, shrinkSDefault } from "./write-run-command.ts";
@@ -38,6 +45,7 @@ export function run(argv: readonly string[]): Promise<number> {
         "search for a failure for this many seconds, guided by coverage; starts at --seed, or follows the runs of --seeds",
         wholeNumber({ min: 1, max: 1_000_000 }),
       )
+      .option("--target <target>", `${targetHelp} (default: faultline)`)
       .option("--points", "list all coverage points, with the number of runs that reached each")
       .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
       .option(
@@ -59,7 +67,7 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option(
         "--shrink-s <n>",
-        `seconds for shrinking each cause of failure (default: ${shrinkSDefault}); with --known, for all (default: ${knownShrinkSDefault})`,
+        `seconds for shrinking each cause of failure (default: ${shrinkSDefault}, on etcd ${etcdShrinkSDefault}); with --known, for all (default: ${knownShrinkSDefault})`,
         wholeNumber({ min: 0, max: 86_400 }),
       )
       .option("--no-shrink", "explain failed runs as they are")
@@ -98,6 +106,7 @@ export function run(argv: readonly string[]): Promise<number> {
           `\nSmall scenarios, for --exhaustive:\n${smallScenarioHelp()}` +
           "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
           "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
+          "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
           "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
       )
       .action(async (names: readonly string[], flags: Flags) => {
@@ -111,6 +120,7 @@ export function run(argv: readonly string[]): Promise<number> {
 const exhaustiveFlags = ["depth", "statesMax", "budgetS"] as const;
 const randomFlags = [
   "scope",
+  "target",
   "searchS",
   "points",
   "seed",

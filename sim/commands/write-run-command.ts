@@ -13,18 +13,18 @@ import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts"
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { shrinkFailure } from "../campaign/shrink-failure.ts";
+import { showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
-import { scopeOf } from "../scopes.ts";
+import { scopeOf } from "../scope-of-plan.ts";
 
 export const defaultOut = join("reports", "out");
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
 
 /** The command that runs the plan at this path in the same mode. */
-export const replayLine = (path: string, mode: RunMode): string =>
-  faultlineLine(["replay", path, ...flagsOfMode(mode)]);
+export const replayLine = (path: string, mode: RunMode, target?: string): string =>
+  faultlineLine(["replay", path, ...(target === undefined ? [] : ["--target", target]), ...flagsOfMode(mode)]);
 
 /** How a failed run is shrunk before it is explained. */
 export interface Shrinking {
@@ -38,6 +38,7 @@ export interface Shrinking {
 /** Replaces the directory by that of this run. @param shrunk the result of {@link shrunkRunOf} */
 export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
   const directory = RunDirectory.create(path, run.plan);
+  directory.writeLogs((shrunk ?? run).trace ?? []);
   const scope = scopeOf(run.plan);
   const { plan } = shrunk ?? run;
   if (!scope.isSmall) directory.writeHistory(run.history);
@@ -79,7 +80,11 @@ export async function shrunkRunOf(
   });
   progress.clear();
   const shrinking = { parts: scope.sizeOf(plan), partsBefore };
-  return { shrunk: { ...scope.explain(plan, mode), shrinking, repeat: replayLine(file, mode) }, tries };
+  const explained = scope.explain(plan, mode);
+  return {
+    shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat: replayLine(file, mode) },
+    tries,
+  };
 }
 
 /** Writes the directory only if a cluster fails. */

@@ -18,7 +18,15 @@ const rules: { readonly [folder: string]: FolderRule } = {
   sim: {
     may: ["core", "scenarios"],
     cliMay: ["reports"],
-    packages: [node, /^seedrandom/, /^fast-check$/, /^piscina$/, /^esbuild$/, /^@sinonjs\/fake-timers$/],
+    packages: [
+      node,
+      /^seedrandom/,
+      /^fast-check$/,
+      /^piscina$/,
+      /^esbuild$/,
+      /^@sinonjs\/fake-timers$/,
+      /^@bufbuild\/protobuf\/wire$/,
+    ],
   },
   chaos: {
     may: ["core", "scenarios"],

@@ -92,6 +92,9 @@ async function make(fault: Fault, context: FaultContext, interrupts: Interrupts)
       return undefined;
     case "failpoint":
       return setFailpoint(fault, context, interrupts);
+    case "delayLink":
+    case "stall":
+      return skipped("only simulated etcd members have this fault");
     case "changeRelease":
       return withMember(fault.target, cluster, (name) => changeRelease(name, fault.version, context));
     case "enableDowngrade":

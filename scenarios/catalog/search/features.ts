@@ -3,6 +3,7 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
+import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
 import { classesOfRows } from "../../generate/row-faults.ts";
 import type { Topic, TopicOf } from "../../generate/topic.ts";
 import { mayCheckpoint } from "../../generate/topics.ts";
@@ -149,6 +150,18 @@ const faults: Features = Object.fromEntries(
   ]),
 );
 
+/** Goroutines are what a simulated program has and a drill lacks, so these come in many of its runs. */
+const schedules: Features = Object.fromEntries(
+  Object.entries({
+    lastingStalls: { editFaults: (planned, context) => [...lastingStalls(context), ...planned] },
+    denseStalls: { classes: times(2, () => stalls) },
+    crashesAtCalls: { classes: [crashesAtCalls] },
+  } satisfies Record<string, Topic>).map(([name, topic]): [string, Feature] => [
+    name,
+    { needs: ["goroutines"], fits: ({ excludesFaults }) => excludesFaults !== true, generate: () => topic },
+  ]),
+);
+
 const setting = (configOf: (random: Random) => Partial<MemberConfig>): Feature => ({
   generate: (random) => ({ config: configOf(random) }),
 });
@@ -229,6 +242,7 @@ export const featureKinds: { readonly [kind: string]: FeatureKind } = {
   load: { features: loads, percents: [0, 10, 25, 50] },
   watch: { features: watcherKinds, percents: [0, 15, 40] },
   fault: { features: faults, percents: [0, 0, 10, 40] },
+  schedule: { features: schedules, percents: [0, 50, 50] },
   setting: { features: settings, percents: [10, 30, 60] },
   exercise: { features: exercisesBeside, percents: [20, 50, 90] },
 };

@@ -1,0 +1,72 @@
+/*
+ * Faults that need the host of a simulated program: stalled goroutines, kills between any two calls, and one-way delays.
+ */
+import type { Random } from "../../core/index.ts";
+import { lastSite } from "../plan/fault-fields.ts";
+import type { Interrupt, PlannedFault } from "../plan/faults.ts";
+import type { GenerationContext } from "../plan/scenario.ts";
+import { at } from "../plan/timeline.ts";
+import { anyMagnitude, oneOf, someOf, withProbability } from "../random-values.ts";
+import type { FaultClass } from "./sequence.ts";
+import { anyTarget } from "./swarm.ts";
+
+/** One of so many equal parts of all sites. */
+function sitesOf(random: Random, parts: number): { readonly firstSite: number; readonly lastSite: number } {
+  const size = Math.floor(lastSite / parts);
+  const firstSite = 1 + random.below(parts) * size;
+  return { firstSite, lastSite: firstSite + size - 1 };
+}
+
+function crashAt(random: Random, moment: Pick<Interrupt, "after" | "count" | "delayMs">): Interrupt {
+  const by = oneOf(random, ["kill", "powerLoss"] as const);
+  return { fault: "interrupt", ...moment, by, target: "self", forMs: anyMagnitude(random, { min: 10, max: 500 }) };
+}
+
+/** Some kinds of goroutines stall at nearly every step, while the others go on. A crash may follow within a stall. */
+export const stalls: FaultClass = {
+  name: "stalls",
+  generate: ({ fromMs, untilMs }, context) => {
+    const { random } = context;
+    const byMs = anyMagnitude(random, { min: 2, max: 1_000 });
+    const planned = at(fromMs).stall(withProbability(random, 30) ? "all" : anyTarget(context), {
+      ...sitesOf(random, oneOf(random, [2, 4, 8, 16])),
+      byMs,
+      restMs: byMs * oneOf(random, [0, 0, 4, 16]),
+      forMs: Math.max(untilMs - fromMs, Math.min(10 * byMs, 3_000)),
+    });
+    if (withProbability(random, 50)) return [planned];
+    const moment = { after: "goroutineStalled", count: anyMagnitude(random, { min: 1, max: 32 }) } as const;
+    return [planned, { atMs: fromMs, fault: crashAt(random, { ...moment, delayMs: byMs >> 1 }) }];
+  },
+};
+
+/** For the whole fault phase, so that rare steps such as the installation of a snapshot meet a stall. */
+export function lastingStalls({ random: root, safetyMs }: GenerationContext): readonly PlannedFault[] {
+  const random = root.fork("lastingStalls");
+  const byMs = anyMagnitude(random, { min: 1, max: 400 });
+  const sites = sitesOf(random, oneOf(random, [1, 2, 4]));
+  // A member has about a hundred busy sites, and must have time to work between their stalls.
+  const restMs = byMs * anyMagnitude(random, { min: 30, max: 1_000 });
+  return [at(0).stall("all", { ...sites, byMs, restMs, forMs: safetyMs })];
+}
+
+export const crashesAtCalls: FaultClass = {
+  name: "crashesAtCalls",
+  generate: ({ fromMs }, { random }) => {
+    const count = anyMagnitude(random, { min: 1, max: 256 });
+    return [{ atMs: fromMs, fault: crashAt(random, { after: "hostCalled", count, delayMs: 0 }) }];
+  },
+};
+
+/** Some links each get a delay of their own, up to several election timeouts. */
+export const oneWayDelays: FaultClass = {
+  name: "oneWayDelays",
+  generate: ({ fromMs, untilMs }, { random, members, config }) => {
+    const pairs = members.flatMap((from) => members.filter((to) => to !== from).map((to) => ({ from, to })));
+    const delays = someOf(random, pairs, Math.min(pairs.length, 1 + random.below(4))).map((pair) => {
+      const delayMs = anyMagnitude(random, { min: config.tickMs, max: 4 * config.tickMs * config.electionTicks });
+      return at(fromMs).delayLink({ ...pair, delayMs });
+    });
+    return delays.length === 0 ? [] : [...delays, at(untilMs).healNetwork()];
+  },
+};

@@ -1,0 +1,52 @@
+/*
+ * Loads the builds of etcd that a plan names. A thread loads each of them once.
+ */
+import { readFileSync } from "node:fs";
+import { setFlagsFromString } from "node:v8";
+import { askForSettings, type MemberSettings, showsKnownFlag } from "../../../scenarios/drive/member-settings.ts";
+import type { PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { cachedPathOf } from "../build/cache.ts";
+import { Program } from "../host/program.ts";
+
+/** etcd refuses to start on an unknown processor without the first. The others trade memory for time. */
+const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];
+
+export class EtcdProgram {
+  readonly build: PlannedBuild;
+  readonly program: Program;
+  readonly #hasFlag = new Map<string, boolean>();
+
+  constructor(build: PlannedBuild) {
+    // Go's functions are so large that V8's optimizing compiler costs more than it saves.
+    setFlagsFromString("--liftoff-only");
+    setFlagsFromString("--no-wasm-dynamic-tiering");
+    setFlagsFromString("--no-wasm-tier-up");
+    this.build = build;
+    this.program = new Program(readFileSync(cachedPathOf(build.hash)), environment);
+  }
+
+  settingsOf(member: Pick<PlannedMember, "config" | "flags">): MemberSettings {
+    const asking = askForSettings(member, false);
+    let step = asking.next();
+    while (step.done !== true) step = asking.next(this.#accepts(step.value));
+    return step.value;
+  }
+
+  #accepts(flag: string): boolean {
+    const [name = flag] = flag.split("=");
+    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.program.outputOf(inputOf([flag, "--version"])));
+    this.#hasFlag.set(name, answer);
+    return answer;
+  }
+}
+
+/** See `overlay/etcd/main.go`. */
+export const inputOf = (flags: readonly string[]): string => ["etcd", ...flags].join("\0");
+
+const loaded = new Map<string, EtcdProgram>();
+
+export function programOf(build: PlannedBuild): EtcdProgram {
+  const program = loaded.get(build.hash) ?? new EtcdProgram(build);
+  loaded.set(build.hash, program);
+  return program;
+}

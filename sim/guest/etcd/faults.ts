@@ -1,0 +1,354 @@
+/*
+ * Makes the faults of a plan on simulated etcd members, and records their results. A fault that this world cannot make,
+ * or that would change nothing, is recorded as skipped, with the reason.
+ */
+import { unreachable } from "../../../core/index.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { allSyncs, type CallRule, patternOf } from "../../../scenarios/disk/call-faults.ts";
+import {
+  checkEffect,
+  checkShutdowns,
+  type FaultResult,
+  type Outcome,
+  skipped,
+  terminateWithinMs,
+} from "../../../scenarios/drive/fault-effect.ts";
+import { diskTraps, Interrupts, type Occasion } from "../../../scenarios/drive/interrupts.ts";
+import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
+import { minorOf } from "../../../scenarios/drive/release-rules.ts";
+import type { Fault, FaultOf, FaultTarget, Interrupt } from "../../../scenarios/plan/faults.ts";
+import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
+import { memberChangeOf, needsOperator } from "../../../scenarios/session/operator.ts";
+import { programOf } from "./etcd-program.ts";
+import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
+import type { EtcdMember, Exit } from "./member.ts";
+import type { Done, Operator } from "./operator.ts";
+import { whyNotSimulated } from "./profile.ts";
+import type { Stage } from "./stage.ts";
+import { beginStall } from "./stall-fault.ts";
+
+type Members = readonly EtcdMember[];
+const namesOf = (members: Members): string[] => members.map(({ name }) => name);
+const made = (members: Members, detail = ""): FaultResult => ({ members: namesOf(members), detail });
+/** A shell reports an end by SIGTERM as 143. */
+const orderlyExitCodes = [0, 143];
+
+export class Faults {
+  readonly #stage: Stage;
+  readonly #members: Members;
+  readonly #operator: Operator;
+  readonly #links: Links;
+  readonly #interrupts: Interrupts;
+  readonly #outcomes: Outcome[] = [];
+  /** The function that begins each interrupt that waits at a trap of the disks, by the trap's id. */
+  readonly #traps: ((occasion: Occasion) => void)[] = [];
+  readonly #healed = new Set<EtcdMember>();
+
+  constructor(stage: Stage, members: Members, operator: Operator) {
+    this.#stage = stage;
+    this.#members = members;
+    this.#operator = operator;
+    this.#links = new Links(stage, members);
+    this.#interrupts = new Interrupts({
+      nowMs: stage.nowMs,
+      later: stage.timeline.later,
+      makeFault: this.make,
+      nameOf: (target, answer) => answer(this.#resolve(target)[0]?.name),
+      record: (interrupt, { member, ...result }) => this.#record(interrupt, { members: [member], ...result }),
+    });
+  }
+
+  readonly make = (fault: Fault, done: () => void): void => {
+    const finish = (result: FaultResult | undefined): void => {
+      if (result !== undefined) this.#record(fault, result);
+      done();
+    };
+    const reason = whyNotSimulated(fault);
+    const targets = "target" in fault && fault.fault !== "interrupt" ? this.#resolve(fault.target) : this.#members;
+    if (reason !== undefined) finish(skipped(reason));
+    else if (targets.length === 0) finish(skipped(`there is no ${"target" in fault ? fault.target : "member"} now`));
+    else {
+      const result = this.#make(fault, targets, finish);
+      if (result !== "later") finish(result);
+    }
+  };
+
+  readonly skip = (fault: Fault, reason: string): void => this.#record(fault, skipped(reason));
+
+  /** A member has reached a moment. It is inside a call to its host, so a kill comes before that call. */
+  notice(member: EtcdMember, moment: CriticalMoment): void {
+    const due = this.#interrupts.isWaiting ? this.#interrupts.count(moment) : undefined;
+    if (due === undefined) return;
+    const makeAtOnce = (fault: Fault): boolean => {
+      const isKill = fault.fault === "kill" || fault.fault === "killAll";
+      if (isKill) this.make(fault, () => undefined);
+      return isKill;
+    };
+    this.#interrupts.begin(due, { member: member.name, makeAtOnce });
+  }
+
+  /** A disk holds a call of that member. */
+  noticeTrap(id: number, member: string): void {
+    this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id) });
+  }
+
+  /** A member that got an error just before its repair ends after it, and is started again. */
+  noticeDiskExit(member: EtcdMember): void {
+    if (this.#healed.has(member)) {
+      this.#stage.timeline.later(0, () => this.make({ fault: "restart", target: member.name }, () => undefined));
+    }
+  }
+
+  /** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */
+  check(): readonly CheckResult[] {
+    return [...checkEffect(this.#outcomes), ...checkShutdowns(this.#outcomes)];
+  }
+
+  #record(fault: Fault, result: FaultResult): void {
+    const { members, detail, powerLoss } = result;
+    this.#outcomes.push({ fault, result });
+    const event = { fault: fault.fault, members, detail, ...(powerLoss && { powerLoss }) };
+    this.#stage.record({
+      type: "fault",
+      atMs: this.#stage.nowMs(),
+      result: result.skipped ? "skipped" : "done",
+      ...event,
+    });
+  }
+
+  /** Returns "later" if it will call `done`, and undefined for a fault that records its results itself. */
+  #make(fault: Fault, targets: Members, done: Done): FaultResult | "later" | undefined {
+    switch (fault.fault) {
+      case "kill":
+      case "killAll":
+        return kill(targets, fault);
+      case "restart":
+        return made(startDown(targets));
+      case "pause":
+        return targets.every((member) => member.pause())
+          ? made(targets, "SIGSTOP")
+          : skipped("it is down or paused already", namesOf(targets));
+      case "resume":
+        return made(targets.filter((member) => member.resume()));
+      case "terminate":
+      case "shutDown":
+      case "defragment":
+      case "changeRelease":
+        for (const member of targets) this.#ask(fault, member, done);
+        return "later";
+      case "isolate":
+      case "clogLinks":
+      case "cutOneWay":
+      case "partition":
+      case "healNetwork":
+      case "linkLaw":
+      case "slowLinks":
+      case "delayLink":
+        return this.#makeLinkFault(fault, targets);
+      case "slowDisk":
+      case "slowFile":
+      case "failSync":
+      case "failFile":
+        for (const { name } of targets) this.#stage.diskFaults.addRule(name, ruleOf(fault));
+        return made(targets);
+      case "fillDisk":
+        for (const { machine } of targets) machine.disk.tree.freeBytes = 0;
+        return made(targets);
+      case "mendDisk":
+        for (const member of targets) this.#repairDisk(member);
+        return made(targets);
+      case "clockJump":
+        for (const { machine } of targets) machine.clock.jump(fault.byMs);
+        return made(targets);
+      case "clockDrift":
+        for (const { machine } of targets) machine.clock.setDrift(fault.ppm);
+        return made(targets);
+      case "stall":
+        for (const member of targets) this.#stall(fault, member);
+        return undefined;
+      case "interrupt":
+        this.#arm(fault);
+        return undefined;
+      case "disarmAlarms":
+        this.#operator.disarm();
+        return made(targets, "NOSPACE alarms are disarmed for some seconds");
+      case "enableDowngrade": {
+        const [leader] = this.#resolve("leader");
+        if (leader === undefined) return skipped("there is no leader now");
+        this.#operator.enableDowngrade(leader, fault.version, done);
+        return "later";
+      }
+      case "addMember":
+      case "removeMember":
+      case "promoteMember":
+      case "transferLeader": {
+        const change = memberChangeOf(fault, () => targets[0]?.name);
+        if (change === undefined) return skipped("there is no such member now");
+        this.#operator.change(change, done);
+        return "later";
+      }
+      case "healCore":
+        return this.#heal(targets.filter(({ name }) => fault.members.includes(name)));
+      case "healAll":
+        return this.#heal(targets);
+      case "copyDisk":
+      case "restoreDisk":
+      case "rollBackDisk":
+      case "wipeDisk":
+      case "damageLog":
+      case "flipValue":
+      case "changeMembers":
+      case "failpoint":
+        throw new Error(`the profile of this world allows ${fault.fault}, which it cannot make`);
+      default:
+        return unreachable(fault);
+    }
+  }
+
+  /** The faults that need a member that runs, and take time. */
+  #ask(
+    fault: FaultOf<"terminate" | "shutDown" | "defragment" | "changeRelease">,
+    member: EtcdMember,
+    done: Done,
+  ): void {
+    const members = [member.name];
+    if (member.process === undefined) done(skipped("it is down", members));
+    else if (fault.fault === "defragment") {
+      this.#operator.defragment(member, (moment) => this.notice(member, moment), done);
+    } else if (fault.fault === "changeRelease") {
+      const builds = this.#stage.plan.builds ?? [];
+      const build =
+        builds.find(({ version }) => version === fault.version) ??
+        builds.find(({ version }) => minorOf(version) === minorOf(fault.version));
+      if (build === undefined) done(skipped(`the plan has no build of ${fault.version}`, members));
+      else if (programOf(build) === member.program) done(skipped(`it runs ${build.version} already`, members));
+      else this.#operator.changeRelease(member, programOf(build), done);
+    } else {
+      const withinMs = fault.fault === "shutDown" ? fault.withinMs : terminateWithinMs;
+      member.shutDown(withinMs, (exit) => done({ members, ...shutdownResultOf(exit, withinMs) }));
+    }
+  }
+
+  #makeLinkFault(fault: LinkFault, targets: Members): FaultResult {
+    const links = this.#links;
+    if (fault.fault !== "healNetwork" && this.#members.length === 1) return skipped("a sole member has no links");
+    switch (fault.fault) {
+      // A cut link holds its packets, so the two are the same for TCP.
+      case "isolate":
+      case "clogLinks":
+        links.cut(linksOf(targets));
+        return made(targets);
+      case "cutOneWay":
+      case "delayLink": {
+        const ends = [...this.#resolve(fault.from), ...this.#resolve(fault.to)];
+        if (new Set(ends).size < 2) return skipped("there is no such pair of members");
+        const isBetween = (from: EtcdMember, to: EtcdMember): boolean => from === ends[0] && to === ends[1];
+        if (fault.fault === "cutOneWay") links.cut(isBetween);
+        else links.delay(isBetween, fault.delayMs);
+        return made(ends);
+      }
+      case "partition": {
+        // A member that is in no group is cut off from all others.
+        const { groups } = fault;
+        const isCut = links.cut((a, b) => !groups.some((group) => group.includes(a.name) && group.includes(b.name)));
+        const detail = groups.map((group) => `{${group.join(", ")}}`).join(" | ");
+        return isCut ? { members: groups.flat(), detail } : skipped("all members are in one group");
+      }
+      case "healNetwork":
+        links.heal(everyLink);
+        return made([]);
+      case "linkLaw":
+        links.set(everyLink, settingsOf(fault.law));
+        return made([]);
+      case "slowLinks":
+        links.delay(linksOf(targets), fault.delayMs);
+        links.set(linksOf(targets), { bytesPerSecond: fault.bytesPerSecond });
+        return made(targets);
+      default:
+        return unreachable(fault);
+    }
+  }
+
+  #stall(fault: FaultOf<"stall">, member: EtcdMember): void {
+    const position = this.#outcomes.push({ fault, result: skipped("no goroutine passed its sites") }) - 1;
+    beginStall(fault, member, this.#stage, () => {
+      this.#outcomes[position] = { fault, result: made([member]) };
+      this.notice(member, "goroutineStalled");
+    });
+  }
+
+  #arm(interrupt: Interrupt): void {
+    const { after, count } = interrupt;
+    const begin = this.#interrupts.arm(interrupt);
+    if (isDiskMoment(after))
+      this.#stage.diskFaults.addTrap({ ...diskTraps[after], count, id: this.#traps.push(begin) - 1 });
+  }
+
+  /** Every disk gets space, because one full disk stops the writes of all members. */
+  #heal(healed: Members): FaultResult {
+    for (const { interrupt, detail } of this.#interrupts.cancel()) this.skip(interrupt, detail);
+    for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
+    this.#links.heal((from, to) => healed.includes(from) && healed.includes(to));
+    for (const { machine } of this.#members) machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
+    for (const member of healed) {
+      this.#healed.add(member);
+      this.#repairDisk(member);
+      member.machine.stalls.clear();
+      member.resetDrift();
+      member.resume();
+    }
+    startDown(healed);
+    if (needsOperator(this.#stage.plan)) this.#operator.disarm();
+    return made(healed);
+  }
+
+  #repairDisk({ name, machine }: EtcdMember): void {
+    this.#stage.diskFaults.repair(name);
+    machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
+  }
+
+  /** "leader" is the leader of the highest term, and "follower" another member that runs. */
+  #resolve(target: FaultTarget): Members {
+    const members = this.#members;
+    if (target === "all") return members;
+    if (target !== "leader" && target !== "follower") return members.filter(({ name }) => name === target);
+    const leaders = members.filter(({ belief }) => belief?.role === "leader");
+    const leader = leaders.sort((a, b) => (b.belief?.term ?? 0) - (a.belief?.term ?? 0)).slice(0, 1);
+    if (target === "leader") return leader;
+    const followers = members.filter((each) => each.isRunning && each.membership === "now" && each !== leader[0]);
+    // The stream depends on the time, so that removing another fault does not change the choice.
+    const random = this.#stage.random.fork(`follower/${Math.floor(this.#stage.nowMs())}`);
+    return followers.splice(random.below(Math.max(1, followers.length)), 1);
+  }
+}
+
+type LinkFault = FaultOf<
+  "isolate" | "clogLinks" | "cutOneWay" | "partition" | "healNetwork" | "linkLaw" | "slowLinks" | "delayLink"
+>;
+
+/** A process that has ended leaves its unsynced data behind, which a power loss still destroys. */
+function kill(targets: Members, { powerLoss }: { readonly powerLoss: boolean }): FaultResult {
+  const members = targets.filter(({ process, membership }) => process ?? (powerLoss && membership === "now"));
+  if (members.length === 0) return skipped("it is down already", namesOf(targets));
+  const losses = members.map((member) => member.kill({ powerLoss }));
+  return powerLoss ? { ...made(members, losses.join("; ")), powerLoss } : made(members, "SIGKILL");
+}
+
+function startDown(members: Members): Members {
+  const down = members.filter(({ process, membership }) => process === undefined && membership === "now");
+  for (const member of down) member.start();
+  return down;
+}
+
+function shutdownResultOf(exit: Exit | undefined, withinMs: number): Omit<FaultResult, "members"> {
+  if (exit === undefined) return { detail: `SIGTERM; it was killed after ${withinMs} ms`, brokenRule: "shutdown-late" };
+  const detail = `SIGTERM; it ended (exit code ${exit.code})`;
+  if (orderlyExitCodes.includes(exit.code) || exit.reason !== "signal") return { detail };
+  return { detail: `${detail}: ${crashReasonIn(exit.lines)}`, brokenRule: "shutdown-error" };
+}
+
+function ruleOf(fault: FaultOf<"slowDisk" | "slowFile" | "failSync" | "failFile">): CallRule {
+  const pattern = "call" in fault ? patternOf(fault) : allSyncs;
+  if ("byMs" in fault) return { ...pattern, delayMs: fault.byMs };
+  return { ...pattern, error: "error" in fault ? fault.error : "EIO", once: !fault.persistent };
+}

@@ -1,0 +1,65 @@
+/*
+ * The faults of the links between members. TCP neither repeats nor reorders, so those parameters have no effect.
+ */
+import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
+import type { Link, LinkSettings } from "../host/network.ts";
+import { nsPerMs, nsPerUs } from "../host/timeline.ts";
+import type { EtcdMember } from "./member.ts";
+import type { Stage } from "./stage.ts";
+
+/** A plan has whole milliseconds, and even the fastest link takes some time. */
+export const settingsOf = ({ minDelayMs, maxDelayMs, lossPpm }: LinkParameters): LinkSettings => ({
+  minDelayNs: minDelayMs * nsPerMs + 50 * nsPerUs,
+  maxDelayNs: maxDelayMs * nsPerMs + 300 * nsPerUs,
+  lossPpm,
+  bytesPerSecond: 0,
+});
+
+type Selection = (from: EtcdMember, to: EtcdMember) => boolean;
+export const everyLink: Selection = () => true;
+export const linksOf =
+  (members: readonly EtcdMember[]): Selection =>
+  (from, to) =>
+    members.includes(from) || members.includes(to);
+
+export class Links {
+  readonly #stage: Stage;
+  readonly #all: readonly { readonly from: EtcdMember; readonly to: EtcdMember; readonly link: Link }[];
+
+  constructor(stage: Stage, members: readonly EtcdMember[]) {
+    this.#stage = stage;
+    this.#all = members.flatMap((from) =>
+      members
+        .filter((to) => to !== from)
+        .map((to) => ({ from, to, link: stage.network.link({ from: from.machine.ip, to: to.machine.ip }) })),
+    );
+    this.set(everyLink, settingsOf(stage.plan.link));
+  }
+
+  /** Returns false if it selects no link. */
+  cut(selection: Selection): boolean {
+    const links = this.#select(selection);
+    for (const link of links) link.cut();
+    return links.length > 0;
+  }
+
+  set(selection: Selection, settings: Partial<LinkSettings>): void {
+    for (const link of this.#select(selection)) link.settings = { ...link.settings, ...settings };
+  }
+
+  /** Adds a time to the planned delay. */
+  delay(selection: Selection, delayMs: number): void {
+    const { minDelayNs, maxDelayNs } = settingsOf(this.#stage.plan.link);
+    this.set(selection, { minDelayNs: minDelayNs + delayMs * nsPerMs, maxDelayNs: maxDelayNs + delayMs * nsPerMs });
+  }
+
+  /** Packets that are on their way keep their delay. */
+  heal(selection: Selection): void {
+    this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0 });
+    for (const link of this.#select(selection)) link.heal(this.#stage.timeline);
+  }
+
+  #select(selection: Selection): readonly Link[] {
+    return this.#all.filter(({ from, to }) => selection(from, to)).map(({ link }) => link);
+  }
+}

@@ -1,0 +1,89 @@
+/*
+ * Reads the logs of the members for what no client sees: crashes, errors that a member survived, and the steps that its
+ * code has reached.
+ */
+import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import {
+  alarmingLines,
+  crashReasonIn,
+  crashViolation,
+  logMessageOf,
+  shortened,
+} from "../../../scenarios/drive/member-log.ts";
+import { heapBytesMax } from "../host/instance.ts";
+import type { Exit } from "./member.ts";
+import type { TraceRecorder } from "./trace-recorder.ts";
+
+/** "limit": the process has met a limit of the simulation. "outdatedList": a new member was refused for its list. */
+export interface End {
+  readonly type: "orderly" | "limit" | "outdatedList" | "crash";
+  readonly text: string;
+}
+
+const stackLinesMax = 40;
+/** The steps of a member that often explain a failure. */
+const notableMessage = /snapshot|compact|defrag|consistent index/i;
+
+export class LogReader {
+  /** The places in etcd's code that have logged a line, as feedback for the search. */
+  readonly reached = new Set<string>();
+  readonly #nowMs: () => number;
+  readonly #trace: TraceRecorder | undefined;
+  readonly #crashes: Violation[] = [];
+  /** The first violation of each member and rule. */
+  readonly #alarms = new Map<string, Violation>();
+
+  constructor(nowMs: () => number, trace: TraceRecorder | undefined) {
+    this.#nowMs = nowMs;
+    this.#trace = trace;
+  }
+
+  read(member: string, line: string): void {
+    const caller = /"caller":"([^"]+)"/.exec(line)?.[1];
+    if (caller !== undefined) this.reached.add(caller);
+    for (const { rule, pattern } of alarmingLines) {
+      if (pattern.test(line)) this.#noteAlarm(member, rule, `${member} logged ${shortened(line)}`);
+    }
+    if (this.#trace === undefined) return;
+    const label = logMessageOf(line);
+    const isNotable = caller !== undefined && notableMessage.test(label) && !label.startsWith("starting");
+    this.#trace.note({ lane: member, text: line, label, isLog: true, ...(!isNotable && { isRoutine: true }) });
+  }
+
+  noteMalformed(member: string, problem: string): void {
+    this.#noteAlarm(member, "response-malformed", `${member}: ${problem}`);
+  }
+
+  /** Tells why a process has ended. */
+  endOf(member: string, { reason, lines }: Exit): End {
+    const text = crashReasonIn(lines) ?? "its log is empty";
+    if (text === "fatal error: out of memory") {
+      const stack = lines.slice(lines.indexOf(text)).slice(1, stackLinesMax).join("\n");
+      return { type: "limit", text: `${member} needs more than ${heapBytesMax >> 20} MiB of memory:${stack}` };
+    }
+    if (/error validating peerURLs|cannot fetch cluster info from peer urls/.test(text))
+      return { type: "outdatedList", text };
+    return { type: reason === "signal" ? "orderly" : "crash", text };
+  }
+
+  noteCrash(member: string, { code, lines }: Exit): void {
+    this.#crashes.push(crashViolation(member, `at ${Math.round(this.#nowMs())} ms (exit code ${code})`, lines));
+  }
+
+  hasCrashed(member: string): boolean {
+    return this.#crashes.some((crash) => crash.member === member);
+  }
+
+  check(members: number): readonly CheckResult[] {
+    const quiet = "no member logged a panic or a rejected frame, or sent a malformed response";
+    return [
+      resultOf("members-stay-up", this.#crashes, members, "no member's process ended by itself"),
+      resultOf("member-logs", [...this.#alarms.values()], members, quiet),
+    ];
+  }
+
+  #noteAlarm(member: string, rule: string, text: string): void {
+    const key = `${member} ${rule}`;
+    if (!this.#alarms.has(key)) this.#alarms.set(key, { rule, text, calls: [], watches: [], member });
+  }
+}

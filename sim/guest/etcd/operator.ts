@@ -1,0 +1,199 @@
+/*
+ * The faults that an operator makes through etcd's API: membership changes, defragmentations, upgrades, and the
+ * disarming of alarms.
+ */
+import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
+import type { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import type { Cancel } from "../../../scenarios/drive/member-client.ts";
+import { driveOperator, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
+import {
+  allowedWithinMs,
+  objectionToRelease,
+  type Versions,
+  versionsIn,
+} from "../../../scenarios/drive/release-rules.ts";
+import type { RequestMoment } from "../../../scenarios/plan/moments.ts";
+import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
+import {
+  joiningOf,
+  type MemberChange,
+  namesOf,
+  OperatorSession,
+  objectionTo,
+} from "../../../scenarios/session/operator.ts";
+import { dialOf } from "./dial.ts";
+import type { EtcdProgram } from "./etcd-program.ts";
+import type { EtcdMember } from "./member.ts";
+import type { Stage } from "./stage.ts";
+
+export type Done = (result: FaultResult) => void;
+
+const answerMs = 3_000;
+const askAgainMs = 200;
+/** A new member is started again for about 15 s, which is the time limit of a final read. */
+const joinAttemptsMax = 30;
+const joinPauseMs = 500;
+
+export class Operator {
+  readonly #stage: Stage;
+  readonly #members: readonly EtcdMember[];
+  readonly #clients: readonly GrpcClient[];
+  readonly #alarms: AlarmDisarmer;
+  readonly #joinAttempts = new Map<EtcdMember, number>();
+  #isDisarming = false;
+
+  /** @param clients one for each member */
+  constructor(stage: Stage, members: readonly EtcdMember[], clients: readonly GrpcClient[]) {
+    this.#stage = stage;
+    this.#members = members;
+    this.#clients = clients;
+    this.#alarms = new AlarmDisarmer({ members: members.length, canAnswer: this.#canAnswer });
+  }
+
+  change(change: MemberChange, done: Done): void {
+    const objection = objectionTo(change, (name) => this.#named([name])[0]?.membership ?? "later");
+    if (objection !== undefined) {
+      done(skipped(`${objection.member} ${objection.text}`, [objection.member]));
+      return;
+    }
+    // A removal that the operator gave up may still take effect.
+    for (const member of this.#named(change.remove)) member.mayBeRemoved = true;
+    const session = new OperatorSession({ change, members: this.#members, canAnswer: this.#canAnswer });
+    let result: FaultResult | undefined;
+    const handle: OperatorWorld["handle"] = (output) => {
+      if (output.type !== "finished") return;
+      result = { members: namesOf(change), detail: output.detail, skipped: output.problem };
+      if (!output.problem) this.#apply(change);
+      done(result);
+    };
+    driveOperator(session, { ...this.#world, handle, isOver: () => result !== undefined }, () => undefined);
+  }
+
+  /**
+   * A new member asks another one for the member list, and ends if that list differs from its own. Either may be
+   * outdated. Starts it again, unless that has happened too often.
+   */
+  repeatJoin(member: EtcdMember): boolean {
+    const attempts = (this.#joinAttempts.get(member) ?? 0) + 1;
+    this.#joinAttempts.set(member, attempts);
+    if (attempts > joinAttemptsMax) return false;
+    this.#stage.timeline.later(joinPauseMs, () => this.#join(member));
+    return true;
+  }
+
+  /** Disarms NOSPACE alarms for some seconds. */
+  disarm(): void {
+    const { nowMs } = this.#stage;
+    this.#alarms.begin(nowMs());
+    if (this.#isDisarming) return;
+    this.#isDisarming = true;
+    driveOperator(this.#alarms, { ...this.#world, isOver: () => this.#alarms.isIdle(nowMs()) }, () => {
+      this.#isDisarming = false;
+    });
+  }
+
+  /** Ends when the member has finished, so that the next fault of the plan follows directly. */
+  defragment(member: EtcdMember, notice: (moment: RequestMoment) => void, done: Done): void {
+    const members = [member.name];
+    const path = "/etcdserverpb.Maintenance/Defragment";
+    this.#withTimeLimit<boolean>(
+      (answer) => this.#clientOf(member).callBytes(path, new Uint8Array(), {}, ({ type }) => answer(type === "bytes")),
+      (hasFinished) => {
+        if (hasFinished) notice("defragmentFinished");
+        done({ members, detail: hasFinished ? "defragmented" : "it did not report the end" });
+      },
+    );
+    notice("defragmentStarted");
+  }
+
+  enableDowngrade(member: EtcdMember, version: string, done: Done): void {
+    const members = [member.name];
+    this.#withTimeLimit<FaultResult>(
+      (answer) =>
+        this.#clientOf(member).call({ type: "downgrade", action: "enable", version }, {}, (result) => {
+          if (result.type === "reply") answer({ members, detail: `a downgrade to ${version} is enabled` });
+          else answer(skipped(`it refused: ${result.type === "status" ? result.text : result.type}`, members));
+        }),
+      (result) => done(result ?? skipped("it did not answer", members)),
+    );
+  }
+
+  /** Waits until etcd's rules allow the release, then shuts the member down and starts it with that program. */
+  changeRelease(member: EtcdMember, program: EtcdProgram, done: Done): void {
+    const { nowMs, timeline } = this.#stage;
+    const [{ version }, members, untilMs] = [program.build, [member.name], nowMs() + allowedWithinMs];
+    const restart = (): void => {
+      member.program = program;
+      if (member.process === undefined) member.start();
+      done({ members, detail: `shut down and started with ${version}` });
+    };
+    const decide = (versions: Versions | undefined): void => {
+      const objection = versions ? objectionToRelease(version, versions) : "it does not tell the cluster version";
+      if (!member.isRunning) done(skipped("it is down or paused", members));
+      else if (objection === undefined) member.shutDown(terminateWithinMs, restart);
+      else if (nowMs() > untilMs) done(skipped(objection, members));
+      else timeline.later(askAgainMs, () => this.#askVersions(member, decide));
+    };
+    this.#askVersions(member, decide);
+  }
+
+  #askVersions(member: EtcdMember, done: (versions: Versions | undefined) => void): void {
+    this.#withTimeLimit<Versions | undefined>((answer) => {
+      const parts: Uint8Array[] = [];
+      const closed = (): void => {
+        const body = /\r\n\r\n(\{.*\})\s*$/.exec(Buffer.concat(parts).toString())?.[1];
+        answer(body === undefined ? undefined : versionsIn(JSON.parse(body)));
+      };
+      const socket = dialOf(this.#stage, member.machine.ip)({ data: (piece) => parts.push(piece), closed });
+      socket.write(Buffer.from("GET /version HTTP/1.1\r\nHost: member\r\nConnection: close\r\n\r\n"));
+      return socket.close;
+    }, done);
+  }
+
+  #apply(change: MemberChange): void {
+    for (const member of this.#named(change.remove)) member.membership = "nevermore";
+    for (const member of this.#named(change.promote)) member.isLearner = false;
+    for (const member of this.#named(joiningOf(change))) {
+      member.membership = "now";
+      member.isLearner = change.addLearners.includes(member.name);
+      this.#join(member);
+    }
+  }
+
+  #join(member: EtcdMember): void {
+    member.initialCluster = this.#members.filter(({ membership }) => membership === "now");
+    if (member.process === undefined && member.membership === "now") member.start();
+  }
+
+  /** `done` gets undefined if no answer comes in time. */
+  #withTimeLimit<Result>(ask: (answer: (result: Result) => void) => Cancel, done: (result?: Result) => void): void {
+    let isOpen = true;
+    const end = (result?: Result): void => {
+      if (!isOpen) return;
+      isOpen = false;
+      done(result);
+    };
+    const cancel = ask(end);
+    this.#stage.timeline.later(answerMs, () => {
+      if (isOpen) cancel();
+      end();
+    });
+  }
+
+  get #world(): Pick<OperatorWorld, "clients" | "nowMs" | "later"> {
+    return { clients: this.#clients, nowMs: this.#stage.nowMs, later: this.#stage.timeline.later };
+  }
+
+  #clientOf(member: EtcdMember): GrpcClient {
+    const client = this.#clients[this.#members.indexOf(member)];
+    if (client === undefined) throw new Error(`${member.name} has no client`);
+    return client;
+  }
+
+  #named(names: readonly string[]): readonly EtcdMember[] {
+    return this.#members.filter(({ name }) => names.includes(name));
+  }
+
+  readonly #canAnswer = (position: number): boolean =>
+    this.#members[position]?.membership === "now" && this.#members[position].isRunning;
+}

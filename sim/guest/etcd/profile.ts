@@ -1,0 +1,42 @@
+/*
+ * Describes simulated etcd members to the generators of plans.
+ */
+import { type Ability, abilities } from "../../../scenarios/plan/abilities.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
+import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+
+const ownAbilities: readonly Ability[] = [
+  ...(["processes", "otherRelease", "goroutines", "clockJump", "clockDrift"] as const),
+  ...(["cut", "loss", "delay", "slowLinks", "clog", "oneWayDelay"] as const),
+  ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "fileCalls"] as const),
+];
+
+export const etcdProfile: WorldProfile = {
+  world: "real",
+  // A call costs a few milliseconds of a processor, and an idle second about as much as five calls.
+  pace: {
+    ...profiles.real.pace,
+    callsMax: 600,
+    probesPerSecond: 4,
+    valueBytesMax: 100_000,
+    lengthFactors: [0.5, 1, 1, 2],
+    plansDelays: true,
+    awaitsRestarts: false,
+  },
+  abilities: new Set([...ownAbilities, "flags"]),
+};
+
+/** Returns undefined if this world can run the clients of the plan. */
+export function whyNotRun({ clients, watches }: Plan): string | undefined {
+  const hasUsers = [...clients, ...watches].some(({ user }) => user !== undefined);
+  return hasUsers ? "its clients act as users, and simulated etcd members have no TLS" : undefined;
+}
+
+/** Returns undefined if this world can make the fault. */
+export function whyNotSimulated(fault: Fault): string | undefined {
+  const lacking = allAbilitiesOf(fault).find((ability) => !ownAbilities.includes(ability));
+  if (lacking === "oldDisk") return "etcd does not promise to survive an old or empty disk";
+  return lacking && `simulated etcd members lack the ability "${abilities[lacking].title}"`;
+}

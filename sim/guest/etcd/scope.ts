@@ -1,0 +1,118 @@
+/*
+ * The scope of stock etcd members: runs, explains and shrinks their plans.
+ */
+import { checkRun } from "../../../scenarios/check/check-run.ts";
+import { checkFlags } from "../../../scenarios/check/flags.ts";
+import { type CheckResult, resultOf, unknownResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { focusedOn } from "../../../scenarios/findings/causes.ts";
+import { sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
+import { beliefsText, roleText } from "../../../scenarios/history/beliefs.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult, Trace } from "../../../scenarios/run.ts";
+import { reachedIn } from "../../../scenarios/search/reached.ts";
+import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../../scope.ts";
+import { shrinkOnEtcd } from "./shrink.ts";
+import { targetNameOf, testedOf } from "./target.ts";
+import { advance } from "./watchdog.ts";
+import { EtcdWorld } from "./world.ts";
+
+export const etcdScope: PlanScope<Plan> = {
+  isSmall: false,
+  run: (plan, mode) => runOnEtcd(plan, mode).result,
+  sizeOf,
+  shrink: (smallest) => shrinkOnEtcd(smallest, (plan) => withWorld(plan, {}, ({ recorder }) => recorder.history)),
+  explain: (plan) =>
+    withWorld(plan, { isRecorded: true }, (world, wallMs) => ({
+      ...resultOfWorld(world, wallMs),
+      trace: world.trace?.events.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine) ?? [],
+    })),
+  trace: traceOf,
+  focus: focusedOn,
+};
+
+/** @returns also the situations and the places in etcd's code that the run has reached */
+export function runOnEtcd(plan: Plan, { verify }: RunMode = defaultMode) {
+  const { result, reached } = withWorld(plan, {}, (world, wallMs) => ({
+    result: resultOfWorld(world, wallMs),
+    reached: [...reachedIn(world.recorder.history), ...world.logs.reached],
+  }));
+  if (!verify) return { result, reached };
+  const digest = withWorld(plan, {}, ({ timeline }) => timeline.digest);
+  const text = `two runs of the plan have the digests ${result.digest} and ${digest}`;
+  const violations = digest === result.digest ? [] : [{ rule: "runs-differ", text, calls: [], watches: [] }];
+  const { events = 0 } = result;
+  const checks = [
+    ...result.checks,
+    resultOf("repeatable", violations, events, `two runs of the plan agree in all ${events} events`),
+  ];
+  return { result: { ...result, checks, verdict: worstVerdict(checks.map(({ verdict }) => verdict)) }, reached };
+}
+
+/** Runs the plan, and looks at its world before the members are ended. */
+function withWorld<Result>(
+  plan: Plan,
+  { isRecorded = false, untilMs = Infinity }: { readonly isRecorded?: boolean; readonly untilMs?: number | undefined },
+  look: (world: EtcdWorld, wallMs: number) => Result,
+): Result {
+  const startedMs = performance.now();
+  const world = new EtcdWorld(plan, { isRecorded, untilMs });
+  try {
+    world.start();
+    const obstacle = advance(world);
+    world.obstacle ??= obstacle;
+    return look(world, performance.now() - startedMs);
+  } finally {
+    world.close();
+  }
+}
+
+function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
+  const { plan, timeline, recorder } = world;
+  const checks = checksOf(world);
+  return {
+    scenario: plan.scenario,
+    seed: plan.seed,
+    world: "sim",
+    target: targetNameOf(plan),
+    tested: testedOf(plan),
+    plan,
+    history: recorder.history,
+    checks,
+    verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
+    digest: timeline.digest,
+    events: timeline.events,
+    simulatedMs: Math.floor(world.nowMs()),
+    wallMs: Math.round(wallMs),
+    operations: recorder.history.filter(({ type }) => type === "call").length,
+  };
+}
+
+/** The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. */
+function checksOf({ plan, recorder, logs, faults, outcome, obstacle }: EtcdWorld): readonly CheckResult[] {
+  const members = plan.members.length;
+  const ofLogs = logs.check(members);
+  if (outcome === undefined) return [...ofLogs, unknownResult("run-complete", 0, obstacle ?? "the run ended early")];
+  return [
+    ...checkRun(recorder.history, plan),
+    ...ofLogs,
+    resultOf("final-reads", outcome.missing, members * 2, "every member answered the final reads"),
+    ...faults.check(),
+    ...checkFlags(recorder.history),
+  ];
+}
+
+function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf }: TraceOptions): Trace {
+  return withWorld(plan, { isRecorded: true, untilMs }, ({ trace, members }) => {
+    const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
+    const events = shown.map(
+      ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,
+    );
+    const state = beliefsText(
+      members.map(({ name, belief }) => [name, belief === undefined ? "down" : roleText(belief)]),
+    );
+    const stacks = members
+      .filter(({ name }) => name === stacksOf)
+      .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: process?.stacks() ?? ["it is down"] }));
+    return { parts: [{ events: [...events, state] }, ...stacks] };
+  });
+}

@@ -1,0 +1,38 @@
+/*
+ * Shrinks a plan for etcd members. A run takes seconds, so the largest cuts come first. Each stall is then narrowed to
+ * the functions that matter.
+ */
+import { shrinkPlan, shrinkSlowPlan } from "../../../scenarios/findings/shrink-plan.ts";
+import type { Attempts, SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { FaultOf } from "../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+
+type HistoryOf = (plan: Plan) => readonly HistoryEvent[];
+
+export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
+  yield* shrinkSlowPlan(smallest);
+  yield* narrowStalls(smallest, historyOf);
+  yield* shrinkPlan(smallest);
+  yield* narrowStalls(smallest, historyOf);
+}
+
+/** Bisects the sites at which goroutines have stalled. Most numbers of a range belong to no function. */
+function* narrowStalls(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
+  for (const [position, { atMs, fault }] of smallest.plan.faults.entries()) {
+    if (fault.fault !== "stall" || fault.firstSite === fault.lastSite) continue;
+    const stalled = historyOf(smallest.plan).flatMap((event) => (event.type === "fault" ? (event.site ?? []) : []));
+    let sites = [...new Set(stalled)].filter((site) => site >= fault.firstSite && site <= fault.lastSite);
+    const planOf = (kept: readonly number[]): Plan => {
+      const narrowed: FaultOf<"stall"> = { ...fault, firstSite: Math.min(...kept), lastSite: Math.max(...kept) };
+      return { ...smallest.plan, faults: smallest.plan.faults.with(position, { atMs, fault: narrowed }) };
+    };
+    sites.sort((a, b) => a - b);
+    if (sites.length === 1) yield* smallest.offer(planOf(sites));
+    for (let cut = sites.length >> 1; cut > 0; cut = Math.min(cut, sites.length >> 1)) {
+      if (yield* smallest.offer(planOf(sites.slice(cut)))) sites = sites.slice(cut);
+      else if (yield* smallest.offer(planOf(sites.slice(0, -cut)))) sites = sites.slice(0, -cut);
+      else cut >>= 1;
+    }
+  }
+}

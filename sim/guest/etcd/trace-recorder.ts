@@ -1,0 +1,102 @@
+/*
+ * Records what the history of a run on etcd lacks: the Raft messages between the members, and their logs. It only
+ * listens, so the run stays the same.
+ */
+import type { TraceEvent } from "../../../scenarios/history/trace.ts";
+import type { Tap } from "../host/network.ts";
+import { messagesOf } from "./peer-streams.ts";
+import { isRoutine, raftMessageLabel } from "./raft-message.ts";
+
+type Place = Required<Pick<TraceEvent, "position" | "atMs" | "historyLength">>;
+
+/** One direction of a connection. Each mark says when its bytes up to `end` were sent, or had arrived. */
+class Direction implements Tap {
+  readonly parts: Uint8Array[] = [];
+  readonly sentMarks: { readonly end: number; readonly place: Place }[] = [];
+  readonly arrivedMarks: Direction["sentMarks"] = [];
+  readonly #placeNow: () => Place;
+
+  constructor(placeNow: () => Place) {
+    this.#placeNow = placeNow;
+  }
+
+  sent(bytes: Uint8Array): void {
+    this.parts.push(bytes);
+    this.#mark(this.sentMarks, bytes.length);
+  }
+
+  arrived(count: number): void {
+    this.#mark(this.arrivedMarks, count);
+  }
+
+  #mark(marks: Direction["sentMarks"], count: number): void {
+    marks.push({ end: (marks.at(-1)?.end ?? 0) + count, place: this.#placeNow() });
+  }
+}
+
+/** Returns the place of the first mark that covers so many bytes. The lengths must ascend from call to call. */
+function placesOf(marks: Direction["sentMarks"]): (end: number) => Place | undefined {
+  let next = 0;
+  return (end) => {
+    while ((marks[next]?.end ?? end) < end) next++;
+    return marks[next]?.place;
+  };
+}
+
+interface Connection {
+  readonly client: string;
+  readonly server: string;
+  readonly request: Direction;
+  readonly response: Direction;
+}
+
+export class TraceRecorder {
+  readonly #now: () => Omit<Place, "position">;
+  readonly #connections: Connection[] = [];
+  readonly #notes: TraceEvent[] = [];
+  #positions = 0;
+
+  constructor(now: () => Omit<Place, "position">) {
+    this.#now = now;
+  }
+
+  /** Observes a new connection from one member to the peer port of another. */
+  tapsOf(client: string, server: string): Connection {
+    const [request, response] = [new Direction(this.#placeNow), new Direction(this.#placeNow)];
+    const connection = { client, server, request, response };
+    this.#connections.push(connection);
+    return connection;
+  }
+
+  note(event: Pick<TraceEvent, "lane" | "text" | "label" | "isRoutine" | "isLog">): void {
+    this.#notes.push({ ...this.#placeNow(), kind: "note", ...event });
+  }
+
+  /** In the order in which they happened. A message that never arrived has only its `send`. */
+  get events(): TraceEvent[] {
+    const events = [...this.#notes];
+    for (const connection of this.#connections) addMessages(events, connection);
+    return events.sort((a, b) => a.position - b.position);
+  }
+
+  readonly #placeNow = (): Place => ({ position: this.#positions++, ...this.#now() });
+}
+
+function addMessages(events: TraceEvent[], { client, server, request, response }: Connection): void {
+  const sideOf = (lane: string, to: string, { sentMarks, arrivedMarks }: Direction) => ({
+    lane,
+    to,
+    sentAt: placesOf(sentMarks),
+    arrivedAt: placesOf(arrivedMarks),
+  });
+  const sides = { request: sideOf(client, server, request), response: sideOf(server, client, response) };
+  for (const found of messagesOf({ request: Buffer.concat(request.parts), response: Buffer.concat(response.parts) })) {
+    const { lane, to, sentAt, arrivedAt } = sides[found.direction];
+    const label = raftMessageLabel(found.message);
+    const routine = isRoutine(found.message) ? ({ isRoutine: true } as const) : {};
+    const common = { lane, to, label, text: `${lane}→${to} ${label}`, message: events.length, ...routine };
+    const [sent, arrived] = [sentAt(found.end), arrivedAt(found.end)];
+    if (sent !== undefined) events.push({ ...sent, kind: "send", ...common });
+    if (arrived !== undefined) events.push({ ...arrived, kind: "receive", ...common });
+  }
+}

@@ -1,0 +1,41 @@
+/*
+ * Advances a world, and ends its run if a member never returns to the host. Go's preemption needs signals, so a loop
+ * without a lock, a channel or a system call would hang the thread.
+ */
+import { createContext, Script } from "node:vm";
+
+export interface Watched {
+  /** Runs one event. Returns false when the run is over. */
+  step(): boolean;
+  /** The member that was interrupted, with the stack of its goroutine. Undefined if no member was running. */
+  interrupted(): string | undefined;
+}
+
+/** The slowest step, the hashing of a password, takes about a second of an idle processor. */
+export const stepMsMax = 60_000;
+const portionMs = 200;
+
+const script = new Script("work()");
+const context: { work?: () => boolean } = createContext({});
+
+/** Returns the reason if the run could not be completed. */
+export function advance(world: Watched, limitMs = stepMsMax): string | undefined {
+  context.work = () => {
+    for (const untilMs = performance.now() + portionMs; performance.now() < untilMs; ) if (!world.step()) return false;
+    return true;
+  };
+  try {
+    while (script.runInContext(context, { timeout: limitMs + portionMs, displayErrors: false }));
+    return undefined;
+  } catch (error) {
+    const { code, name, message } = error as NodeJS.ErrnoException;
+    const isLate = code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
+    // WebAssembly throws these for a trap and for an exhausted stack.
+    const isTrap = name === "RuntimeError" || message === "Maximum call stack size exceeded";
+    const member = isLate || isTrap ? world.interrupted() : undefined;
+    if (member === undefined) throw error;
+    return `${isLate ? `no goroutine yields within ${limitMs} ms of real time` : `WebAssembly stops (${message})`} in ${member}`;
+  } finally {
+    delete context.work;
+  }
+}

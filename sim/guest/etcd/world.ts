@@ -1,0 +1,182 @@
+/*
+ * Runs a plan on stock etcd members in virtual time, and records its history.
+ */
+import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import { type PlanOutcome, PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { Recorder } from "../../../scenarios/session/recorder.ts";
+import { SimRandom } from "../../random.ts";
+import { ipText, Network } from "../host/network.ts";
+import type { Address } from "../host/socket.ts";
+import { Timeline } from "../host/timeline.ts";
+import { dialOf } from "./dial.ts";
+import { programOf } from "./etcd-program.ts";
+import { Faults } from "./faults.ts";
+import { settingsOf } from "./links.ts";
+import { LogReader } from "./log-reader.ts";
+import { EtcdMember, type Exit } from "./member.ts";
+import { Operator } from "./operator.ts";
+import { whyNotRun } from "./profile.ts";
+import { clientPort, peerPort, type Stage } from "./stage.ts";
+import { buildOf, targetNameOf, testedOf } from "./target.ts";
+import { TraceRecorder } from "./trace-recorder.ts";
+import type { Watched } from "./watchdog.ts";
+
+/** Several elections, with the longest timeouts that plans have. */
+const startsWithinMs = 120_000;
+const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
+
+export class EtcdWorld implements Watched {
+  readonly plan: Plan;
+  readonly timeline = new Timeline();
+  readonly recorder: Recorder;
+  readonly members: readonly EtcdMember[];
+  readonly faults: Faults;
+  readonly logs: LogReader;
+  /** Only if the run is recorded. */
+  readonly trace: TraceRecorder | undefined;
+  /** Undefined until the run has ended. */
+  outcome: PlanOutcome | undefined;
+  /** Why the run cannot give a verdict. */
+  obstacle: string | undefined;
+  readonly #clients: readonly GrpcClient[];
+  readonly #operator: Operator;
+  readonly #untilMs: number;
+  #isStopped = false;
+  #runner: PlanRunner | undefined;
+  /** The time of the timeline at which the history begins. */
+  #zeroMs: number | undefined;
+
+  constructor(plan: Plan, { isRecorded, untilMs }: { readonly isRecorded: boolean; readonly untilMs: number }) {
+    const { timeline, nowMs } = this;
+    this.plan = plan;
+    this.#untilMs = untilMs;
+    this.recorder = new Recorder({ plan });
+    const historyLength = (): number => this.recorder.history.length;
+    this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
+    this.logs = new LogReader(nowMs, this.trace);
+    const random = new SimRandom(plan.seed).fork("etcd");
+    const network = new Network({ timeline, random: random.fork("links"), settings: clientLink, tapsOf: this.#tapsOf });
+    const diskFaults = new CallFaults(timeline.later, (id, member) => this.faults.noticeTrap(id, member));
+    const stage: Stage = { plan, random, timeline, network, diskFaults, nowMs, record: this.#record };
+    this.members = plan.members.map(
+      (planned) =>
+        new EtcdMember(stage, planned, programOf(buildOf(plan, planned)), {
+          line: ({ name }, line) => this.logs.read(name, line),
+          moment: (member, moment) => this.faults.notice(member, moment),
+          exited: (member, exit) => this.#handleExit(member, exit),
+        }),
+    );
+    this.#clients = this.members.map((member) => this.#clientOf(member, stage));
+    this.#operator = new Operator(stage, this.members, this.#clients);
+    this.faults = new Faults(stage, this.members, this.#operator);
+  }
+
+  /** The time of the history. It is 0 while the cluster starts. */
+  readonly nowMs = (): number =>
+    Math.round((this.timeline.nowMs - (this.#zeroMs ?? this.timeline.nowMs)) * 1_000) / 1_000;
+
+  step(): boolean {
+    const isOver = this.outcome !== undefined || this.obstacle !== undefined || this.#isStopped;
+    return !isOver && this.timeline.step();
+  }
+
+  interrupted(): string | undefined {
+    const member = this.members.find(({ process }) => process?.isRunning);
+    return member && [`${member.name}:`, ...(member.process?.stacks() ?? [])].join("\n");
+  }
+
+  start(): void {
+    this.obstacle = whyNotRun(this.plan);
+    const initial = this.members.filter(({ membership }) => membership === "now");
+    for (const member of initial) member.initialCluster = initial;
+    for (const member of initial) member.start();
+    const awaitServing = (): void => {
+      if (this.#allServe()) this.#begin(initial);
+      else if (this.timeline.nowMs < startsWithinMs) this.timeline.later(10, awaitServing);
+      else this.obstacle = `the cluster does not serve within ${startsWithinMs} virtual ms`;
+    };
+    awaitServing();
+  }
+
+  /** Frees the instances of the members for the next run. */
+  close(): void {
+    for (const { process } of this.members) process?.kill(true);
+  }
+
+  #begin(initial: readonly EtcdMember[]): void {
+    const { plan, recorder, members, nowMs, faults } = this;
+    const names = members.map(({ name }) => name);
+    this.#zeroMs = this.timeline.nowMs;
+    const origin = { scenario: plan.scenario, seed: plan.seed, target: targetNameOf(plan), tested: testedOf(plan) };
+    recorder.record({ type: "meta", format: 1, world: "sim", ...origin, members: names, startRevision: 1 });
+    for (const { name: member, belief } of initial) {
+      recorder.record({ type: "life", atMs: 0, member, event: "started", detail: "serves clients" });
+      if (belief !== undefined) recorder.record({ type: "role", atMs: 0, member, ...belief });
+    }
+    const lacking = members.flatMap(({ settings }) => settings.lacking);
+    for (const detail of new Set(lacking)) {
+      recorder.record({ type: "fault", atMs: 0, fault: "setting", members: [], result: "skipped", detail });
+    }
+    this.#runner = new PlanRunner({
+      ...{ plan, recorder, members: names, nowMs, later: this.timeline.later },
+      clientsOf: () => this.#clients,
+      // The end of a member is a violation already, and its final reads would only delay the verdict.
+      servesClients: (position) => {
+        const member = members[position];
+        return member?.membership === "now" && !member.isLearner && !this.#isGone(member);
+      },
+      makeFault: faults.make,
+      skipFault: faults.skip,
+      allServe: (answer) => answer(this.#allServe()),
+      ended: (outcome) => {
+        this.outcome = outcome;
+      },
+    });
+    this.#runner.begin();
+    if (!Number.isFinite(this.#untilMs)) return;
+    this.timeline.later(this.#untilMs, () => {
+      this.#isStopped = true;
+    });
+  }
+
+  #handleExit(member: EtcdMember, exit: Exit): void {
+    if (exit.reason === "disk") this.faults.noticeDiskExit(member);
+    if (exit.reason === "disk" || exit.reason === "removal") return;
+    const end = this.logs.endOf(member.name, exit);
+    if (end.type === "orderly" || (end.type === "outdatedList" && this.#operator.repeatJoin(member))) return;
+    if (end.type === "limit") this.obstacle = end.text;
+    else if (this.#runner === undefined) this.obstacle = `${member.name} does not start: ${end.text}`;
+    else this.logs.noteCrash(member.name, exit);
+  }
+
+  #isGone(member: EtcdMember): boolean {
+    return member.process === undefined && (member.mayBeRemoved || this.logs.hasCrashed(member.name));
+  }
+
+  #allServe(): boolean {
+    return this.members.every((member) => member.isServing || !member.isRunning);
+  }
+
+  #clientOf({ name, machine }: EtcdMember, stage: Stage): GrpcClient {
+    return new GrpcClient({
+      scheme: "http",
+      authority: `${ipText(machine.ip)}:${clientPort}`,
+      dial: dialOf(stage, machine.ip),
+      later: this.timeline.later,
+      onMalformed: (problem) => this.logs.noteMalformed(name, problem),
+    });
+  }
+
+  /** Events before the history's beginning are dropped. */
+  readonly #record = (event: HistoryEvent): void => {
+    if (this.#zeroMs !== undefined) this.recorder.record(event);
+  };
+
+  readonly #tapsOf = (client: Address, server: Address) => {
+    const [from, to] = [client, server].map(({ ip }) => this.members.find(({ machine }) => machine.ip === ip));
+    return server.port === peerPort && from && to ? this.trace?.tapsOf(from.name, to.name) : undefined;
+  };
+}

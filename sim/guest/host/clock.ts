@@ -1,0 +1,49 @@
+/*
+ * The clocks of one machine. A jump changes only the wall clock, and a drift changes both.
+ */
+import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
+
+/** Every run begins on 1 January 2026. */
+const firstWallUs = 1_767_225_600_000_000;
+/** Leaves time before the run, in which saved processes were initialized. */
+const firstMonotonicNs = 60_000 * nsPerMs;
+
+export class Clock {
+  readonly #timeline: Timeline;
+  #rate = 1;
+  /** The true time at which the rate last changed, and this clock's time then. */
+  #changed: { readonly trueNs: number; readonly ownNs: number };
+  #offsetUs = 0;
+
+  /** @param startMs the clock's time at the start of the timeline, from the beginning of a run */
+  constructor(timeline: Timeline, startMs = 0) {
+    this.#timeline = timeline;
+    this.#changed = { trueNs: 0, ownNs: startMs * nsPerMs };
+  }
+
+  get monotonicNs(): number {
+    return firstMonotonicNs + this.#ownNs;
+  }
+
+  get wallUs(): number {
+    return firstWallUs + this.#offsetUs + Math.floor(this.#ownNs / nsPerUs);
+  }
+
+  /** The true time that passes while this clock advances by so much. */
+  trueNsOf(durationNs: number): number {
+    return Math.ceil(durationNs / this.#rate);
+  }
+
+  jump(byMs: number): void {
+    this.#offsetUs += byMs * 1_000;
+  }
+
+  setDrift(ppm: number): void {
+    this.#changed = { trueNs: this.#timeline.nowNs, ownNs: this.#ownNs };
+    this.#rate = 1 + ppm / 1e6;
+  }
+
+  get #ownNs(): number {
+    return this.#changed.ownNs + Math.floor((this.#timeline.nowNs - this.#changed.trueNs) * this.#rate);
+  }
+}

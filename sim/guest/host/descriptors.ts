@@ -1,0 +1,64 @@
+/*
+ * The open files and sockets of one process.
+ */
+import type { TreeNode } from "../../../scenarios/disk/file-tree.ts";
+import type { Listener } from "./network.ts";
+import type { Socket } from "./socket.ts";
+
+export interface OpenFile {
+  readonly type: "file";
+  readonly node: TreeNode;
+  readonly isAppending: boolean;
+  position: number;
+  /** The entries of a directory at the beginning of a listing. */
+  listing?: readonly (readonly [string, TreeNode])[];
+  lock?: "shared" | "exclusive" | undefined;
+}
+
+/** The standard input, output and error. */
+export interface Stream {
+  readonly type: "stream";
+  read(target: Uint8Array): number;
+  write(bytes: Uint8Array): number;
+}
+
+export type Descriptor = OpenFile | Socket | Listener | Stream;
+
+/** WASI's first preopened directory. */
+export const rootDescriptor = 3;
+
+export class Descriptors {
+  readonly #open = new Map<number, Descriptor>();
+  /** Numbers are not used again, so a late call cannot reach another file. */
+  #next = 0;
+
+  add(descriptor: Descriptor): number {
+    this.#open.set(this.#next, descriptor);
+    return this.#next++;
+  }
+
+  get(number: number): Descriptor | undefined {
+    return this.#open.get(number);
+  }
+
+  /** Returns undefined if the descriptor is closed or has another type. */
+  of<Type extends Descriptor["type"]>(type: Type, number: number): Extract<Descriptor, { type: Type }> | undefined {
+    const found = this.#open.get(number);
+    return found?.type === type ? (found as Extract<Descriptor, { type: Type }>) : undefined;
+  }
+
+  get files(): readonly OpenFile[] {
+    return [...this.#open.values()].filter((each) => each.type === "file");
+  }
+
+  close(number: number, isSilent = false): void {
+    const descriptor = this.#open.get(number);
+    this.#open.delete(number);
+    if (descriptor?.type === "socket" || descriptor?.type === "listener") descriptor.close(isSilent);
+  }
+
+  /** @param isSilent peers are not told, as after a power loss */
+  closeAll(isSilent: boolean): void {
+    for (const number of this.#open.keys()) this.close(number, isSilent);
+  }
+}

@@ -1,0 +1,105 @@
+/*
+ * The disk of a machine: its files, and the time and the faults of each call that changes them.
+ */
+import type { Random } from "../../../core/index.ts";
+import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
+import { FileTree, type TreeError } from "../../../scenarios/disk/file-tree.ts";
+import type { Clock } from "./clock.ts";
+import { errno } from "./errno.ts";
+import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
+
+export interface DiskOptions {
+  readonly timeline: Timeline;
+  readonly clock: Clock;
+  /** The name of the machine in `faults`, which all machines share. */
+  readonly name: string;
+  readonly faults: CallFaults;
+  readonly syncMs: { readonly min: number; readonly max: number };
+  readonly random: Random;
+}
+
+export interface Change {
+  readonly call: FileCall["call"];
+  readonly path: string;
+  apply(): TreeError | undefined;
+  /** Runs instead of `apply` if a fault makes the call fail. */
+  readonly fail?: () => void;
+}
+
+/** A call that has begun. `result` is 0 or an error number when it has ended. */
+export interface DiskCall {
+  result: number | undefined;
+  /** A trap or a repair may change this time. */
+  readonly expectedEndNs: number;
+}
+
+export class Disk {
+  readonly tree: FileTree;
+  /** The number of calls that a fault has made fail. */
+  errors = 0;
+  readonly #options: DiskOptions;
+  readonly #syncRandom: Random;
+  #inodes = 0;
+  /** Counts the ends of processes. */
+  #generation = 0;
+
+  constructor(options: DiskOptions) {
+    this.#options = options;
+    this.#syncRandom = options.random.fork("sync");
+    const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
+    this.tree = new FileTree({ kind: "ext4", nowMs, nextInode: () => ++this.#inodes });
+    this.tree.add({ directory: this.tree.root, name: "tmp" }, this.tree.newDirectory(0o777));
+    this.tree.syncAll();
+  }
+
+  attach(): void {
+    this.#options.faults.attach(this.#options.name);
+  }
+
+  /** The process has ended, and its waiting calls change nothing any more. */
+  detach(): void {
+    this.#generation += 1;
+    this.#options.faults.detach(this.#options.name, false);
+  }
+
+  begin({ call, path, apply, fail }: Change): DiskCall {
+    const { timeline, faults, name, syncMs } = this.#options;
+    const made: FileCall = { member: name, call, file: fileKindOf(path) };
+    const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
+    const isSync = call === "sync" || call === "directorySync";
+    const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;
+    const pending: DiskCall = {
+      result: undefined,
+      expectedEndNs: timeline.nowNs + latencyNs + faults.delayMsOf(made) * nsPerMs,
+    };
+    const generation = this.#generation;
+    const pass = (): void => {
+      if (generation !== this.#generation) return;
+      faults.pass(made, {
+        change: () => {
+          timeline.note(`${call} ${name} ${path}`);
+          return apply();
+        },
+        fail: () => fail?.(),
+        end: (error) => {
+          pending.result = this.#resultOf(error);
+        },
+      });
+    };
+    if (latencyNs === 0) pass();
+    else timeline.at(timeline.nowNs + latencyNs, pass);
+    return pending;
+  }
+
+  /** Makes a change for which the guest cannot wait. Returns 0 or an error number. */
+  changeAtOnce({ call, path, apply }: Change): number {
+    const { timeline, faults, name } = this.#options;
+    timeline.note(`${call} ${name} ${path}`);
+    return this.#resultOf(faults.takeError({ member: name, call, file: fileKindOf(path) }) ?? apply());
+  }
+
+  #resultOf(error: DiskError | TreeError | undefined): number {
+    if (error === "EIO" || error === "ENOSPC") this.errors += 1;
+    return error === undefined ? 0 : errno[error];
+  }
+}

@@ -1,0 +1,21 @@
+/** The error numbers of WASI preview 1. A call that returns a count returns them negated. */
+export const errno = {
+  EADDRINUSE: 3,
+  EAGAIN: 6,
+  EBADF: 8,
+  ECONNREFUSED: 14,
+  ECONNRESET: 15,
+  EEXIST: 20,
+  EFBIG: 22,
+  EINPROGRESS: 26,
+  EINVAL: 28,
+  EIO: 29,
+  EISDIR: 31,
+  ENOENT: 44,
+  ENOMEM: 48,
+  ENOSPC: 51,
+  ENOSYS: 52,
+  ENOTDIR: 54,
+  ENOTEMPTY: 55,
+  EPIPE: 64,
+} as const;

@@ -1,0 +1,76 @@
+/*
+ * A WebAssembly instance that runs one process after the other. A new instance costs far more than resetting the memory
+ * of a used one, and V8 collects all its garbage whenever a memory grows.
+ *
+ * Layout: constants, variables and the heap up to 512 MiB, then the mappings of files. Untouched pages cost nothing.
+ */
+import { errno } from "./errno.ts";
+import { Memory } from "./memory.ts";
+import { type HostCalls, type Imports, type WasmModule, wasm } from "./wasm.ts";
+
+/** `simHeapLimit` in `overlay/std/runtime/sim_wasip1.go`. */
+export const heapBytesMax = 512 << 20;
+/** etcd maps 10 GB, but WebAssembly has 4 GB. A mapped file cannot grow beyond this size. */
+export const mappingBytes = 256 << 20;
+export const mappingsMax = 5;
+const wasmPageBytes = 65_536;
+
+/** Addresses that the runtime reports when its packages are initialized. */
+export interface Layout {
+  readonly controlAt: number;
+  /** The variable with the end of the heap. The memory after that end holds zeros. */
+  readonly heapEndAt: number;
+  readonly firstWritable: number;
+}
+
+/** The variables and the heap of a process whose packages are initialized, just before its `main`. */
+export interface Image extends Layout {
+  readonly bytes: Uint8Array;
+}
+
+type HostCall = (...args: readonly unknown[]) => unknown;
+const unknownCall = (): number => errno.ENOSYS;
+
+export class Instance {
+  readonly memory: Memory;
+  /** Runs the process until it returns to the host. */
+  readonly resume: () => void;
+  readonly #imports: readonly { readonly module: string; readonly name: string; call: HostCall }[];
+
+  constructor(module: WasmModule) {
+    this.#imports = wasm.Module.imports(module).map((each) => ({ ...each, call: unknownCall }));
+    const forwarders: Record<string, Record<string, HostCall>> = {};
+    for (const each of this.#imports) {
+      forwarders[each.module] = { ...forwarders[each.module], [each.name]: (...args) => each.call(...args) };
+    }
+    const { exports } = new wasm.Instance(module, forwarders);
+    const sizeBytes = heapBytesMax + mappingsMax * mappingBytes;
+    exports.memory.grow((sizeBytes - exports.memory.buffer.byteLength) / wasmPageBytes);
+    this.memory = new Memory(exports.memory.buffer);
+    this.resume = exports._start;
+  }
+
+  /** Directs its calls to another process. A call that the process lacks fails with ENOSYS. */
+  connect(imports: Imports): void {
+    for (const each of this.#imports) {
+      const calls: HostCalls = imports[each.module] ?? {};
+      each.call = (calls[each.name] as HostCall | undefined) ?? unknownCall;
+    }
+  }
+
+  save(layout: Layout): Image {
+    const bytes = Uint8Array.from(this.memory.all.subarray(layout.firstWritable, this.#heapEnd(layout)));
+    return { ...layout, bytes };
+  }
+
+  /** The previous process must have cleared its mappings. */
+  load(image: Image): void {
+    const end = image.firstWritable + image.bytes.length;
+    this.memory.all.fill(0, end, Math.max(end, this.#heapEnd(image)));
+    this.memory.all.set(image.bytes, image.firstWritable);
+  }
+
+  #heapEnd({ heapEndAt }: Layout): number {
+    return this.memory.all.readUInt32LE(heapEndAt);
+  }
+}

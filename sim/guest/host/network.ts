@@ -1,0 +1,175 @@
+/*
+ * TCP between simulated machines. Each direction between two machines is a link with its own delays and its own stream
+ * of random numbers. A cut link holds its packets: TCP would send them again, so none is lost.
+ */
+import type { Random } from "../../../core/index.ts";
+import { errno } from "./errno.ts";
+import { type Address, type Arrival, type Carrier, readable, Socket } from "./socket.ts";
+import { nsPerUs, type Timeline } from "./timeline.ts";
+
+const loopback = 0x7f00_0001;
+const loopbackNs = 20 * nsPerUs;
+const firstFreePort = 32_768;
+
+export const ipText = (ip: number): string => [24, 16, 8, 0].map((shift) => (ip >>> shift) & 255).join(".");
+
+export interface LinkSettings {
+  readonly minDelayNs: number;
+  readonly maxDelayNs: number;
+  /** A lost packet arrives after TCP's timeout, and delays those behind it. */
+  readonly lossPpm: number;
+  /** 0: no limit. */
+  readonly bytesPerSecond: number;
+}
+const retransmissionNs = 200_000 * nsPerUs;
+
+export class Link {
+  settings: LinkSettings;
+  readonly #random: Random;
+  #isCut = false;
+  /** Each function delivers the waiting packets of one connection. */
+  readonly #held = new Set<() => void>();
+  #busyUntilNs = 0;
+
+  constructor(settings: LinkSettings, random: Random) {
+    this.settings = settings;
+    this.#random = random;
+  }
+
+  get isCut(): boolean {
+    return this.#isCut;
+  }
+
+  cut(): void {
+    this.#isCut = true;
+  }
+
+  /** The held packets arrive in later events. */
+  heal(timeline: Timeline): void {
+    this.#isCut = false;
+    for (const deliver of this.#held) timeline.at(this.arrivalNs(timeline.nowNs, 0), deliver);
+    this.#held.clear();
+  }
+
+  hold(deliver: () => void): void {
+    this.#held.add(deliver);
+  }
+
+  arrivalNs(sentNs: number, sizeBytes: number): number {
+    const { minDelayNs, maxDelayNs, lossPpm, bytesPerSecond } = this.settings;
+    const sendingNs = bytesPerSecond === 0 ? 0 : Math.ceil((sizeBytes * 1e9) / bytesPerSecond);
+    this.#busyUntilNs = sendingNs === 0 ? sentNs : Math.max(this.#busyUntilNs, sentNs) + sendingNs;
+    const lostNs = lossPpm > 0 && this.#random.below(1e6) < lossPpm ? retransmissionNs : 0;
+    const spreadUs = Math.floor((maxDelayNs - minDelayNs) / nsPerUs);
+    return this.#busyUntilNs + lostNs + minDelayNs + this.#random.below(spreadUs + 1) * nsPerUs;
+  }
+}
+
+export interface Listener {
+  readonly type: "listener";
+  readonly address: Address;
+  readonly backlog: Socket[];
+  onReady: (mode: number) => void;
+  close(isSilent?: boolean): void;
+}
+
+/** Observes one direction of a connection. */
+export interface Tap {
+  sent(bytes: Uint8Array): void;
+  /** The bytes have reached an open socket. */
+  arrived(count: number): void;
+}
+
+export interface NetworkOptions {
+  readonly timeline: Timeline;
+  readonly random: Random;
+  readonly settings: LinkSettings;
+  /** Returns the observers of a new connection, if it has any. */
+  readonly tapsOf?: (client: Address, server: Address) => { readonly request: Tap; readonly response: Tap } | undefined;
+}
+
+export class Network {
+  readonly #options: NetworkOptions;
+  readonly #links = new Map<string, Link>();
+  readonly #listeners = new Map<string, Listener>();
+  readonly #usedPorts = new Map<number, number>();
+
+  constructor(options: NetworkOptions) {
+    this.#options = options;
+  }
+
+  link({ from, to }: { readonly from: number; readonly to: number }): Link {
+    const name = `${from}>${to}`;
+    const link = this.#links.get(name) ?? new Link(this.#options.settings, this.#options.random.fork(name));
+    this.#links.set(name, link);
+    return link;
+  }
+
+  /** Returns an error number if the port is in use. A listener accepts on all addresses of its machine. */
+  listen(machine: number, wanted: Address): Listener | number {
+    const port = wanted.port || this.#freePort(machine);
+    const key = `${machine}:${port}`;
+    if (this.#listeners.has(key)) return errno.EADDRINUSE;
+    const close = (isSilent?: boolean): void => {
+      this.#listeners.delete(key);
+      for (const socket of listener.backlog) socket.close(isSilent);
+    };
+    const address = { ip: wanted.ip, port };
+    const listener: Listener = { type: "listener", address, backlog: [], onReady: () => undefined, close };
+    this.#listeners.set(key, listener);
+    return listener;
+  }
+
+  connect(machine: number, to: Address): Socket {
+    const isLocal = to.ip === 0 || to.ip === loopback;
+    const target = isLocal ? machine : to.ip;
+    const client = { ip: isLocal ? loopback : machine, port: this.#freePort(machine) };
+    const server = { ip: to.ip || loopback, port: to.port };
+    const linkOf = (from: number, other: number) => (from === other ? undefined : this.link({ from, to: other }));
+    const taps = this.#options.tapsOf?.(client, server);
+    const name = `${client.ip}:${client.port}`;
+    return Socket.connect(
+      { address: client, carry: this.#carrierOf(`${name}>`, linkOf(machine, target), taps?.request) },
+      { address: server, carry: this.#carrierOf(`${name}<`, linkOf(target, machine), taps?.response) },
+      (socket) => {
+        const listener = this.#listeners.get(`${target}:${to.port}`);
+        listener?.backlog.push(socket);
+        listener?.onReady(readable);
+        return listener !== undefined;
+      },
+    );
+  }
+
+  #freePort(machine: number): number {
+    const used = this.#usedPorts.get(machine) ?? 0;
+    this.#usedPorts.set(machine, used + 1);
+    return firstFreePort + (used % (65_536 - firstFreePort));
+  }
+
+  /** @param link undefined within a machine */
+  #carrierOf(name: string, link: Link | undefined, tap: Tap | undefined): Carrier {
+    const { timeline } = this.#options;
+    const packets: { readonly atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
+    let lastNs = 0;
+    const deliver = (): void => {
+      if (link?.isCut) {
+        link.hold(deliver);
+        return;
+      }
+      for (let next = packets[0]; next !== undefined && next.atNs <= timeline.nowNs; next = packets[0]) {
+        packets.shift();
+        if (next.arrive() === true) tap?.arrived(next.sizeBytes);
+      }
+    };
+    return (arrive, bytes) => {
+      if (bytes !== undefined) {
+        timeline.note(name, bytes);
+        tap?.sent(bytes);
+      }
+      const sizeBytes = bytes?.length ?? 0;
+      lastNs = Math.max(lastNs, link?.arrivalNs(timeline.nowNs, sizeBytes) ?? timeline.nowNs + loopbackNs);
+      packets.push({ atNs: lastNs, arrive, sizeBytes });
+      timeline.at(lastNs, deliver);
+    };
+  }
+}

@@ -1,0 +1,272 @@
+/*
+ * One Go process: a WebAssembly instance that runs in slices of virtual time. Computation costs a fixed time for each
+ * switch of goroutines and each reading of a clock, so a run does not depend on the speed of the machine.
+ */
+import type { Random } from "../../../core/index.ts";
+import { Descriptors } from "./descriptors.ts";
+import { FileCalls } from "./file-calls.ts";
+import type { Guest, Machine } from "./guest.ts";
+import type { Image, Instance, Layout } from "./instance.ts";
+import { Mappings } from "./mappings.ts";
+import type { Memory } from "./memory.ts";
+import { SocketCalls } from "./socket-calls.ts";
+import { nsPerUs } from "./timeline.ts";
+import type { HostCalls, Imports } from "./wasm.ts";
+
+export interface ProcessOptions {
+  readonly instance: Instance;
+  readonly machine: Machine;
+  readonly environment: readonly string[];
+  /** Absent: the process initializes itself, and stops before its `main`. */
+  readonly image?: Image;
+  readonly input?: string;
+  readonly random: Random;
+  /** Receives the lines of the standard output and error. */
+  onLine(line: string): void;
+  onExit(code: number): void;
+  /** Runs before each call that sends bytes or changes a file. It may kill the process. */
+  onEffect?(): void;
+  /** The process has ended, and its instance is free. */
+  onRelease(): void;
+}
+
+const switchNs = 2 * nsPerUs;
+const clockReadingNs = 100;
+/** A process that computes for longer lets the other machines run. */
+const sliceNs = 200 * nsPerUs;
+/** One of this many switches takes a random goroutine instead of the one that Go would take. */
+const shuffleEvery = 5;
+/** The fields of `simControl` in `overlay/std/runtime/sim_wasip1.go`, by their offsets. */
+const control = { hasStalls: 0, yieldEvery: 4, signal: 8, printsStacks: 12 } as const;
+const yieldEvery = 1_000;
+export const sigterm = 15;
+
+/** Thrown through the instance when its process ends inside a call to the host. */
+const ended = Symbol("ended");
+
+export class GuestProcess {
+  readonly #options: ProcessOptions;
+  readonly #descriptors = new Descriptors();
+  readonly #memory: Memory;
+  readonly #mappings: Mappings;
+  #layout: Layout | undefined;
+  #state: "suspended" | "running" | "ended" = "suspended";
+  #isPaused = false;
+  #wakeNs = Number.POSITIVE_INFINITY;
+  /** The time up to which it has computed. */
+  #ownNs = 0;
+  #sliceEndNs = 0;
+  #unfinishedLine = "";
+  #onLine: (line: string) => void;
+
+  constructor(options: ProcessOptions) {
+    const { machine, image, instance } = options;
+    this.#options = options;
+    this.#onLine = options.onLine;
+    this.#memory = instance.memory;
+    this.#mappings = new Mappings(instance.memory);
+    this.#layout = image;
+    instance.connect(this.#imports());
+    this.#openStreams();
+    if (image !== undefined) instance.load(image);
+    this.#set("yieldEvery", yieldEvery);
+    machine.disk.attach();
+    this.#wakeAt(machine.timeline.nowNs);
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** True inside its calls to the host, and after a watchdog or a trap has interrupted it. */
+  get isRunning(): boolean {
+    return this.#state === "running";
+  }
+
+  /** Undefined until the packages are initialized. */
+  get layout(): Layout | undefined {
+    return this.#layout;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#wakeAt(this.#options.machine.timeline.nowNs);
+  }
+
+  signal(number: number): void {
+    this.#set("signal", number);
+    this.#wakeAt(this.#options.machine.timeline.nowNs);
+  }
+
+  /** @param isSilent its peers are not told, as after a power loss */
+  kill(isSilent: boolean): void {
+    const { timeline, disk, name } = this.#options.machine;
+    if (this.#state === "ended") return;
+    const isOnStack = this.isRunning;
+    this.#state = "ended";
+    timeline.note(`end ${name}`);
+    this.#descriptors.closeAll(isSilent);
+    disk.detach();
+    this.#mappings.removeAll();
+    if (!isOnStack) this.#options.onRelease();
+  }
+
+  /** The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. */
+  stacks(): readonly string[] {
+    const lines: string[] = [];
+    this.#onLine = (line) => lines.push(line);
+    if (!this.isRunning) this.#set("printsStacks", 1);
+    this.#options.instance.resume();
+    this.#onLine = this.#options.onLine;
+    return lines;
+  }
+
+  #set(field: keyof typeof control, value: number): void {
+    if (this.#layout !== undefined) this.#memory.set32(this.#layout.controlAt + control[field], value);
+  }
+
+  readonly #wakeAt = (timeNs: number): void => {
+    const dueNs = Math.max(timeNs, this.#ownNs);
+    if (dueNs >= this.#wakeNs) return;
+    this.#wakeNs = dueNs;
+    this.#options.machine.timeline.at(dueNs, () => {
+      if (dueNs === this.#wakeNs) this.#run();
+    });
+  };
+
+  #run(): void {
+    const { timeline, stalls } = this.#options.machine;
+    this.#wakeNs = Number.POSITIVE_INFINITY;
+    if (this.#state === "ended" || this.#isPaused) return;
+    timeline.nowNs = Math.max(timeline.nowNs, this.#ownNs);
+    this.#sliceEndNs = timeline.nowNs + sliceNs;
+    this.#set("hasStalls", stalls.isActive ? 1 : 0);
+    this.#state = "running";
+    try {
+      this.#options.instance.resume();
+    } catch (error) {
+      if (error !== ended) throw error;
+    }
+    if (this.isRunning) this.#state = "suspended";
+    else this.#options.onRelease();
+    this.#ownNs = timeline.nowNs;
+  }
+
+  /** A callback of the host may have killed the process. It must make no further call. */
+  #unwindIfEnded(): void {
+    if (this.#state === "ended") throw ended;
+  }
+
+  #openStreams(): void {
+    const { machine, input = "" } = this.#options;
+    let unread = Buffer.from(input);
+    const read = (target: Uint8Array): number => {
+      const count = unread.copy(target);
+      unread = unread.subarray(count);
+      return count;
+    };
+    const write = (bytes: Uint8Array): number => {
+      machine.timeline.note(`print ${machine.name}`, bytes);
+      const lines = `${this.#unfinishedLine}${Buffer.from(bytes)}`.split("\n");
+      this.#unfinishedLine = lines.pop() ?? "";
+      for (const line of lines) this.#onLine(line);
+      this.#unwindIfEnded();
+      return bytes.length;
+    };
+    for (let stream = 0; stream < 3; stream++) this.#descriptors.add({ type: "stream", read, write });
+    this.#descriptors.add({ type: "file", node: machine.disk.tree.root, isAppending: false, position: 0 });
+  }
+
+  #imports(): Imports {
+    const { machine, random, onEffect } = this.#options;
+    const guest: Guest = {
+      machine,
+      descriptors: this.#descriptors,
+      memory: this.#memory,
+      mappings: this.#mappings,
+      beforeEffect: () => {
+        onEffect?.();
+        this.#unwindIfEnded();
+      },
+      wakeAt: this.#wakeAt,
+    };
+    const [files, sockets] = [new FileCalls(guest), new SocketCalls(guest)];
+    return {
+      sim: { ...this.#schedulingCalls(random.fork("switches")), ...files.sim, ...sockets.sim },
+      wasi_snapshot_preview1: { ...this.#systemCalls(random.fork("bytes")), ...files.wasi, ...sockets.wasi },
+    };
+  }
+
+  #systemCalls(random: Random): HostCalls {
+    const { machine, environment, onExit } = this.#options;
+    const sizesOf = (texts: readonly string[]) => (countAt: number, sizeAt: number) =>
+      this.#memory.set32(countAt, texts.length) ||
+      this.#memory.set32(sizeAt, Buffer.byteLength(`${texts.join("\0")}\0`));
+    const copyOf = (texts: readonly string[]) => (pointersAt: number, firstAt: number) => {
+      let at = firstAt;
+      for (const [position, text] of texts.entries()) {
+        this.#memory.set32(pointersAt + 4 * position, at);
+        at += this.#memory.all.write(`${text}\0`, at);
+      }
+    };
+    return {
+      args_sizes_get: sizesOf(["program"]),
+      args_get: copyOf(["program"]),
+      environ_sizes_get: sizesOf(environment),
+      environ_get: copyOf(environment),
+      clock_time_get: (_clock: number, _precision: bigint, at: number) =>
+        this.#memory.set64(at, BigInt(machine.clock.wallUs) * BigInt(nsPerUs)),
+      random_get: (at: number, length: number) => {
+        const bytes = this.#memory.bytes(at, length);
+        for (let position = 0; position < length; position++) bytes[position] = random.below(256);
+      },
+      sched_yield: () => 0,
+      // The runtime calls it only to sleep during a panic.
+      poll_oneoff: () => 0,
+      proc_exit: (code: number) => {
+        this.kill(false);
+        onExit(code);
+        throw ended;
+      },
+    };
+  }
+
+  /** See `overlay/std/runtime`. */
+  #schedulingCalls(random: Random): HostCalls {
+    const { timeline, clock, stalls } = this.#options.machine;
+    return {
+      initialized: (controlAt: number, heapEndAt: number, firstWritable: number) => {
+        this.#layout = { controlAt, heapEndAt, firstWritable };
+      },
+      monotonic_ns: () => {
+        timeline.nowNs += clockReadingNs;
+        return clock.monotonicNs;
+      },
+      wall_us: () => clock.wallUs,
+      switch: (queued: number) => {
+        timeline.nowNs += switchNs;
+        if (timeline.nowNs < this.#sliceEndNs) {
+          return queued > 0 && random.below(shuffleEvery) === 0 ? 1 + random.below(queued) : 0;
+        }
+        this.#wakeAt(timeline.nowNs);
+        return -1;
+      },
+      site: (nameAt: number, nameLength: number, goroutineAt: number, goroutineLength: number) =>
+        stalls.siteOf(this.#memory.text(nameAt, nameLength), this.#memory.text(goroutineAt, goroutineLength)),
+      stall: (site: number) => {
+        const durationNs = stalls.pass(site, timeline.nowNs);
+        this.#unwindIfEnded();
+        return durationNs;
+      },
+      frame: (nameAt: number, nameLength: number, fileAt: number, fileLength: number, line: number) => {
+        const [name, file] = [this.#memory.text(nameAt, nameLength), this.#memory.text(fileAt, fileLength)];
+        stalls.addFrame({ function: name, file, line });
+        this.#unwindIfEnded();
+      },
+    };
+  }
+}

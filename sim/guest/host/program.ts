@@ -1,0 +1,103 @@
+/*
+ * A compiled Go program, and saved copies of it after the initialization of its packages. That initialization is most of
+ * the start of etcd, and each restart would repeat it.
+ */
+import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { SimRandom } from "../../random.ts";
+import { Clock } from "./clock.ts";
+import { Disk } from "./disk.ts";
+import type { Machine } from "./guest.ts";
+import { type Image, Instance } from "./instance.ts";
+import { Network } from "./network.ts";
+import { GuestProcess, type ProcessOptions } from "./process.ts";
+import { Stalls } from "./stalls.ts";
+import { Timeline } from "./timeline.ts";
+import { type WasmModule, wasm } from "./wasm.ts";
+
+/**
+ * Packages may seed random numbers while they are initialized, as the Raft of etcd 3.5 does for its election timeouts.
+ * So the members of a cluster start from different images.
+ */
+const imageCount = 5;
+const initializedAtMs = -30_000;
+
+export class Program {
+  readonly #module: WasmModule;
+  readonly #environment: readonly string[];
+  readonly #images = new Map<number, Image>();
+  /** At most as many as have run at one time. */
+  readonly #freeInstances: Instance[] = [];
+
+  /** @param environment lines such as GOGC=400 */
+  constructor(bytes: Uint8Array, environment: readonly string[]) {
+    this.#module = new wasm.Module(bytes);
+    this.#environment = environment;
+  }
+
+  /** @param variant selects the image */
+  start(
+    options: Omit<ProcessOptions, "instance" | "environment" | "image" | "onRelease">,
+    variant: number,
+  ): GuestProcess {
+    const image = this.#imageOf(variant % imageCount);
+    const instance = this.#freeInstances.pop() ?? new Instance(this.#module);
+    const onRelease = (): void => void this.#freeInstances.push(instance);
+    return new GuestProcess({ ...options, instance, environment: this.#environment, image, onRelease });
+  }
+
+  /** Runs the program on a machine of its own until it exits, and returns what it printed. */
+  outputOf(input: string): string {
+    const machine = loneMachine(0);
+    const lines: string[] = [];
+    let hasEnded = false;
+    const onExit = (): void => {
+      hasEnded = true;
+    };
+    this.start({ machine, input, random: new SimRandom(0), onLine: (line) => lines.push(line), onExit }, 0);
+    while (!hasEnded && machine.timeline.step());
+    return lines.join("\n");
+  }
+
+  #imageOf(variant: number): Image {
+    const image = this.#images.get(variant) ?? this.#initialize(variant);
+    this.#images.set(variant, image);
+    return image;
+  }
+
+  #initialize(variant: number): Image {
+    const lines: string[] = [];
+    const [machine, instance] = [loneMachine(initializedAtMs + variant), new Instance(this.#module)];
+    const process = new GuestProcess({
+      instance,
+      environment: this.#environment,
+      machine,
+      random: new SimRandom(variant),
+      onLine: (line) => lines.push(line),
+      onExit: (code) => lines.push(`exit code ${code}`),
+      onRelease: () => this.#freeInstances.push(instance),
+    });
+    while (machine.timeline.step()) {
+      if (process.layout === undefined) continue;
+      const image = instance.save(process.layout);
+      process.kill(true);
+      return image;
+    }
+    throw new Error(`the program ends before its function main:\n${lines.join("\n")}`);
+  }
+}
+
+export function loneMachine(startMs: number): Machine {
+  const [name, timeline, random] = ["lone", new Timeline(), new SimRandom(0)];
+  const clock = new Clock(timeline, startMs);
+  const faults = new CallFaults(timeline.later, () => undefined);
+  const settings = { minDelayNs: 0, maxDelayNs: 0, lossPpm: 0, bytesPerSecond: 0 };
+  return {
+    name,
+    ip: 1,
+    timeline,
+    clock,
+    network: new Network({ timeline, random, settings }),
+    disk: new Disk({ timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random }),
+    stalls: new Stalls(() => false),
+  };
+}

@@ -1,0 +1,147 @@
+/*
+ * One end of a TCP connection: an ordered stream with a window, a half-close and resets.
+ */
+import { errno } from "./errno.ts";
+
+export const readable = 1;
+export const writable = 2;
+/** The bytes that may be on their way or unread. Linux's buffers have about this size. */
+const windowBytes = 1 << 20;
+
+export interface Address {
+  readonly ip: number;
+  readonly port: number;
+}
+
+/** Handles a packet at its receiver. Returns true if it delivered bytes to an open socket. */
+export type Arrival = () => unknown;
+/** Carries the packets of one direction, in order. `bytes` is absent for a packet without data. */
+export type Carrier = (arrive: Arrival, bytes?: Uint8Array) => void;
+
+export class Socket {
+  readonly type = "socket";
+  readonly address: Address;
+  /** 0 while the connection works, or else an error number. */
+  status = 0;
+  /** It sends keep-alive probes, so it notices a peer that has lost power. */
+  isProbing = false;
+  /** Called when the socket becomes readable or writable. */
+  onReady: (mode: number) => void = () => undefined;
+  readonly #carry: Carrier;
+  #peer: Socket = this;
+  #inbox: Uint8Array[] = [];
+  #unreadBytes = 0;
+  #hasEnd = false;
+  #isClosed = false;
+
+  private constructor(address: Address, carry: Carrier) {
+    this.address = address;
+    this.#carry = carry;
+  }
+
+  /**
+   * Returns the end of the client.
+   *
+   * @param accept runs when the request arrives. Returns false if no process listens
+   */
+  static connect(
+    client: { readonly address: Address; readonly carry: Carrier },
+    server: { readonly address: Address; readonly carry: Carrier },
+    accept: (socket: Socket) => boolean,
+  ): Socket {
+    const [near, far] = [new Socket(client.address, client.carry), new Socket(server.address, server.carry)];
+    near.#peer = far;
+    far.#peer = near;
+    near.status = errno.EINPROGRESS;
+    near.#carry(() => {
+      far.#carry(() => near.#setStatus(isAccepted ? 0 : errno.ECONNREFUSED));
+      const isAccepted = accept(far);
+      far.#isClosed = !isAccepted;
+    });
+    return near;
+  }
+
+  get peerAddress(): Address {
+    return this.#peer.address;
+  }
+
+  /** Copies the bytes. Returns how many it took, or a negative error number. */
+  write(bytes: Uint8Array): number {
+    const peer = this.#peer;
+    if (this.status !== 0) return -errno.EPIPE;
+    if (peer.#unreadBytes >= windowBytes) return -errno.EAGAIN;
+    const copy = Buffer.from(bytes.subarray(0, windowBytes - peer.#unreadBytes));
+    peer.#unreadBytes += copy.length;
+    this.#carry(() => peer.#receive(copy), copy);
+    return copy.length;
+  }
+
+  /** Returns the number of bytes read, 0 at the end of the stream, or a negative error number. */
+  read(target: Uint8Array): number {
+    let count = 0;
+    while (count < target.length) {
+      const part = this.take(target.length - count);
+      if (part === undefined) break;
+      target.set(part, count);
+      count += part.length;
+    }
+    return count > 0 || this.#hasEnd ? count : -(this.status || errno.EAGAIN);
+  }
+
+  /** Returns the oldest bytes that have arrived, without a copy. */
+  take(bytesMax = windowBytes): Uint8Array | undefined {
+    const [first] = this.#inbox;
+    if (first === undefined) return undefined;
+    if (first.length <= bytesMax) this.#inbox.shift();
+    else this.#inbox[0] = first.subarray(bytesMax);
+    const wasFull = this.#unreadBytes >= windowBytes;
+    this.#unreadBytes -= Math.min(first.length, bytesMax);
+    // The update of the window travels like any packet, so it does not pass a cut link.
+    if (wasFull) this.#carry(() => this.#peer.onReady(writable));
+    return first.length <= bytesMax ? first : first.subarray(0, bytesMax);
+  }
+
+  /** Whether no further bytes will arrive. */
+  get hasEnded(): boolean {
+    return this.#hasEnd || (this.status !== 0 && this.status !== errno.EINPROGRESS);
+  }
+
+  /** Ends this direction. */
+  end(): void {
+    const peer = this.#peer;
+    this.#carry(() => {
+      peer.#hasEnd = true;
+      peer.onReady(readable);
+    });
+  }
+
+  /** @param isSilent the peer learns of the end only when it sends, as after a power loss */
+  close(isSilent = false): void {
+    const hasUnreadBytes = this.#inbox.length > 0;
+    this.#isClosed = true;
+    this.#inbox = [];
+    this.onReady = () => undefined;
+    // A peer that waits for the window would never send. Its probes of the window meet a reset.
+    if (isSilent ? this.#peer.isProbing || this.#unreadBytes >= windowBytes : hasUnreadBytes) this.#reset();
+    else if (!isSilent) this.end();
+  }
+
+  #receive(bytes: Uint8Array): boolean {
+    if (this.#isClosed) {
+      this.#reset();
+      return false;
+    }
+    this.#inbox.push(bytes);
+    this.onReady(readable);
+    return true;
+  }
+
+  #reset(): void {
+    this.#carry(() => this.#peer.#setStatus(errno.ECONNRESET));
+  }
+
+  #setStatus(status: number): void {
+    if (this.status !== errno.ECONNREFUSED) this.status = status;
+    this.onReady(readable | writable);
+  }
+}

@@ -1,0 +1,96 @@
+/*
+ * Decides which goroutines of a machine stall before a lock, a send or a select.
+ *
+ * A site is a function of the program in one kind of goroutine. The hashes of both names give it a number, which is the
+ * same in all releases that have these names. The sites of one kind of goroutine are neighbours. A stall selects a range
+ * of numbers, so narrowing the range finds the goroutine, and then the function that matters.
+ */
+import type { Random } from "../../../core/index.ts";
+import { lastSite } from "../../../scenarios/plan/fault-fields.ts";
+import { hashName } from "../../random.ts";
+import { nsPerMs, nsPerUs } from "./timeline.ts";
+
+export interface Frame {
+  readonly function: string;
+  readonly file: string;
+  readonly line: number;
+}
+
+export interface Stall {
+  readonly firstSite: number;
+  readonly lastSite: number;
+  /** A goroutine sleeps between half of this time and all of it. */
+  readonly byMs: number;
+  /** The mean time after which a site stalls again. So a rare site always stalls, and a busy one only at times. */
+  readonly restMs: number;
+  readonly random: Random;
+  /** Reports each stall. The first one at a site has its stack, the innermost frame first. */
+  onStall(stalled: { readonly site: number; readonly durationMs: number; readonly stack?: readonly Frame[] }): void;
+}
+
+/** Sites for each kind of goroutine, and kinds of goroutines. */
+const hashValues = Math.sqrt(lastSite);
+
+interface SiteState {
+  readonly random: Random;
+  restsUntilNs: number;
+}
+
+export class Stalls {
+  readonly #isOwnFunction: (name: string) => boolean;
+  /** Each site has its own stream, so a stall with a narrower range makes the same decisions there. */
+  #active: { readonly stall: Stall; readonly sites: Map<number, SiteState> }[] = [];
+  #reporting: { readonly frames: Frame[]; readonly end: (stack: readonly Frame[]) => void } | undefined;
+
+  /** @param isOwnFunction a stall in a library, such as gRPC, differs little from a slow network */
+  constructor(isOwnFunction: (name: string) => boolean) {
+    this.#isOwnFunction = isOwnFunction;
+  }
+
+  get isActive(): boolean {
+    return this.#active.length > 0;
+  }
+
+  /** Returns the function that ends it. Goroutines that sleep already do not wake earlier. */
+  add(stall: Stall): () => void {
+    this.#active.push({ stall, sites: new Map() });
+    return () => {
+      this.#active = this.#active.filter((each) => each.stall !== stall);
+    };
+  }
+
+  clear(): void {
+    this.#active = [];
+  }
+
+  /** From 1 to `lastSite`; 0 if the function never stalls. */
+  siteOf(name: string, goroutine: string): number {
+    if (!this.#isOwnFunction(name)) return 0;
+    return 1 + (hashName(goroutine) % hashValues) * hashValues + (hashName(name) % hashValues);
+  }
+
+  /** Returns the nanoseconds for which the goroutine sleeps, negated if the guest must report its stack first. */
+  pass(site: number, nowNs: number): number {
+    for (const { stall, sites } of this.#active) {
+      if (site < stall.firstSite || site > stall.lastSite) continue;
+      const isFirst = !sites.has(site);
+      const state = sites.get(site) ?? { random: stall.random.fork(String(site)), restsUntilNs: 0 };
+      if (nowNs < state.restsUntilNs) continue;
+      sites.set(site, state);
+      const halfUs = stall.byMs * 500;
+      const durationNs = (1 + halfUs + state.random.below(halfUs + 1)) * nsPerUs;
+      state.restsUntilNs = nowNs + durationNs + state.random.below(2 * stall.restMs + 1) * nsPerMs;
+      const stalled = { site, durationMs: durationNs / nsPerMs };
+      if (isFirst) this.#reporting = { frames: [], end: (stack) => stall.onStall({ ...stalled, stack }) };
+      else stall.onStall(stalled);
+      return isFirst ? -durationNs : durationNs;
+    }
+    return 0;
+  }
+
+  /** A frame with line 0 ends the stack. */
+  addFrame(frame: Frame): void {
+    if (frame.line > 0) this.#reporting?.frames.push(frame);
+    else this.#reporting?.end(this.#reporting.frames);
+  }
+}

@@ -1,0 +1,53 @@
+/*
+ * Virtual time, the queue of future events, and the digest of a run. Times are nanoseconds.
+ */
+import { createHash } from "node:crypto";
+import type { Later } from "../../../scenarios/later.ts";
+import { Schedule } from "../../cluster/schedule.ts";
+
+export const nsPerUs = 1_000;
+export const nsPerMs = 1_000_000;
+
+export class Timeline {
+  readonly #schedule = new Schedule();
+  readonly #hash = createHash("sha1");
+  #eventNs = 0;
+  /** The time of the code that runs. It is ahead of the event's time while a process computes. */
+  nowNs = 0;
+  events = 0;
+
+  /** The time of the current event, which never decreases. */
+  get nowMs(): number {
+    return Math.floor(this.#eventNs / nsPerUs) / 1_000;
+  }
+
+  /** Events of one time run in the order in which they were added. */
+  at(timeNs: number, work: () => void): void {
+    const dueNs = Math.max(timeNs, this.#eventNs);
+    this.#schedule.add(dueNs / nsPerUs, 0, 0, 0, 0, dueNs, work);
+  }
+
+  readonly later: Later = (delayMs, work) => this.at(this.nowNs + Math.ceil(delayMs * nsPerMs), work);
+
+  /** Runs the next event. Returns false if there is none. */
+  step(): boolean {
+    const event = this.#schedule.take();
+    if (event === undefined) return false;
+    this.#eventNs = event.number;
+    this.nowNs = event.number;
+    this.events += 1;
+    (event.payload as () => void)();
+    return true;
+  }
+
+  /** Adds an effect of a process to the digest, with its time. */
+  note(effect: string, bytes?: Uint8Array): void {
+    this.#hash.update(`${this.nowNs} ${effect}\n`);
+    if (bytes !== undefined) this.#hash.update(bytes);
+  }
+
+  /** 16 hex digits. */
+  get digest(): string {
+    return this.#hash.copy().digest("hex").slice(0, 16);
+  }
+}

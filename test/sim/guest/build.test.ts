@@ -1,0 +1,108 @@
+/*
+ * The cache of compiled programs, and the errors of a build. No test here compiles etcd.
+ */
+import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
+import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/build/cache.ts";
+import { etcdSourceOf } from "../../../sim/guest/build/etcd-source.ts";
+import { catchOutput } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { whyNoGo } from "./go.ts";
+
+beforeEach(() => {
+  vi.stubEnv("FAULTLINE_CACHE", join(temporaryFolder(), "my cache"));
+  catchOutput();
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+function requestOf(wait: Promise<unknown> = Promise.resolve()) {
+  const [notes, builds]: [string[], string[]] = [[], []];
+  const build = async (work: string): Promise<string> => {
+    builds.push(work);
+    await wait;
+    writeFileSync(join(work, "out"), "program");
+    return join(work, "out");
+  };
+  const onNote = (text: string) => notes.push(text);
+  return { notes, builds, request: { key: "key", signal: new AbortController().signal, onNote, build } };
+}
+
+test("two commands that ask at once share one build", async () => {
+  const second = requestOf();
+  const first = requestOf(vi.waitFor(() => expect(second.notes).toHaveLength(1)));
+  const [one, other] = await Promise.all([cachedOrBuilt(first.request), cachedOrBuilt(second.request)]);
+  expect(other).toEqual(one);
+  expect([first.builds.length, second.builds.length]).toEqual([1, 0]);
+  expect(readdirSync(cacheFolder())).toHaveLength(1);
+});
+
+test("a damaged program is named and built again", async () => {
+  const { request, notes } = requestOf();
+  const { path } = await cachedOrBuilt(request);
+  writeFileSync(path, "progra");
+  await cachedOrBuilt(request);
+  expect(notes).toEqual([`${path} is damaged, and is built again`]);
+  expect(readFileSync(path, "utf8")).toBe("program");
+});
+
+test("the lock and the files of a killed build are removed", async () => {
+  const lock = join(cacheFolder(), "key.building");
+  mkdirSync(join(lock, "work-1"), { recursive: true });
+  utimesSync(lock, 0, 0);
+  await cachedOrBuilt(requestOf().request);
+  expect(readdirSync(cacheFolder())).toEqual([expect.stringMatching(/\.wasm$/)]);
+});
+
+test("a cache that cannot be created names the variable that moves it", async () => {
+  vi.stubEnv("FAULTLINE_CACHE", join(temporaryFolder({ file: "" }), "file", "cache"));
+  await expect(cachedOrBuilt(requestOf().request)).rejects.toThrow(/cannot be used .*ENOTDIR.*set FAULTLINE_CACHE/);
+});
+
+test.each([
+  ["etcd", /runs faultline, etcd@RELEASE .* use faultline drill/],
+  ["etcd@3.7.5,", /runs faultline, etcd@RELEASE/],
+  ["etcd@3.4.23", /releases from 3\.5\.0 on/],
+  ["etcd@3.7", /give a complete release such as etcd@3\.7\.5/],
+])("the target %s is refused before any build", async (target, message) => {
+  await expect(buildsOfTarget(target)).rejects.toThrow(message);
+});
+
+test("a missing Go is named with its remedy", async () => {
+  vi.stubEnv("PATH", temporaryFolder());
+  await expect(buildsOfTarget("etcd@3.7.5")).rejects.toThrow(/"go" was not found: install Go/);
+  expect(readdirSync(cacheFolder())).toEqual([]);
+});
+
+const treeWith = (main: string): string =>
+  temporaryFolder({
+    "server/go.mod": "module go.etcd.io/etcd/server/v3\ngo 1.22\n",
+    "server/etcdmain/main.go": `package etcdmain\n${main}\n`,
+    "api/version/version.go": 'package version\nvar (\n\tVersion = "3.8.0-alpha.0"\n)\n',
+  });
+
+test("the fingerprint of a tree follows its code, but not its tests", () => {
+  const tree = treeWith("");
+  const before = etcdSourceOf(tree);
+  writeFileSync(join(tree, "server/etcdmain/main_test.go"), "package etcdmain");
+  expect(etcdSourceOf(tree)).toMatchObject({ version: "3.8.0-alpha.0", fingerprint: before.fingerprint });
+  writeFileSync(join(tree, "server/etcdmain/main.go"), "package etcdmain // changed");
+  expect(etcdSourceOf(tree).fingerprint).not.toBe(before.fingerprint);
+});
+
+const noGo = whyNoGo();
+describe.skipIf(noGo !== undefined)(`with Go${noGo === undefined ? "" : `: ${noGo}`}`, () => {
+  test("a build without the network says so", async () => {
+    vi.stubEnv("GOPROXY", "off");
+    await expect(buildsOfTarget("etcd@3.5.999")).rejects.toThrow(/cannot download .*(?:network|GOPROXY)/);
+  });
+
+  test("a tree that does not compile shows the compiler's message", async () => {
+    const tree = treeWith("func Main(arguments []string) { missing() }");
+    await expect(buildsOfTarget(`etcd@${tree}`)).rejects.toThrow(/does not compile.*main\.go:2.*undefined: missing/s);
+  });
+});

@@ -1,0 +1,90 @@
+/*
+ * TCP between simulated machines.
+ */
+import { expect, test } from "vitest";
+import { errno } from "../../../sim/guest/host/errno.ts";
+import { Network } from "../../../sim/guest/host/network.ts";
+import { nsPerMs, Timeline } from "../../../sim/guest/host/timeline.ts";
+import { SimRandom } from "../../../sim/random.ts";
+
+const settings = { minDelayNs: nsPerMs, maxDelayNs: 20 * nsPerMs, lossPpm: 100_000, bytesPerSecond: 0 };
+
+function connected() {
+  const timeline = new Timeline();
+  const network = new Network({ timeline, random: new SimRandom(1), settings });
+  const settle = (): void => {
+    while (timeline.step());
+  };
+  const listener = network.listen(2, { ip: 0, port: 80 });
+  const client = network.connect(1, { ip: 2, port: 80 });
+  settle();
+  const server = typeof listener === "number" ? undefined : listener.backlog.shift();
+  if (server === undefined) throw new Error("the connection was not accepted");
+  const received = (): string => {
+    const bytes = Buffer.alloc(1_000);
+    return bytes.toString("utf8", 0, Math.max(0, server.read(bytes)));
+  };
+  return { timeline, network, client, server, settle, received };
+}
+
+test("bytes arrive in order, although packets are delayed and lost", () => {
+  const { client, settle, received } = connected();
+  const words = Array.from({ length: 100 }, (_, number) => `${number},`);
+  for (const word of words) client.write(Buffer.from(word));
+  settle();
+  expect(received()).toBe(words.join(""));
+});
+
+test("a cut link holds one direction until it is healed", () => {
+  const { timeline, network, client, server, settle, received } = connected();
+  const link = network.link({ from: 1, to: 2 });
+  link.cut();
+  client.write(Buffer.from("held"));
+  server.write(Buffer.from("passes"));
+  settle();
+  expect([received(), client.take()?.toString()]).toEqual(["", "passes"]);
+  link.heal(timeline);
+  settle();
+  expect(received()).toBe("held");
+});
+
+test("a writer waits while its peer does not read, and is told when it does", () => {
+  const { client, server, settle } = connected();
+  expect(client.write(Buffer.alloc(3 << 20))).toBe(1 << 20);
+  settle();
+  expect(client.write(Buffer.alloc(1))).toBe(-errno.EAGAIN);
+  const modes: number[] = [];
+  client.onReady = (mode) => modes.push(mode);
+  server.read(Buffer.alloc(10));
+  settle();
+  expect([modes, client.write(Buffer.alloc(100))]).toEqual([[2], 10]);
+});
+
+test("a closed port refuses a connection, and a port in use refuses a listener", () => {
+  const { network, settle } = connected();
+  const socket = network.connect(1, { ip: 2, port: 81 });
+  settle();
+  expect([socket.status, network.listen(2, { ip: 0, port: 80 })]).toEqual([errno.ECONNREFUSED, errno.EADDRINUSE]);
+});
+
+test("after a power loss, a peer learns of the end only when it sends or probes", () => {
+  const [silent, probing] = [connected(), connected()];
+  probing.client.isProbing = true;
+  for (const { server, settle } of [silent, probing]) {
+    server.close(true);
+    settle();
+  }
+  expect([silent.client.hasEnded, probing.client.hasEnded]).toEqual([false, true]);
+  silent.client.write(Buffer.from("anyone?"));
+  silent.settle();
+  expect(silent.client.status).toBe(errno.ECONNRESET);
+});
+
+test("traffic on one link does not change the delays of another", () => {
+  const arrivalsWith = (otherPackets: number): number[] => {
+    const { network } = connected();
+    for (let packet = 0; packet < otherPackets; packet++) network.link({ from: 3, to: 4 }).arrivalNs(0, 1);
+    return [0, 1, 2].map(() => network.link({ from: 4, to: 3 }).arrivalNs(0, 1));
+  };
+  expect(arrivalsWith(10)).toEqual(arrivalsWith(0));
+});
