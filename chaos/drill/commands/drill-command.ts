@@ -4,14 +4,14 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { repeated, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { ToldCauses } from "../../../reports/explain/causes.ts";
 import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
-import { replaceTextFile } from "../../../reports/files/output.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
@@ -32,7 +32,6 @@ import {
   exitCodeOfDrillError,
   generateDrill,
   writeOverview,
-  writing,
 } from "../record/drill-plans.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
 import { profileOf } from "../search/drill-profile.ts";
@@ -293,10 +292,8 @@ async function runDrills(
   try {
     const { signal } = interruption;
     const logFile = join(flags.out, "server-probe.log");
-    if (given.examine !== undefined) {
-      writing(flags.out, () => mkdirSync(flags.out, { recursive: true }));
-      replaceTextFile(logFile, "");
-    }
+    if (flags.probe !== true || given.examine !== undefined) requireWritableDirectory("--out", flags.out);
+    if (given.examine !== undefined) replaceTextFile(logFile, "");
     const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
     const machine = await probeMachine(target, network);
     const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;

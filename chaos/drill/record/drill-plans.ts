@@ -20,7 +20,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { ClusterError } from "../../cluster/cluster-error.ts";
+import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";
 import { seededRandom } from "../../member/random.ts";
 import { ToolError } from "../machine/tools.ts";
 import type { Machine } from "../members/cluster-options.ts";
@@ -87,10 +87,10 @@ export async function drillSideBySide(plans: readonly Plan[], options: DrillOpti
   }
 }
 
-/** Prints an error that ends a drill. @returns the exit code @throws the error if it is a bug of Faultline */
+/** Prints an error that ends a drill. @returns the exit code @throws the error if it is wrong usage or a bug of Faultline */
 export function exitCodeOfDrillError(error: unknown, signal: AbortSignal): number {
   const isKnown = error instanceof ClusterError || error instanceof OutputError || error instanceof ToolError;
-  if (!isKnown) throw error;
+  if (!isKnown || error instanceof OptionError) throw error;
   process.stderr.write(`faultline: ${error.message}\n`);
   return signal.aborted ? exitCodes.interrupted : exitCodes.broken;
 }

@@ -85,7 +85,8 @@ export function openUnchecked(directory: string, { readOnly = false } = {}): Env
     return { directory, root, databases, pooled: new Map(), views: 0, replaced: false, closed: false };
   } catch (error) {
     const cause = messageOf(error);
-    throw new BackendError(`cannot open the backend in ${directory}: ${cause}`);
+    const remedy = /No space left|quota exceeded/.test(cause) ? "; free some disk space, then try again" : "";
+    throw new BackendError(`cannot open the backend in ${directory}: ${cause}${remedy}`);
   }
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, rmdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
@@ -19,6 +19,7 @@ import { didYouMean } from "../../../scenarios/similar-names.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
 import { Interruption } from "../../cluster/interruption.ts";
 import { faultlineCommand, type MemberProgram, programNamed, stockEtcd } from "../../cluster/programs.ts";
+import { createTemporaryDirectory } from "../../cluster/temporary-directory.ts";
 import { attach, socketIn, type TerminalRequest } from "../terminal.ts";
 import type { Job, Started } from "./background-command.ts";
 import { type PageFlags, pageFor } from "./print-command.ts";
@@ -167,6 +168,8 @@ function settingsOf(flags: RunbookFlags): Omit<Job, "runbook" | "tls" | "target"
     throw new UsageError(`--etcdctl ${etcdctl} does not exist; give the path of the program`);
   if (programNamed("bash") === undefined) throw new UsageError("the steps of a runbook need bash; install it");
   requireWritableDirectory("--out", flags.out);
+  // The background process could report an unusable TMPDIR only as a failure of its own.
+  rmdirSync(createTemporaryDirectory("faultline-runbook-"));
   const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
   return {
     etcdctl,

@@ -75,14 +75,17 @@ describe("a command that starts members", () => {
       env: { PATH: process.env["PATH"], ...env },
     });
 
-  test.each(["run -- true", "etcd --members 1", "runbook stop-leader"])("%s names a missing TMPDIR", (line) => {
-    const folder = temporaryFolder();
-    const { status, stderr } = faultline(folder, line, { TMPDIR: join(folder, "missing") });
-    expect(stderr).toMatch(/in \S+missing: ENOENT.*; set TMPDIR to an existing directory/);
-    expect(status).toBe(2);
-  });
+  test.each(["drill steady", "run -- true", "etcd --members 1", "runbook stop-leader"])(
+    "%s names a missing TMPDIR",
+    (line) => {
+      const folder = temporaryFolder();
+      const { status, stderr } = faultline(folder, line, { TMPDIR: join(folder, "missing") });
+      expect(stderr).toMatch(/in \S+missing: ENOENT.*; set TMPDIR to an existing directory/);
+      expect(status).toBe(2);
+    },
+  );
 
-  test.each(["runbook stop-leader"])("%s refuses a file as --out", (line) => {
+  test.each(["drill steady", "runbook stop-leader"])("%s refuses a file as --out", (line) => {
     const { status, stdout, stderr } = faultline(temporaryFolder({ file: "" }), `${line} --out file`);
     expect({ status, stdout }).toEqual({ status: 2, stdout: "" });
     expect(stderr).toBe("faultline: --out file: it is not a directory; give a directory that can be written\n");
