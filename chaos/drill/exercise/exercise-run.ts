@@ -5,6 +5,7 @@
  * Under faults only a wrong answer counts. On the healed cluster a story must also succeed, in one of three attempts.
  */
 
+import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import { Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
@@ -174,6 +175,8 @@ export class ExerciseRun {
       disturb: () => this.#disturb(stage),
       keep: (fact) => void this.#facts.push(fact),
     };
+    // Each call of a story listens to it.
+    setMaxListeners(0, stage.signal);
     return stage;
   }
 

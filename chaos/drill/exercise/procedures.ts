@@ -21,7 +21,7 @@ import type { MemberApi } from "./member-api.ts";
 import { Mismatch } from "./outcomes.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
-import { logInAsRoot, rights, withAuthentication } from "./rights.ts";
+import { hasShortTokens, logInAsRoot, rights, withAuthentication } from "./rights.ts";
 import {
   allKeys,
   bytesOf,
@@ -166,7 +166,7 @@ export async function followProcedure(
   hasUsers: boolean,
 ): Promise<void> {
   const keepsMembers = name !== "restore" && name !== "forceNewCluster";
-  if (!hasUsers && story.chance(30)) {
+  if (!hasUsers && !hasShortTokens(story) && story.chance(30)) {
     return withAuthentication(story, () => compareAround(name, story, cluster, () => logInAsRoot(story)));
   }
   const alarmed = keepsMembers && story.chance(30) ? await story.read(idOf) : undefined;

@@ -10,7 +10,7 @@ import { oneOf } from "../../../scenarios/random-values.ts";
 import { putOf } from "./keys.ts";
 import { grantLasting } from "./leases.ts";
 import type { CallOptions, MemberApi } from "./member-api.ts";
-import { CallFailed } from "./outcomes.ts";
+import { CallFailed, Unsettled } from "./outcomes.ts";
 import { hashedPasswordOf } from "./records.ts";
 import {
   bytesOf,
@@ -52,7 +52,26 @@ export async function withAuthentication(story: Story, work: () => Promise<void>
   }
 }
 
-export const rights: Exercise = async (story) => {
+/** Such tokens can expire between two calls of a story. */
+export const hasShortTokens = ({ stage }: Story): boolean => stage.config.tokenTtlSeconds < 60;
+
+export const rights: Exercise = (story) => (hasShortTokens(story) ? expiringToken(story) : rightsOfUser(story));
+
+const expiringToken: Exercise = (story) =>
+  withAuthentication(story, async () => {
+    // etcd looks for expired tokens once a second.
+    await story.pause(1_000 * story.stage.config.tokenTtlSeconds + 1_500);
+    const member = story.anyMember();
+    // A busy member may look later. Each accepted call renews the token, so only the next attempt can tell.
+    if ((await unless(denied, catchUp(member))) !== undefined) {
+      throw new Unsettled(
+        "token-outlasts",
+        `${member.name} accepted a token that was not used for longer than its TTL`,
+      );
+    }
+  });
+
+const rightsOfUser: Exercise = async (story) => {
   const { name } = story;
   const own = `x/${name}/own/`;
   const foreign = `x/${name}/own0`;
@@ -115,6 +134,8 @@ export const rights: Exercise = async (story) => {
       ],
     ]);
     await takeAway();
+    // Every change of rights ends all signed tokens.
+    await logInAsRoot(story);
     for (const member of story.stage.members()) {
       await catchUp(member);
       await expectRefusal(

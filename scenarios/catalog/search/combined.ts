@@ -33,9 +33,10 @@ export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
   const load = oneOf(random, topics);
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
   const features = new Map<string, Feature>();
-  for (const [kind, { features: rows, percents }] of Object.entries(featureKinds)) {
-    const percent =
-      kind === "fault" && faults.takesFaultRows === true ? oneOf(random, [20, 50]) : oneOf(random, percents);
+  const isTuned = load === faults && load.isOnlyCombined !== true;
+  for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
+    const needsRows = kind === "fault" && faults.takesFaultRows === true;
+    const percent = oneOf(random, needsRows ? [20, 50] : isTuned ? tunedPercents : percents);
     for (const [name, feature] of Object.entries(rows)) {
       const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
       if (isChosen && isPossible(feature)) features.set(`${kind}/${name}`, feature);
@@ -66,8 +67,13 @@ function combine(random: Random, profile: WorldProfile): Variant {
   const recipe = recipeOf(random, profile);
   const main = mainTopicOf(recipe, random, profile);
   const features = [...recipe.features].filter(([, { fits }]) => fits?.(main) ?? true);
+  const added = features.map(([name, { generate }]) => generate(random.fork(name), pace));
+  // Without a watcher, the checks often cannot place the further writes that get no answer.
+  const isChanged = recipe.load !== recipe.faults || added.some(({ load, classes }) => (load ?? classes) !== undefined);
+  if (isChanged && main.load?.isWatched === false && !hasUnrecordedWrites(main))
+    added.push({ load: { watchers: [() => ({})] } });
   // The main topic comes last, because it needs its settings.
-  const topic = joinTopics([...features.map(([name, { generate }]) => generate(random.fork(name), pace)), main]);
+  const topic = joinTopics([...added, main]);
   const exercises = profile.abilities.has("exercises")
     ? exercisesOf(topic, random.fork("exercises"), profile)
     : undefined;
@@ -134,7 +140,10 @@ function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile):
   const hasUsers = topic.load?.beside !== undefined;
   const isOwn = abilities.has("ownMember");
   const fits = (name: ExerciseName): boolean => (name === "v2" ? isOwn && !hasUsers : name !== "rights" || !hasUsers);
-  const possible = procedureNames.filter((name) => (name === "restore" ? isOwn : name !== "signTokens" || !hasUsers));
+  const mayChangeTokens = !hasUsers && topic.config?.tokenTtlSeconds === undefined;
+  const possible = procedureNames.filter((name) =>
+    name === "restore" ? isOwn : name !== "signTokens" || mayChangeTokens,
+  );
   return {
     during: [...new Set(topic.exercises)].filter(fits),
     after: exerciseNames.filter((name) => withProbability(random, 60) && fits(name)),

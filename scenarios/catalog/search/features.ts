@@ -197,7 +197,7 @@ const settings: Features = {
   compactionHashes: setting((random) => ({ compactHashCheckMs: upTo(random, 2_000, 200) })),
   initialHashes: setting(() => ({ initialCorruptCheck: true })),
   versionChecks: setting(() => ({ versionCheckMs: 200 })),
-  shortTokens: setting((random) => ({ tokenTtlSeconds: upTo(random, 8, 2) })),
+  shortTokens: { ...setting((random) => ({ tokenTtlSeconds: upTo(random, 3, 2) })), isRare: true },
   fewTxnOperations: { ...setting((random) => ({ txnOperationsMax: upTo(random, 64, 8) })), isRare: true },
   smallRequests: { ...setting((random) => ({ requestBytesMax: upTo(random, 1e6, 65_536) })), isRare: true },
   // The lease of a leader assumes that all members have the same election timeout.
@@ -236,13 +236,15 @@ interface FeatureKind {
   readonly features: Features;
   /** A run takes one of these as the share of the features that it has, and leaves the others out. */
   readonly percents: readonly [number, ...number[]];
+  /** The same for a topic with its own faults. Further calls and faults would mostly spoil what it is tuned for. */
+  readonly tunedPercents: readonly [number, ...number[]];
 }
 
 export const featureKinds: { readonly [kind: string]: FeatureKind } = {
-  load: { features: loads, percents: [0, 10, 25, 50] },
-  watch: { features: watcherKinds, percents: [0, 15, 40] },
-  fault: { features: faults, percents: [0, 0, 10, 40] },
-  schedule: { features: schedules, percents: [0, 50, 50] },
-  setting: { features: settings, percents: [10, 30, 60] },
-  exercise: { features: exercisesBeside, percents: [20, 50, 90] },
+  load: { features: loads, percents: [10, 25, 50], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 15] },
+  watch: { features: watcherKinds, percents: [15, 40], tunedPercents: [0, 0, 0, 15] },
+  fault: { features: faults, percents: [0, 10, 40], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 10] },
+  schedule: { features: schedules, percents: [0, 50, 50], tunedPercents: [0, 50, 50] },
+  setting: { features: settings, percents: [20, 40, 60], tunedPercents: [0, 10, 25] },
+  exercise: { features: exercisesBeside, percents: [30, 60, 90], tunedPercents: [0, 20, 50] },
 };
