@@ -69,6 +69,8 @@ function report(directory: string): void {
   const all = ["core", "chaos/member"].flatMap((folder) => {
     const files = readdirSync(join(dist, folder), { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".js") && !name.includes("gen/"))
+      // The compiler leaves the output of a deleted source behind.
+      .filter((name) => existsSync(join(dist, "..", folder, name.replace(/\.js$/, ".ts"))))
       .map((name) => ({
         name: `${folder}/${name}`,
         ...linesOf(join(dist, folder, name), run.get(join(dist, folder, name))),

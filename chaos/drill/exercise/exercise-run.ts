@@ -91,10 +91,11 @@ export class ExerciseRun {
     this.#options = options;
     const { cluster, plan, random, onRequest } = options;
     this.#suffix = random.fork("names").below(1_000_000);
-    const { certificates } = cluster;
+    const { certificates, isOwn } = cluster;
     const { gatewayPercent } = plan.exercises;
     this.#apis = cluster.addresses.map(
-      (member) => new MemberApi(member, { certificates, gatewayPercent, random: random.fork(member.name), onRequest }),
+      (member) =>
+        new MemberApi(member, { certificates, isOwn, gatewayPercent, random: random.fork(member.name), onRequest }),
     );
   }
 
@@ -213,7 +214,10 @@ export class ExerciseRun {
     for (let attempt = 1; this.#violations.length === 0; attempt++) {
       const unsettled = await this.#attempt(name, exercise, stage);
       if (unsettled === undefined || stage.signal.aborted) return;
-      if (attempt === attempts) this.#report(name, `${unsettled.rule}-when-healed`, unsettled.message);
+      if (attempt < attempts) continue;
+      // A slow story can lose its revision to an automatic compaction in every attempt.
+      if (stage.config.autoCompactionPeriodMs > 0 && /compacted|cleared/.test(unsettled.message)) return;
+      this.#report(name, `${unsettled.rule}-when-healed`, unsettled.message);
     }
   }
 

@@ -38,10 +38,14 @@ export function anyValue(story: Story, bytesMax: number): string {
   return `${story.random.nextUint32()}`.padEnd(size, oddBytes);
 }
 
-/** Writes up to 2,048 keys, some of them several times. Returns their prefix. */
+/** Writes up to 16,384 keys, some of them several times. Returns their prefix. */
 export async function fill(story: Story): Promise<string> {
   const prefix = `x/${story.name}/`;
-  const count = story.upTo(story.stage.isCalm ? 2_048 : 256, 12);
+  // A member reads, deletes and loads thousands of keys in slices.
+  const count =
+    story.stage.isCalm && story.chance(15)
+      ? story.upTo(16_384, 4_096)
+      : story.upTo(story.stage.isCalm ? 2_048 : 256, 12);
   const batch = Math.min(story.stage.config.txnOperationsMax, Math.ceil(count / 4));
   const bytesMax = Math.ceil(story.stage.config.requestBytesMax / 4 / count);
   const step = oneOf(story.random, [1, 7_919]);
@@ -50,7 +54,9 @@ export async function fill(story: Story): Promise<string> {
       putOf(prefix + (((number * batch + position) * step) % count), anyValue(story, bytesMax)),
     ),
   );
-  await Promise.all(batches.map((success) => story.write(KV.method.txn, { success })));
+  // More concurrent calls would use up their time limits while they wait.
+  while (batches.length > 0)
+    await Promise.all(batches.splice(0, 16).map((success) => story.write(KV.method.txn, { success })));
   return prefix;
 }
 

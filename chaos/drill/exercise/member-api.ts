@@ -2,11 +2,7 @@
  * Calls any method of one member by its protobuf descriptor, over gRPC or through the JSON gateway, and requests its HTTP
  * routes. A call that fails throws, so an exercise reads as a list of steps.
  */
-import { readFileSync } from "node:fs";
-import { Agent, type IncomingMessage, request } from "node:http";
-import { Agent as SecureAgent } from "node:https";
-import { createInterface } from "node:readline";
-import { text as textOfStream } from "node:stream/consumers";
+
 import {
   create,
   type DescMessage,
@@ -22,11 +18,12 @@ import {
 } from "@bufbuild/protobuf";
 import type { Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import { someOf, withProbability } from "../../../scenarios/random-values.ts";
+import { oneOf, someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import { jsonRoutes } from "../../member/http/json/routes.ts";
+import { HttpClient, linesOf, type Piece, type Protocol, wholeOf } from "./http-client.ts";
 import { CallFailed, Mismatch } from "./outcomes.ts";
 
 export type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { input: In; output: Out };
@@ -51,6 +48,8 @@ export interface HttpOptions extends CallOptions {
 export interface ApiOptions {
   readonly certificates: Certificates | undefined;
   readonly gatewayPercent: number;
+  /** The member is Faultline's. */
+  readonly isOwn: boolean;
   readonly random: Random;
   /** Learns each request: its gRPC path or HTTP route, and its message. */
   readonly onRequest?: ((route: string, message?: Message) => void) | undefined;
@@ -62,27 +61,18 @@ export class MemberApi {
   readonly name: string;
   /** Sent with every call. */
   token = "";
-  readonly #url: string;
   readonly #options: ApiOptions;
   readonly #client: EtcdClient;
-  readonly #agent: Agent;
+  readonly #http: HttpClient;
   /** Routes that this release of the gateway does not have. */
   readonly #lacking = new Set<string>();
 
   constructor({ name, clientUrl }: { readonly name: string; readonly clientUrl: string }, options: ApiOptions) {
     this.name = name;
-    this.#url = clientUrl;
     this.#options = options;
     const files = options.certificates;
     this.#client = new EtcdClient(new AdminClient(files ?? {}).clientOptionsOf(clientUrl));
-    this.#agent =
-      files === undefined
-        ? new Agent({ keepAlive: true })
-        : new SecureAgent({
-            ca: readFileSync(files.caFile),
-            cert: readFileSync(files.certFile),
-            key: readFileSync(files.keyFile),
-          });
+    this.#http = new HttpClient(clientUrl, files);
   }
 
   /** Returns the first response. @throws CallFailed */
@@ -119,10 +109,9 @@ export class MemberApi {
   }
 
   /** @throws CallFailed if there is no complete response */
-  async http(verb: string, path: string, options: HttpOptions = {}): Promise<{ status: number; text: string }> {
+  async http(verb: string, path: string, options: HttpOptions = {}): Promise<Piece> {
     try {
-      const response = await this.#send(verb, path, options);
-      return { status: response.statusCode ?? 0, text: await textOfStream(response) };
+      return await wholeOf(this.#send(verb, path, options, ["http2"]));
     } catch (error) {
       throw failureOf(`${verb} ${path} at ${this.name}`, error);
     }
@@ -130,7 +119,7 @@ export class MemberApi {
 
   close(): void {
     this.#client.close();
-    this.#agent.destroy();
+    this.#http.close();
   }
 
   #routeOf(path: string): string | undefined {
@@ -181,37 +170,41 @@ export class MemberApi {
     const style = { useProtoFieldName: withProbability(random, 70), enumAsInteger: withProbability(random, 30) };
     const body = messages.map((message) => toJsonString(method.input, message, style)).join("\n");
     const headers = options.requireLeader === true ? { "grpc-metadata-hasleader": "true" } : {};
-    const response = await this.#send("POST", route, { ...options, body, headers });
-    try {
-      const isUnary = method.methodKind === "unary";
-      const lines = isUnary ? [await textOfStream(response)] : createInterface({ input: response });
-      for await (const line of lines) {
-        if (response.statusCode === 404 && /^Not Found$|"message": ?"Not Found"/m.test(line)) {
-          this.#lacking.add(route);
-          return;
-        }
-        // A stream that breaks can end in the middle of a line.
-        if (response.destroyed && !response.complete) break;
-        const json: GatewayLine = decoded(route, () => JSON.parse(line));
-        const error = response.statusCode === 200 ? json.error : (json.error ?? json);
-        if (error !== undefined) throw new Error(typeof error === "string" ? error : error.message);
-        const value = isUnary ? decoded(route, (): JsonValue => JSON.parse(line)) : (json.result ?? null);
-        yield decoded(route, () => fromJson(method.output, value, { ignoreUnknownFields: true }));
+    const isUnary = method.methodKind === "unary";
+    // A WebSocket does not show whether a response is complete. A stream in both directions has no end anyway.
+    const others = method.methodKind === "bidi_streaming" ? (["http2", "webSocket"] as const) : (["http2"] as const);
+    const pieces = this.#send("POST", route, { ...options, body, headers }, others);
+    for await (const { status, text } of isUnary ? [await wholeOf(pieces)] : linesOf(pieces)) {
+      if (status === 404 && /^Not Found$|"message": ?"Not Found"/m.test(text)) {
+        this.#lacking.add(route);
+        return;
       }
-      if (!response.complete) throw new Error("the connection ended");
-    } finally {
-      if (!response.complete) response.destroy();
+      const json: GatewayLine & JsonValue = decoded(route, () => JSON.parse(text));
+      const error = status === 200 ? json.error : (json.error ?? json);
+      if (error !== undefined) throw new Error(typeof error === "string" ? error : error.message);
+      const value = isUnary ? json : (json.result ?? null);
+      yield decoded(route, () => fromJson(method.output, value, { ignoreUnknownFields: true }));
     }
   }
 
-  #send(verb: string, path: string, options: HttpOptions): Promise<IncomingMessage> {
+  /** @param others the protocols that it may use instead of HTTP/1.1, if the member is Faultline's */
+  #send(
+    verb: string,
+    path: string,
+    options: HttpOptions,
+    others: readonly [Protocol, ...Protocol[]],
+  ): AsyncGenerator<Piece> {
     const { token = this.token, timeoutMs = answerMs, body = "" } = options;
-    this.#options.onRequest?.(path.split("?")[0] ?? path);
-    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(options.signal ? [options.signal] : [])]);
-    const headers = { ...(token === "" ? {} : { authorization: token }), ...options.headers };
-    return new Promise((resolve, reject) => {
-      const url = new URL(path, this.#url);
-      request(url, { method: verb, agent: this.#agent, headers, signal }, resolve).on("error", reject).end(body);
+    const { random, isOwn, certificates, onRequest } = this.#options;
+    onRequest?.(path.split("?")[0] ?? path);
+    const hasOthers = isOwn && certificates === undefined;
+    return this.#http.send({
+      protocol: hasOthers && withProbability(random, 20 * others.length) ? oneOf(random, others) : "http1",
+      verb,
+      path,
+      body,
+      headers: { ...(token === "" ? {} : { authorization: token }), ...options.headers },
+      signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(options.signal ? [options.signal] : [])]),
     });
   }
 }

@@ -13,7 +13,7 @@ const ofV2 = ["/v2/members", "/v2/members/leader", "/v2/machines", "/v2/stats/se
 
 export const monitoring: Exercise = async (story) => {
   const { isCalm, isOwn, hasV2, members } = story.stage;
-  const paths = [...ofAllReleases, ...(isOwn ? [...probes, "/"] : []), ...(hasV2 ? ofV2 : [])];
+  const paths = [...ofAllReleases, ...(isOwn ? [...probes, "/?prefix=x/"] : []), ...(hasV2 ? ofV2 : [])];
   const get = (member: MemberApi, path: string) => member.http("GET", path, { headers: { accept: "text/html" } });
   if (!isCalm) {
     const member = story.anyMember();
@@ -25,7 +25,7 @@ export const monitoring: Exercise = async (story) => {
     for (const path of paths) {
       const { status } = await get(member, path);
       // With users, the status page asks for a password.
-      if (path !== "/" || status !== 401)
+      if (!path.startsWith("/?") || status !== 401)
         expectEqual("unhealthy", `the status of ${path} at ${member.name}`, status, 200);
     }
   });

@@ -9,6 +9,7 @@ import {
   Cluster,
   KV,
   Maintenance,
+  Watch,
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Procedure, procedures } from "../../../scenarios/plan/exercises.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
@@ -45,7 +46,8 @@ const restartAfter =
   (stop: "kill" | "shutDown", flags: readonly string[] = []): Steps =>
   async (story, cluster) => {
     const names = cluster.running();
-    const [last] = story.stage.members();
+    // n1 may have a much longer election timeout than the others.
+    const last = story.stage.members().at(-1);
     // The member that stays must not answer as if it had a quorum.
     const isProbed = last !== undefined && story.stage.members().length > 1 && stop === "kill" && story.chance(50);
     if (isProbed) {
@@ -130,8 +132,22 @@ export const followUps: { readonly [Name in Procedure]?: Exercise } = { signToke
 
 async function expectUnavailable(story: Story, member: MemberApi): Promise<void> {
   const { tickMs, electionTicks, leaseReads } = story.stage.config;
-  if (leaseReads) return;
-  const briefly = { timeoutMs: tickMs * electionTicks };
+  // A client can ask that its stream ends when the member has no leader, and then moves to another one.
+  const watch = { requestUnion: { case: "createRequest", value: { key: bytesOf("x") } } } as const;
+  const watched = async (): Promise<void> => {
+    const options = { requireLeader: true, isGrpc: true, timeoutMs: 5_000 + 6 * tickMs * electionTicks };
+    for await (const { canceled } of member.stream(Watch.method.watch, [watch], options)) if (canceled) return;
+  };
+  // With a token, etcd may wait for a quorum before it looks at the stream.
+  const ended =
+    member.token === ""
+      ? expectRefusal("served-without-quorum", "a watch that requires a leader", watched(), /no leader/)
+      : undefined;
+  await Promise.all([ended, leaseReads ? undefined : expectNoRead(member, tickMs * electionTicks)]);
+}
+
+async function expectNoRead(member: MemberApi, timeoutMs: number): Promise<void> {
+  const briefly = { timeoutMs };
   const [health, read] = await Promise.all([
     unless(/./, member.http("GET", "/health", briefly)),
     unless(/./, member.call(KV.method.range, { key: bytesOf("\0") }, briefly)),
@@ -173,11 +189,12 @@ export async function followProcedure(
   if (alarmed !== undefined) await setAlarm(story, Action.ACTIVATE, alarmed);
   await compareAround(name, story, cluster, async () => undefined);
   if (alarmed === undefined) return;
-  await expectRefusal(
+  const put = await story.read((member) => unless(/space exceeded/, member.call(KV.method.put, { key: bytesOf("x") })));
+  expectEqual(
     "alarm-ignored",
-    "a put during an alarm from before a restart",
-    story.write(KV.method.put, { key: bytesOf("x") }),
-    /space exceeded/,
+    "whether a put succeeds during an alarm from before a restart",
+    put !== undefined,
+    false,
   );
   await setAlarm(story, Action.DEACTIVATE, alarmed);
 }
@@ -191,7 +208,6 @@ async function compareAround(
   const before = await agreedState(story);
   const revision = await story.read(catchUp);
   const keys = await story.read((member) => keysAt(member, revision));
-  await logIn();
   await stepsOf[name](story, cluster);
   await story.eventually(() => logIn().then(() => Promise.all(story.stage.members().map(catchUp))), servesWithinMs);
   const after = await agreedState(story);

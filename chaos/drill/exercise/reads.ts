@@ -36,7 +36,8 @@ export const reads: Exercise = async (story) => {
   const keysOnly = story.chance(story.stage.mayWrite ? 20 : 80);
   const first = await story.read((member) => member.call(KV.method.range, { ...range, keysOnly }));
   const base = { request: { ...range, keysOnly, revision: revisionOf(first) }, kvs: first.kvs.map(plainOf) };
-  for (let forms = story.stage.isCalm ? 8 : 3; forms > 0; forms--) await withOptions(story, base);
+  for (let forms = story.stage.isCalm && base.kvs.length < 1_000 ? 8 : 2; forms > 0; forms--)
+    await withOptions(story, base);
   await asStream(story, base);
   await hashes(story, base.request.revision);
 };

@@ -19,6 +19,7 @@ import {
   expectEqual,
   expectRefusal,
   prefixRange,
+  retryMs,
   type Story,
   unless,
 } from "./story.ts";
@@ -36,18 +37,23 @@ export async function logInAsRoot(story: Story): Promise<void> {
 
 /** Runs the work with authentication enabled. */
 export async function withAuthentication(story: Story, work: () => Promise<void>): Promise<void> {
-  await unless(/already exists/, story.write(Auth.method.userAdd, root));
-  await unless(/already exists/, story.write(Auth.method.roleAdd, { name: "root" }));
-  await story.write(Auth.method.userGrantRole, { user: "root", role: "root" });
+  await story.eventually(async () => {
+    await unless(/already exists/, story.write(Auth.method.userAdd, root));
+    await unless(/already exists/, story.write(Auth.method.roleAdd, { name: "root" }));
+    await story.write(Auth.method.userGrantRole, { user: "root", role: "root" });
+  }, retryMs);
   try {
-    await story.write(Auth.method.authEnable, {});
-    await story.eventually(() => logInAsRoot(story));
+    await story.eventually(async () => {
+      // An earlier attempt may have enabled it.
+      await unless(denied, story.write(Auth.method.authEnable, {}));
+      await logInAsRoot(story);
+    }, retryMs);
     await work();
   } finally {
     await story.eventually(async () => {
       await unless(/authentication is not enabled/, logInAsRoot(story));
       await story.write(Auth.method.authDisable, {});
-    });
+    }, retryMs);
     for (const member of story.stage.members()) member.token = "";
   }
 }

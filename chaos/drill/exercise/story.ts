@@ -40,6 +40,8 @@ export type Exercise = (story: Story) => Promise<void>;
 
 /** Time for which a story waits for something that a healthy cluster does at once. */
 const settleMs = 4_000;
+/** Time for repeating calls, each of which an election may hold up until its time limit. */
+export const retryMs = 15_000;
 const readAttemptsMax = 4;
 
 export class Story {
@@ -84,11 +86,12 @@ export class Story {
 
   /** Repeats work without an effect at other members until it succeeds, so that a story outlasts a fault. */
   async read<Result>(work: (member: MemberApi) => Promise<Result>): Promise<Result> {
+    const untilMs = performance.now() + (this.stage.isCalm ? settleMs : 0);
     for (let attempt = 1; ; attempt++) {
       try {
         return await work(this.anyMember());
       } catch (error) {
-        if (!(error instanceof CallFailed) || attempt === readAttemptsMax) throw error;
+        if (!(error instanceof CallFailed) || (attempt >= readAttemptsMax && performance.now() > untilMs)) throw error;
         await this.pause(100 * attempt);
       }
     }
@@ -102,12 +105,15 @@ export class Story {
 
   /** Repeats the work for some seconds until it finds no mismatch. @throws Unsettled */
   async eventually<Result>(work: () => Promise<Result>, withinMs = settleMs): Promise<Result> {
-    for (const untilMs = performance.now() + withinMs; ; await this.pause(50)) {
+    const untilMs = performance.now() + withinMs;
+    for (let attempt = 1; ; attempt++, await this.pause(50)) {
       try {
         return await work();
       } catch (error) {
         if (!(error instanceof Mismatch || error instanceof Unsettled)) throw error;
-        if (performance.now() > untilMs) throw new Unsettled(error.rule, `${error.message} (for ${withinMs} ms)`);
+        // One call that waits for its time limit must not use up all attempts.
+        if (attempt >= 3 && performance.now() > untilMs)
+          throw new Unsettled(error.rule, `${error.message} (for ${withinMs} ms)`);
       }
     }
   }

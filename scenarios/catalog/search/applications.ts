@@ -111,6 +111,8 @@ export const otherInterfaces: NamedTopic = {
   share: 6,
   generate: (random) => ({
     voters: oneOf(random, [1, 3, 3]),
+    // Only the simulator reports automatic compactions, so they suit only runs whose order is not checked.
+    config: withProbability(random, 40) ? { autoCompactionPeriodMs: oneOf(random, [1_000, 3_000]) } : {},
     // A quiet cluster: a rare kind of write is then often the only one that a member has not committed yet.
     load: { isWatched: false },
     exercises: [

@@ -133,6 +133,7 @@ const watcherKinds: Features = {
   fromTheNearFuture: watchers(watch.fromTheNearFuture),
   fromTheFarFuture: watchers(watch.fromTheFarFuture),
   ofFewKeys: watchers(watch.ofFewKeys(0)),
+  oneKeyFromFarBack: watchers(watch.oneKeyFromFarBack),
   filtered: watchers(watch.filtered),
   slowReader: { ...watchers(watch.slowReader), isRare: true },
   stalledReader: { ...watchers(watch.stalledReader), isRare: true },
@@ -180,11 +181,6 @@ const settings: Features = {
     compactionEntriesPerTickMax: upTo(random, 512, 16),
     compactionPauseMs: upTo(random, 50),
   })),
-  // Only the simulator reports these compactions, and the checks need to know them.
-  periodicCompaction: {
-    ...setting((random) => ({ autoCompactionPeriodMs: upTo(random, 4_000, 1_000) })),
-    fits: hasUnrecordedWrites,
-  },
   watchProgress: setting((random) => ({ watchProgressMs: upTo(random, 2_000, 100) })),
   leaseCheckpoints: {
     generate: (random) => ({
@@ -195,7 +191,8 @@ const settings: Features = {
   leaseGates: own(flags(() => ["--feature-gates=FastLeaseKeepAlive=false,PriorityRequest=true"])),
   corruptionChecks: setting((random) => ({ corruptCheckMs: upTo(random, 2_000, 200) })),
   compactionHashes: setting((random) => ({ compactHashCheckMs: upTo(random, 2_000, 200) })),
-  initialHashes: setting(() => ({ initialCorruptCheck: true })),
+  // Members of etcd that start together each wait a request timeout for every peer, longer than progress may take.
+  initialHashes: own(setting(() => ({ initialCorruptCheck: true }))),
   versionChecks: setting(() => ({ versionCheckMs: 200 })),
   shortTokens: { ...setting((random) => ({ tokenTtlSeconds: upTo(random, 3, 2) })), isRare: true },
   fewTxnOperations: { ...setting((random) => ({ txnOperationsMax: upTo(random, 64, 8) })), isRare: true },

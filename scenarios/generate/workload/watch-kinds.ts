@@ -82,3 +82,11 @@ export const filtered: WatchKind = (random) => ({
   prevKv: withProbability(random, 50),
   progressNotify: withProbability(random, 50),
 });
+
+/** Starts far behind, on one key. A member may then search its index instead of reading the whole history. */
+export const oneKeyFromFarBack: WatchKind = (random) => ({
+  ...repeated(random),
+  key: "k00",
+  rangeEnd: oneOf(random, ["k00\0", "k02"]),
+  startsNear: { revision: "newest", offset: -oneOf(random, [300, 3_000]) },
+});

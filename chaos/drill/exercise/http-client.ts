@@ -1,0 +1,127 @@
+/*
+ * Requests HTTP routes of one member, over HTTP/1.1, HTTP/2 without TLS, or a WebSocket.
+ */
+import { on, once } from "node:events";
+import { readFileSync } from "node:fs";
+import { Agent, type IncomingMessage, request } from "node:http";
+import { connect } from "node:http2";
+import { Agent as SecureAgent } from "node:https";
+import type { Readable } from "node:stream";
+import type { Certificates } from "../../cluster/certificates.ts";
+
+export type Protocol = "http1" | "http2" | "webSocket";
+
+export interface HttpRequest {
+  readonly protocol: Protocol;
+  readonly verb: string;
+  readonly path: string;
+  readonly headers: { readonly [name: string]: string };
+  readonly body: string;
+  readonly signal: AbortSignal;
+}
+
+/** A part of a response. Every response has at least one. */
+export interface Piece {
+  readonly status: number;
+  readonly text: string;
+}
+
+export class HttpClient {
+  readonly #url: string;
+  readonly #agent: Agent;
+
+  constructor(url: string, files: Certificates | undefined) {
+    this.#url = url;
+    this.#agent =
+      files === undefined
+        ? new Agent({ keepAlive: true })
+        : new SecureAgent({
+            ca: readFileSync(files.caFile),
+            cert: readFileSync(files.certFile),
+            key: readFileSync(files.keyFile),
+          });
+  }
+
+  /** Yields the response as it arrives. Leaving the loop cancels the request. @throws Error if it is incomplete */
+  send(given: HttpRequest): AsyncGenerator<Piece> {
+    if (given.protocol === "http1") return this.#overHttp1(given);
+    return given.protocol === "http2" ? this.#overHttp2(given) : this.#overWebSocket(given);
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  async *#overHttp1({ verb: method, path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(new URL(path, this.#url), { method, agent: this.#agent, headers, signal }, resolve)
+        .on("error", reject)
+        .end(body);
+    });
+    try {
+      yield* piecesOf(response.statusCode ?? 0, response);
+    } finally {
+      if (!response.complete) response.destroy();
+    }
+  }
+
+  async *#overHttp2({ verb, path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+    // The stream reports the errors of its session too.
+    const session = connect(this.#url).on("error", () => undefined);
+    try {
+      const stream = session.request({ ":method": verb, ":path": path, ...headers }, { signal, endStream: false });
+      const response = new Promise<number>((resolve, reject) => {
+        stream.on("response", (head) => resolve(head[":status"] ?? 0)).on("error", reject);
+        stream.on("close", () => reject(new Error("the connection ended")));
+      });
+      stream.end(body);
+      yield* piecesOf(await response, stream);
+      // Node ends a stream without an error when its connection closes.
+      if (stream.rstCode) throw new Error("the connection ended");
+    } finally {
+      session.destroy();
+    }
+  }
+
+  /** Each message is one line. The member closes the connection without a close frame, so its end proves nothing. */
+  async *#overWebSocket({ path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+    const { WebSocket } = await import("ws");
+    const socket = new WebSocket(new URL(path, this.#url), { headers, maxPayload: 0 });
+    // The waits below report errors. `terminate` causes one more while the socket connects.
+    socket.on("error", () => undefined);
+    const closed = new AbortController();
+    socket.on("close", () => closed.abort());
+    try {
+      const messages = on(socket, "message", { signal: AbortSignal.any([signal, closed.signal]) });
+      await once(socket, "open", { signal });
+      for (const line of body.split("\n")) socket.send(line);
+      for await (const [message] of messages) yield { status: 200, text: `${message}\n` };
+    } finally {
+      socket.terminate();
+    }
+  }
+}
+
+async function* piecesOf(status: number, body: Readable): AsyncGenerator<Piece> {
+  for await (const text of body.setEncoding("utf8")) yield { status, text };
+  yield { status, text: "" };
+}
+
+/** Returns the whole response. */
+export async function wholeOf(pieces: AsyncIterable<Piece>): Promise<Piece> {
+  let whole: Piece = { status: 0, text: "" };
+  for await (const { status, text } of pieces) whole = { status, text: whole.text + text };
+  return whole;
+}
+
+/** Yields the lines of a response. The last one need not end. */
+export async function* linesOf(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
+  let rest: Piece = { status: 0, text: "" };
+  for await (const { status, text } of pieces) {
+    const [first = "", ...others] = text.split("\n");
+    const lines = [rest.text + first, ...others];
+    rest = { status, text: lines.pop() ?? "" };
+    for (const line of lines) if (line !== "") yield { status, text: line };
+  }
+  if (rest.text !== "") yield rest;
+}

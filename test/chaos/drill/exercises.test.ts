@@ -1,0 +1,55 @@
+import { join } from "node:path";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
+import { probeMachine } from "../../../chaos/drill/targets/target.ts";
+import { runDrill } from "../../../chaos/drill/world/world.ts";
+import { seededRandom } from "../../../chaos/member/random.ts";
+import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
+import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
+import { drillPlanOf, ownTarget } from "./drill-plan.ts";
+
+const files = new Supervisor();
+afterAll(() => files.close());
+
+/** Returns the check `exercises` of a run without faults. */
+async function exercised(planned: Partial<PlannedExercises>, members = 1) {
+  const logs = files.temporaryDirectory("faultline-exercises-");
+  const plan = drillPlanOf([], 100, members);
+  const { checks } = await runDrill({
+    plan: {
+      ...plan,
+      members: plan.members.map((member) => ({ ...member, config: {}, flags: ["--bcrypt-cost=4"] })),
+      exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
+    },
+    target: ownTarget,
+    ...(await probeMachine(ownTarget, "proxy")),
+    random: seededRandom("exercises"),
+    sink: () => undefined,
+    logFileOf: (member) => join(logs, `${member}.log`),
+    signal: new AbortController().signal,
+  });
+  return checks.find(({ name }) => name === "exercises");
+}
+
+test("a correct member keeps its state through every procedure", async () => {
+  const check = await exercised({ after: ["records", "keys"], procedures: procedureNames });
+  expect(check).toMatchObject({ verdict: "holds" });
+});
+
+const bugs = readBugs(join(import.meta.dirname, "exercise-bugs"));
+
+test.each<[string, Partial<PlannedExercises>, string]>([
+  ["defragmentation-skips-roles", { after: ["rights"], procedures: ["defragment"] }, "roles-change"],
+  ["gateway-does-not-cancel", { after: ["queues"], gatewayPercent: 100 }, "cancelled-call-stays-when-healed"],
+  ["snapshot-hash-misses-first-pages", { after: ["backups"] }, "snapshot-damaged"],
+])("the exercises find the bug %s", async (name, planned, rule) => {
+  const bug = bugs.find((each) => each.name === name);
+  if (bug === undefined) throw new Error(`the planted bug ${name} is missing`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const check = await PlantedCopy.using(bug, "chaos/etcd.ts", (copy) => {
+    vi.stubEnv("FAULTLINE_MEMBER", copy.main);
+    return exercised(planned);
+  });
+  expect(check?.violations.map((violation) => violation.rule)).toEqual([rule]);
+});
