@@ -23,6 +23,8 @@ export interface GrpcClientOptions extends ConnectionOptions {
   readonly scheme: "http" | "https";
   /** host:port */
   readonly authority: string;
+  /** Sent with each call that has no token of its own. */
+  readonly token?: string | undefined;
 }
 
 const noSocket: Dial = () => ({ write: () => undefined, close: () => undefined });
@@ -169,8 +171,8 @@ export class GrpcClient implements MemberClient {
     return decoded(path, decode, this.#options.onMalformed);
   }
 
-  #headOf(path: string, { requireLeader, token }: CallMetadata): Uint8Array {
-    const isPlain = requireLeader !== true && token === undefined;
+  #headOf(path: string, { requireLeader, token = this.#options.token }: CallMetadata): Uint8Array {
+    const isPlain = requireLeader !== true && token === this.#options.token;
     const known = isPlain ? this.#heads.get(path) : undefined;
     if (known !== undefined) return known;
     const head = encodeHeaders([

@@ -18,7 +18,7 @@ import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
 import { minorOf } from "../../../scenarios/drive/release-rules.ts";
 import type { Fault, FaultOf, FaultTarget, Interrupt } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
-import { memberChangeOf, needsOperator } from "../../../scenarios/session/operator.ts";
+import { type MembershipFault, memberChangeOf, needsOperator } from "../../../scenarios/session/operator.ts";
 import { programOf } from "./etcd-program.ts";
 import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
 import type { EtcdMember, Exit } from "./member.ts";
@@ -59,7 +59,7 @@ export class Faults {
   }
 
   readonly make = (fault: Fault, done: () => void): void => {
-    const finish = (result: FaultResult | undefined): void => {
+    const finish = (result?: FaultResult): void => {
       if (result !== undefined) this.#record(fault, result);
       done();
     };
@@ -117,7 +117,7 @@ export class Faults {
   }
 
   /** Returns "later" if it will call `done`, and undefined for a fault that records its results itself. */
-  #make(fault: Fault, targets: Members, done: Done): FaultResult | "later" | undefined {
+  #make(fault: Fault, targets: Members, done: (result?: FaultResult) => void): FaultResult | "later" | undefined {
     switch (fault.fault) {
       case "kill":
       case "killAll":
@@ -181,16 +181,19 @@ export class Faults {
       case "addMember":
       case "removeMember":
       case "promoteMember":
-      case "transferLeader": {
-        const change = memberChangeOf(fault, () => targets[0]?.name);
-        if (change === undefined) return skipped("there is no such member now");
-        this.#operator.change(change, done);
-        return "later";
-      }
+      case "transferLeader":
+        this.#operator.inTurn((next) => this.#change(fault, next));
+        return undefined;
       case "healCore":
         return this.#heal(targets.filter(({ name }) => fault.members.includes(name)));
       case "healAll":
-        return this.#heal(targets);
+        this.#record(fault, this.#heal(targets));
+        // The final reads must know the members.
+        this.#operator.inTurn((next) => {
+          next();
+          done();
+        });
+        return "later";
       case "copyDisk":
       case "restoreDisk":
       case "rollBackDisk":
@@ -203,6 +206,17 @@ export class Faults {
       default:
         return unreachable(fault);
     }
+  }
+
+  #change(fault: MembershipFault, done: () => void): void {
+    const finish = (result: FaultResult): void => {
+      this.#record(fault, result);
+      done();
+    };
+    const change = memberChangeOf(fault, (target) => this.#resolve(target)[0]?.name);
+    if (this.#healed.size > 0) finish(skipped("the fault phase ended before its turn"));
+    else if (change === undefined) finish(skipped("there is no such member now"));
+    else this.#operator.change(change, finish);
   }
 
   /** The faults that need a member that runs, and take time. */

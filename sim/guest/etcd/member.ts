@@ -15,6 +15,7 @@ import { type GuestProcess, sigterm } from "../host/process.ts";
 import { Stalls } from "../host/stalls.ts";
 import { type EtcdProgram, inputOf } from "./etcd-program.ts";
 import { clientPort, ipOf, peerPort, type Stage } from "./stage.ts";
+import { hasUsers, storeKey, userFlags } from "./users.ts";
 
 /** A process has ended without a kill. */
 export interface Exit {
@@ -75,6 +76,7 @@ export class EtcdMember {
     clock.jump(planned.clockOffsetMs);
     const random = stage.random.fork(`disk/${name}`);
     const disk = new Disk({ timeline, clock, name, faults, syncMs: plan.syncMs, random });
+    if (hasUsers(plan)) storeKey(disk.tree);
     const stalls = new Stalls(isEtcdFunction);
     this.machine = { name, ip: ipOf(this.#position), timeline, network, clock, disk, stalls };
     this.resetDrift();
@@ -105,7 +107,7 @@ export class EtcdMember {
     this.process = this.program.program.start(
       {
         machine: this.machine,
-        input: inputOf([...this.#placeFlags(), ...this.settings.flags]),
+        input: inputOf([...this.#placeFlags(), ...this.settings.flags, ...(hasUsers(plan) ? userFlags : [])]),
         random: random.fork(`process/${this.name}/${++this.#starts}`),
         onLine: (line) => this.#read(line),
         onEffect: () => this.#observer.moment(this, "hostCalled"),

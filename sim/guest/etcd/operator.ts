@@ -40,6 +40,8 @@ export class Operator {
   readonly #clients: readonly GrpcClient[];
   readonly #alarms: AlarmDisarmer;
   readonly #joinAttempts = new Map<EtcdMember, number>();
+  /** The first one is in progress. */
+  readonly #jobs: ((done: () => void) => void)[] = [];
   #isDisarming = false;
 
   /** @param clients one for each member */
@@ -48,6 +50,19 @@ export class Operator {
     this.#members = members;
     this.#clients = clients;
     this.#alarms = new AlarmDisarmer({ members: members.length, canAnswer: this.#canAnswer });
+  }
+
+  /**
+   * Runs the work after all earlier work of this kind. A membership change can take many seconds, and may need a repair
+   * that follows it in the plan. So such changes wait for each other, and no other fault waits for them.
+   */
+  inTurn(work: (done: () => void) => void): void {
+    const next = (): void =>
+      this.#jobs[0]?.(() => {
+        this.#jobs.shift();
+        next();
+      });
+    if (this.#jobs.push(work) === 1) next();
   }
 
   change(change: MemberChange, done: Done): void {

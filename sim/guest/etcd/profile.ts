@@ -4,7 +4,6 @@
 import { type Ability, abilities } from "../../../scenarios/plan/abilities.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
 
 const ownAbilities: readonly Ability[] = [
@@ -25,14 +24,8 @@ export const etcdProfile: WorldProfile = {
     plansDelays: true,
     awaitsRestarts: false,
   },
-  abilities: new Set([...ownAbilities, "flags"]),
+  abilities: new Set([...ownAbilities, "flags", "users"]),
 };
-
-/** Returns undefined if this world can run the clients of the plan. */
-export function whyNotRun({ clients, watches }: Plan): string | undefined {
-  const hasUsers = [...clients, ...watches].some(({ user }) => user !== undefined);
-  return hasUsers ? "its clients act as users, and simulated etcd members have no TLS" : undefined;
-}
 
 /** Returns undefined if this world can make the fault. */
 export function whyNotSimulated(fault: Fault): string | undefined {

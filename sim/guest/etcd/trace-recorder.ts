@@ -76,7 +76,9 @@ export class TraceRecorder {
   get events(): TraceEvent[] {
     const events = [...this.#notes];
     for (const connection of this.#connections) addMessages(events, connection);
-    return events.sort((a, b) => a.position - b.position);
+    events.sort((a, b) => a.position - b.position);
+    // The start of the cluster comes before the history, and explains nothing.
+    return events.map((event) => (event.historyLength === 0 ? { ...event, isRoutine: true } : event));
   }
 
   readonly #placeNow = (): Place => ({ position: this.#positions++, ...this.#now() });

@@ -2,7 +2,7 @@
  * Runs a plan on stock etcd members in virtual time, and records its history.
  */
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
-import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import { GrpcClient, type GrpcClientOptions } from "../../../scenarios/drive/grpc-client.ts";
 import { type PlanOutcome, PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -18,10 +18,10 @@ import { settingsOf } from "./links.ts";
 import { LogReader } from "./log-reader.ts";
 import { EtcdMember, type Exit } from "./member.ts";
 import { Operator } from "./operator.ts";
-import { whyNotRun } from "./profile.ts";
 import { clientPort, peerPort, type Stage } from "./stage.ts";
 import { buildOf, targetNameOf, testedOf } from "./target.ts";
 import { TraceRecorder } from "./trace-recorder.ts";
+import { hasUsers, UserClient } from "./users.ts";
 import type { Watched } from "./watchdog.ts";
 
 /** Several elections, with the longest timeouts that plans have. */
@@ -41,7 +41,9 @@ export class EtcdWorld implements Watched {
   outcome: PlanOutcome | undefined;
   /** Why the run cannot give a verdict. */
   obstacle: string | undefined;
-  readonly #clients: readonly GrpcClient[];
+  readonly #stage: Stage;
+  /** By user, one for each member. */
+  readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
   readonly #operator: Operator;
   readonly #untilMs: number;
   #isStopped = false;
@@ -69,8 +71,8 @@ export class EtcdWorld implements Watched {
           exited: (member, exit) => this.#handleExit(member, exit),
         }),
     );
-    this.#clients = this.members.map((member) => this.#clientOf(member, stage));
-    this.#operator = new Operator(stage, this.members, this.#clients);
+    this.#stage = stage;
+    this.#operator = new Operator(stage, this.members, this.#clientsOf(undefined));
     this.faults = new Faults(stage, this.members, this.#operator);
   }
 
@@ -89,7 +91,6 @@ export class EtcdWorld implements Watched {
   }
 
   start(): void {
-    this.obstacle = whyNotRun(this.plan);
     const initial = this.members.filter(({ membership }) => membership === "now");
     for (const member of initial) member.initialCluster = initial;
     for (const member of initial) member.start();
@@ -122,7 +123,7 @@ export class EtcdWorld implements Watched {
     }
     this.#runner = new PlanRunner({
       ...{ plan, recorder, members: names, nowMs, later: this.timeline.later },
-      clientsOf: () => this.#clients,
+      clientsOf: ({ user }) => this.#clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
       servesClients: (position) => {
         const member = members[position];
@@ -160,14 +161,21 @@ export class EtcdWorld implements Watched {
     return this.members.every((member) => member.isServing || !member.isRunning);
   }
 
-  #clientOf({ name, machine }: EtcdMember, stage: Stage): GrpcClient {
-    return new GrpcClient({
-      scheme: "http",
-      authority: `${ipText(machine.ip)}:${clientPort}`,
-      dial: dialOf(stage, machine.ip),
-      later: this.timeline.later,
-      onMalformed: (problem) => this.logs.noteMalformed(name, problem),
-    });
+  /** In a plan with users, a caller without a name is root. */
+  #clientsOf(user = hasUsers(this.plan) ? "root" : undefined): readonly GrpcClient[] {
+    const clientOf = ({ name, machine }: EtcdMember): GrpcClient => {
+      const options: GrpcClientOptions = {
+        scheme: "http",
+        authority: `${ipText(machine.ip)}:${clientPort}`,
+        dial: dialOf(this.#stage, machine.ip),
+        later: this.timeline.later,
+        onMalformed: (problem) => this.logs.noteMalformed(name, problem),
+      };
+      return user === undefined ? new GrpcClient(options) : new UserClient(user, options);
+    };
+    const clients = this.#clients.get(user) ?? this.members.map(clientOf);
+    this.#clients.set(user, clients);
+    return clients;
   }
 
   /** Events before the history's beginning are dropped. */
