@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { get as getPlain } from "node:http";
 import { get as getSecure } from "node:https";
 import { json } from "node:stream/consumers";
-import { isRecord } from "../../scenarios/shape.ts";
+import { type Versions, versionsIn } from "../../scenarios/drive/release-rules.ts";
 import type { Certificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment, type StockEtcd } from "./programs.ts";
@@ -56,12 +56,6 @@ export const failpointVariable = "GOFAIL_HTTP";
 export const hasFailpoints = async ({ binary }: StockEtcd): Promise<boolean> =>
   (await readFile(binary)).includes(failpointVariable);
 
-export interface Versions {
-  readonly cluster: string;
-  /** The format of the member's files. Absent before etcd 3.6. */
-  readonly storage?: string | undefined;
-}
-
 /** Returns undefined if the member does not answer within a second, or knows no cluster version yet. */
 export async function versionsAt(
   clientUrl: string,
@@ -76,10 +70,7 @@ export async function versionsAt(
       withoutAnswer,
     );
   });
-  const versionIn = (field: string): string | undefined =>
-    /^\d+\.\d+.*/.exec(isRecord(answer) ? String(answer[field]) : "")?.[0];
-  const cluster = versionIn("etcdcluster");
-  return cluster === undefined ? undefined : { cluster, storage: versionIn("storage") };
+  return versionsIn(answer);
 }
 
 const tlsOptionsOf = async ({ caFile, certFile, keyFile }: Certificates) => ({

@@ -4,10 +4,11 @@
 import { join } from "node:path";
 import { unreachable } from "../../../core/index.ts";
 import { patternOf } from "../../../scenarios/disk/call-faults.ts";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { backendsOf, flipStoredValue } from "../disk/backend-file.ts";
 import { flipBitInLog } from "../disk/log-damage.ts";
-import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
+import { type FaultContext, roleNote, withMember } from "./fault-targets.ts";
 
 type DiskFault = FaultOf<
   | "copyDisk"

@@ -5,8 +5,9 @@
 import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { messageOf } from "../../../core/text.ts";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import { type FaultContext, type FaultResult, nameOf, skipped } from "./fault-targets.ts";
+import { type FaultContext, nameOf } from "./fault-targets.ts";
 import { hasWaited, type Interrupts } from "./interrupts.ts";
 
 type Failpoint = FaultOf<"failpoint">;

@@ -1,33 +1,16 @@
 /*
  * Finds the members that a fault names at the moment of the fault, and describes its result.
  */
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { Fault, FaultTarget } from "../../../scenarios/plan/faults.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
-
-/** The result of a fault. `skipped`: the fault was not made, and `detail` gives the reason. */
-export interface FaultResult {
-  readonly members: readonly string[];
-  readonly detail: string;
-  readonly skipped?: boolean;
-  readonly powerLoss?: true;
-  /** The fault was tried, and the member went on as before. */
-  readonly wasIgnored?: boolean;
-  /** The rule that the member broke in its reaction to the fault. */
-  readonly brokenRule?: string;
-}
 
 /** What a fault acts on. */
 export interface FaultContext {
   readonly cluster: Cluster;
   readonly processes: MemberProcesses;
 }
-
-export const skipped = (detail: string, members: readonly string[] = []): FaultResult => ({
-  members,
-  detail,
-  skipped: true,
-});
 
 const isRole = (target: FaultTarget): target is "leader" | "follower" => target === "leader" || target === "follower";
 

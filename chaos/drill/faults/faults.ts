@@ -3,15 +3,14 @@
  * not support, or that would change nothing, is recorded as skipped, with the reason.
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { checkEffect, checkShutdowns, type FaultResult, type Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { ProcessEnd } from "../../cluster/supervisor.ts";
 import { type Capabilities, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { checkEffect, type Outcome } from "./effect.ts";
-import { type FaultResult, nameOf, skippedFault } from "./fault-targets.ts";
+import { nameOf, skippedFault } from "./fault-targets.ts";
 import { Interrupts } from "./interrupts.ts";
-import { checkShutdowns } from "./shutdowns.ts";
 
 /** A target's part in faults. */
 export interface FaultMaker {

@@ -3,12 +3,12 @@
  * the drill requested. At a moment of its disk the member is held in that call until a fault without delay has been made.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { diskTraps, Interrupts as PlannedInterrupts } from "../../../scenarios/drive/interrupts.ts";
 import type { Fault, Interrupt } from "../../../scenarios/plan/faults.ts";
 import { isDiskMoment, isLogMoment, type RequestMoment } from "../../../scenarios/plan/moments.ts";
 import { Timers } from "../load/timers.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
-import { type FaultResult, skipped } from "./fault-targets.ts";
 import { followLog } from "./log-moments.ts";
 
 export interface InterruptWorld {

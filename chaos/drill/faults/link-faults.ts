@@ -3,11 +3,12 @@
  */
 
 import { unreachable } from "../../../core/index.ts";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { linksBetween } from "../../cluster/link/links.ts";
 import type { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
+import { type FaultContext, roleNote, withMember } from "./fault-targets.ts";
 
 type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;
 type LinkFault = Cut | FaultOf<"healNetwork" | "linkLaw" | "clogLinks" | "slowLinks">;

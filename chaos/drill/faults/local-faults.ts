@@ -3,12 +3,13 @@
  */
 import { once } from "node:events";
 import { unreachable } from "../../../core/index.ts";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import { makeDiskFault } from "./disk-faults.ts";
 import { setFailpoint } from "./failpoints.ts";
-import { type FaultContext, type FaultResult, roleNote, skipped, skippedFault, withMember } from "./fault-targets.ts";
+import { type FaultContext, roleNote, skippedFault, withMember } from "./fault-targets.ts";
 import type { FaultMaker } from "./faults.ts";
 import { hasWaited, type Interrupts } from "./interrupts.ts";
 import { makeLinkFault } from "./link-faults.ts";

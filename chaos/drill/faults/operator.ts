@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type MemberRecord, utf8Encode } from "../../../core/index.ts";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
 import {
   joiningOf,
@@ -18,7 +19,7 @@ import {
 } from "../../../scenarios/session/operator.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import { driveOperator } from "../members/operator-driver.ts";
-import { type FaultContext, type FaultResult, skipped } from "./fault-targets.ts";
+import type { FaultContext } from "./fault-targets.ts";
 
 type Finished = Pick<Extract<OperatorOutput, { type: "finished" }>, "detail" | "problem">;
 

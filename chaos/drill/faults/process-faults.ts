@@ -3,8 +3,9 @@
  * the member stops answering. A program that starts its server elsewhere, for example in a container, ignores both.
  */
 import { unreachable } from "../../../core/index.ts";
+import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import { type FaultContext, type FaultResult, roleNote, skipped, withMember } from "./fault-targets.ts";
+import { type FaultContext, roleNote, withMember } from "./fault-targets.ts";
 import { hasMajority, replaceMember } from "./operator.ts";
 import { shutDown } from "./shutdowns.ts";
 

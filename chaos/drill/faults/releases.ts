@@ -1,16 +1,13 @@
 /*
- * Rolling upgrades and downgrades between the binaries of a drill. It keeps to etcd's rules, as an operator would: a
- * member runs the cluster version or the next one, and a downgrade is enabled first.
- * Source: etcd's guides "Upgrading etcd clusters and applications" and "Downgrading etcd clusters and applications".
+ * Rolling upgrades and downgrades between the binaries of a drill. It keeps to etcd's rules, as an operator would.
  */
-import { setTimeout as pause } from "node:timers/promises";
-import { type Versions, versionsAt } from "../../cluster/releases.ts";
-import type { Cluster } from "../members/cluster.ts";
-import { type FaultContext, type FaultResult, skipped } from "./fault-targets.ts";
-import { terminateWithinMs } from "./shutdowns.ts";
 
-/** The leader changes the cluster version some seconds after the last member has changed, or a downgrade is enabled. */
-const allowedWithinMs = 10_000;
+import { setTimeout as pause } from "node:timers/promises";
+import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
+import { allowedWithinMs, minorOf, objectionToRelease } from "../../../scenarios/drive/release-rules.ts";
+import { versionsAt } from "../../cluster/releases.ts";
+import type { Cluster } from "../members/cluster.ts";
+import type { FaultContext } from "./fault-targets.ts";
 
 /** Shuts the member down and starts it with the binary of that version, or else of the same minor version. */
 export async function changeRelease(name: string, version: string, context: FaultContext): Promise<FaultResult> {
@@ -40,18 +37,11 @@ async function waitUntilAllowed(
   for (const untilMs = performance.now() + allowedWithinMs; ; await pause(100)) {
     if (processes.stateOf(name) !== "running") return "it is down or paused";
     const versions = await versionsAt(processes.addressOf(name).clientUrl, processes.certificates);
-    const objection = versions === undefined ? "it does not tell the cluster version" : objectionTo(version, versions);
+    const objection =
+      versions === undefined ? "it does not tell the cluster version" : objectionToRelease(version, versions);
     if (objection === undefined || performance.now() > untilMs || cluster.closing.aborted) return objection;
   }
 }
-
-function objectionTo(version: string, { cluster, storage = cluster }: Versions): string | undefined {
-  if (minorOf(version) > minorOf(cluster) + 1) return `etcd cannot skip a release from ${cluster} to ${version}`;
-  if (minorOf(version) < minorOf(cluster)) return `the cluster version is ${cluster}; enable a downgrade first`;
-  return minorOf(version) < minorOf(storage) ? `its files still have the format of ${storage}` : undefined;
-}
-
-const minorOf = (version: string): number => Number(version.split(".")[1]);
 
 /** Asks that member once. */
 export async function enableDowngrade(name: string, version: string, cluster: Cluster): Promise<FaultResult> {

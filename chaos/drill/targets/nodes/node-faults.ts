@@ -2,9 +2,10 @@
  * Makes the faults of a plan on an operator's nodes. Disks, clocks, alarms and the member list are never changed.
  */
 import type { Request } from "../../../../core/index.ts";
+import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-effect.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Link } from "../../../cluster/link/links.ts";
-import { type FaultResult, roleNote, skipped, skippedFault, withMember } from "../../faults/fault-targets.ts";
+import { roleNote, skippedFault, withMember } from "../../faults/fault-targets.ts";
 import { makeCut } from "../../faults/link-faults.ts";
 import { whyNot } from "../../machine/abilities.ts";
 import { type Cluster, emptyRead } from "../../members/cluster.ts";
