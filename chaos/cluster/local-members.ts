@@ -90,7 +90,7 @@ export class LocalMembers extends Supervisor {
       start.onGone?.(pid);
     };
     await this.start({ ...start, ...this.links.commandAt(name, start), name, logFile, onGone });
-    this.links.noteProcess(name, this.pidOf(name));
+    this.links.noteProcess(name, this.identityOf(name));
   }
 
   /** The last panic or fatal line of the member's last process, or else its last line. */

@@ -15,17 +15,27 @@ interface ProcessEntry {
   readonly startTicks: number;
 }
 
+export interface ProcessIdentity {
+  readonly pid: number;
+  readonly treeId?: string;
+}
+
 const pollMs = 20;
 const hasProc = existsSync("/proc/self/stat");
 
 export class ProcessTree {
   /** Add these variables to the environment of the command. Its descendants inherit them. */
-  readonly variables = { FAULTLINE_TREE_ID: randomUUID() };
+  readonly variables: { readonly FAULTLINE_TREE_ID: string };
   /** Undefined before the start and after the end of all processes. */
   #root: number | undefined;
   #rootStartTicks = 0;
   /** The start of each process that the last scan found. */
   #known = new Map<number, number>();
+
+  /** @param id that of an existing tree, to find its processes from another thread */
+  constructor(id: string = randomUUID()) {
+    this.variables = { FAULTLINE_TREE_ID: id };
+  }
 
   /** @param pid of the command, which was started with `detached` and so leads a session and a process group */
   adopt(pid: number): void {
@@ -43,7 +53,7 @@ export class ProcessTree {
   scan(): readonly number[] {
     const root = this.#root;
     if (root === undefined) return [];
-    const found = hasProc ? this.#scanProc(root) : [-root].filter((group) => send(group, 0));
+    const found = hasProc ? this.#scanProc(root) : [-root].filter((group) => sendSignal(group, 0));
     if (found.length === 0) this.#root = undefined;
     return found;
   }
@@ -59,7 +69,7 @@ export class ProcessTree {
     ) {
       for (const pid of next) {
         reached.add(pid);
-        send(pid, signal);
+        sendSignal(pid, signal);
       }
     }
   }
@@ -73,9 +83,11 @@ export class ProcessTree {
   /** Resolves to true when no process is left, or to false after that time. */
   async ended(withinMs: number): Promise<boolean> {
     const endMs = performance.now() + withinMs;
-    while (this.scan().length > 0) {
+    for (let pids = this.scan(); pids.length > 0; pids = this.scan()) {
       if (performance.now() > endMs) return false;
-      await sleep(pollMs);
+      // A scan costs milliseconds, and a server in the background may run for hours.
+      do await sleep(pollMs);
+      while (performance.now() <= endMs && pids.every(entryOf));
     }
     return true;
   }
@@ -105,21 +117,20 @@ function entryOf(pid: number): ProcessEntry | undefined {
   return { pid, parent: Number(fields[1]), session: Number(fields[3]), startTicks: Number(fields[19]) };
 }
 
-function readProc(pid: number, file: string): string | undefined {
+/** @param pid also the path of a thread below its process */
+export const readProc = (pid: number | string, file: string): string | undefined =>
+  unlessGone(() => readFileSync(`/proc/${pid}/${file}`, "latin1"));
+
+/** Returns false if the process has ended or belongs to another user. A negative id names a process group. */
+export const sendSignal = (pid: number, signal: NodeJS.Signals | 0): boolean =>
+  unlessGone(() => process.kill(pid, signal)) ?? false;
+
+/** A process can end at any moment. macOS reports EPERM for a group of zombies. */
+export function unlessGone<Result>(body: () => Result): Result | undefined {
   try {
-    return readFileSync(`/proc/${pid}/${file}`, "latin1");
+    return body();
   } catch (error) {
     if (isGoneOrForeign(error)) return undefined;
-    throw error;
-  }
-}
-
-/** Returns false if the process has ended or belongs to another user. */
-function send(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch (error) {
-    if (isGoneOrForeign(error)) return false;
     throw error;
   }
 }

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { shellWord } from "../../core/text.ts";
-import { signalGroup } from "./process-group.ts";
+import { sendSignal } from "./process-tree.ts";
 import type { Environment } from "./programs.ts";
 
 export interface RunOptions {
@@ -45,8 +45,7 @@ export async function runProgram(words: readonly string[], options: RunOptions =
 
 function supervise(child: ChildProcess, { input = "", signal, sparesChildren }: RunOptions): ChildProcess {
   const kill = (): void => {
-    if (sparesChildren === true) child.kill("SIGKILL");
-    else if (child.pid !== undefined) signalGroup(child.pid, "SIGKILL");
+    if (child.pid !== undefined) sendSignal(sparesChildren === true ? child.pid : -child.pid, "SIGKILL");
   };
   if (signal?.aborted === true) kill();
   signal?.addEventListener("abort", kill);

@@ -1,16 +1,15 @@
 /*
  * Starts, kills, pauses and resumes processes, each with a log file. A process and its children count as one: signals go
- * to their process group, and they have ended when that group is empty. The supervisor removes its processes and
+ * to all, and they have ended when none is left. The supervisor removes its processes and
  * temporary directories on `close`, or else after the end of this process. It knows nothing about clusters.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
-import { groupEnded, signalGroup } from "./process-group.ts";
+import { type ProcessIdentity, ProcessTree, sendSignal } from "./process-tree.ts";
 import { createTemporaryDirectory } from "./temporary-directory.ts";
 
 export interface ProcessStart {
@@ -37,7 +36,10 @@ export type ProcessState = "running" | "paused" | "down";
 
 interface ProcessRun {
   readonly pid: number;
+  readonly tree: ProcessTree;
   readonly ended: Promise<ProcessEnd>;
+  /** The first process has ended, and its children go on. */
+  isOrphaned?: true;
   paused: boolean;
   endExpected: boolean;
   /** The last signal that asked the processes to end. */
@@ -82,6 +84,12 @@ export class Supervisor {
     return this.#runs.get(name)?.pid;
   }
 
+  /** What another thread needs to find the process and its children. */
+  identityOf(name: string): ProcessIdentity | undefined {
+    const run = this.#runs.get(name);
+    return run && { pid: run.pid, treeId: run.tree.variables.FAULTLINE_TREE_ID };
+  }
+
   lastEndOf(name: string): ProcessEnd | undefined {
     return this.#lastEnds.get(name);
   }
@@ -96,11 +104,11 @@ export class Supervisor {
     if (this.#closed) throw new Error(`${start.name} is not started: the supervisor is closed`);
     if (this.#runs.has(start.name)) throw new Error(`${start.name} is running already`);
     const log = openSync(start.logFile, "a");
-    // This process may be killed before it learns the child's id. The guard then finds the child by this value.
-    const startId = randomUUID();
-    this.#updateGuard(`kill -9 $(grep -ls ${startId} /proc/[0-9]*/environ | cut -d/ -f3)`);
+    const tree = new ProcessTree();
+    // This process may be killed before it learns the child's id.
+    this.#updateGuard(tree.killScript);
     const child = spawn(start.command, [...start.args], {
-      env: { ...start.env, FAULTLINE_START_ID: startId },
+      env: { ...start.env, ...tree.variables },
       cwd: start.cwd,
       stdio: ["ignore", log, log],
       detached: true,
@@ -110,18 +118,21 @@ export class Supervisor {
       child.once("spawn", () => resolve(undefined));
       child.once("error", resolve);
     });
-    if (child.pid !== undefined) this.#keep(start, child, child.pid);
+    if (child.pid !== undefined) this.#keep(start, child, child.pid, tree);
     else this.#updateGuard();
     const error = await failure;
     if (error !== undefined) throw new Error(`${start.command} cannot be run: ${error.message}`);
   }
 
   /** Registers the process before its start is confirmed, so that `close` always finds it. */
-  #keep({ name, onGone }: ProcessStart, child: ChildProcess, pid: number): void {
+  #keep({ name, onGone }: ProcessStart, child: ChildProcess, pid: number, tree: ProcessTree): void {
+    tree.adopt(pid);
     const ended = new Promise<ProcessEnd>((resolve) => {
       child.once("exit", async (exitCode, signal) => {
         const own = { how: signal ?? `exit code ${exitCode}`, exitCode, signal };
-        const last = signalGroup(pid, 0) ? await endOfChildren(run, own) : own;
+        // A scan is too slow for each kill. Only a script that succeeds may have left a daemon outside its group.
+        const hasChildren = sendSignal(-pid, 0) || (exitCode === 0 && tree.scan().length > 0);
+        const last = hasChildren ? await endOfChildren(run, own) : own;
         const end = { name, ...last, expected: run.endExpected };
         if (this.#runs.get(name) === run) this.#runs.delete(name);
         this.#lastEnds.set(name, end);
@@ -131,7 +142,7 @@ export class Supervisor {
         resolve(end);
       });
     });
-    const run: ProcessRun = { pid, ended, paused: false, endExpected: false };
+    const run: ProcessRun = { pid, tree, ended, paused: false, endExpected: false };
     this.#runs.set(name, run);
     this.#updateGuard();
   }
@@ -207,7 +218,7 @@ export class Supervisor {
   }
 
   #updateGuard(...moreKills: readonly string[]): void {
-    const kills = [...this.#runs.values()].map(({ pid }) => `kill -9 -${pid}`);
+    const kills = [...this.#runs.values()].map(({ tree }) => tree.killScript);
     // A process that is being killed can still create a file, which makes the first removal fail.
     const removals = this.#directories.map(shellWord).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
     this.#guard.set([...kills, ...moreKills, ...removals].join("; "));
@@ -217,7 +228,9 @@ export class Supervisor {
 /** Returns false if all processes have ended. */
 function send(run: ProcessRun, signal: NodeJS.Signals): boolean {
   if (signal === "SIGTERM" || signal === "SIGKILL") run.endSignal = signal;
-  return signalGroup(run.pid, signal);
+  if (run.isOrphaned === undefined) return sendSignal(-run.pid, signal);
+  run.tree.signal(signal);
+  return true;
 }
 
 type Ending = Pick<ProcessEnd, "how" | "exitCode" | "signal">;
@@ -228,8 +241,9 @@ type Ending = Pick<ProcessEnd, "how" | "exitCode" | "signal">;
  */
 async function endOfChildren(run: ProcessRun, parent: Ending): Promise<Ending> {
   const hasFailed = parent.exitCode !== 0 && run.endSignal === undefined;
-  if (hasFailed) signalGroup(run.pid, "SIGKILL");
-  await groupEnded(run.pid);
+  run.isOrphaned = true;
+  if (hasFailed || run.endSignal === "SIGKILL") run.tree.kill();
+  await run.tree.ended(Number.POSITIVE_INFINITY);
   if (hasFailed || run.endSignal === "SIGTERM") return parent;
   return { how: run.endSignal ?? "in the background", exitCode: null, signal: run.endSignal ?? null };
 }

@@ -5,7 +5,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
-import { processesOf } from "../process-group.ts";
+import { type ProcessIdentity, ProcessTree, unlessGone } from "../process-tree.ts";
 
 /** Both ends of a connection from the client's side; IPv4 only. */
 export interface DialledConnection {
@@ -18,20 +18,26 @@ export interface DialledConnection {
 export const hasSocketTable = (): boolean => existsSync("/proc/net/tcp");
 
 /**
- * @param processes members without a process are skipped
+ * @param members those without a process are skipped
  * @returns the name of the member that owns the socket; undefined if no member does, or its process has ended
  */
 export function connectionOwner(
   connection: DialledConnection,
-  processes: readonly { readonly name: string; readonly pid: number | undefined }[],
+  members: readonly { readonly name: string; readonly process: ProcessIdentity | undefined }[],
 ): string | undefined {
   const inode = inodeOf(connection);
   if (inode === undefined) return undefined;
   const wanted = `socket:[${inode}]`;
-  const ownerAmong = (pidsOf: (pid: number) => readonly number[]): string | undefined =>
-    processes.find(({ pid }) => pid !== undefined && pidsOf(pid).some((each) => holds(each, wanted)))?.name;
+  const ownerAmong = (pidsOf: (process: ProcessIdentity) => readonly number[]): string | undefined =>
+    members.find(({ process }) => process && pidsOf(process).some((pid) => holds(pid, wanted)))?.name;
   // The search for the children of a script is slower.
-  return ownerAmong((pid) => [pid]) ?? ownerAmong(processesOf);
+  return ownerAmong(({ pid }) => [pid]) ?? ownerAmong(withChildren);
+}
+
+function withChildren({ pid, treeId }: ProcessIdentity): readonly number[] {
+  const tree = new ProcessTree(treeId);
+  tree.adopt(pid);
+  return tree.scan();
 }
 
 /**
@@ -67,18 +73,7 @@ function hexAddress(address: string, port: number): string {
   return `${hex}:${port.toString(16).padStart(4, "0")}`.toUpperCase();
 }
 
-function holds(pid: number, wanted: string): boolean {
-  let files: string[];
-  try {
-    files = readdirSync(`/proc/${pid}/fd`);
-  } catch {
-    return false;
-  }
-  return files.some((file) => {
-    try {
-      return readlinkSync(`/proc/${pid}/fd/${file}`) === wanted;
-    } catch {
-      return false; // closed since readdir
-    }
-  });
-}
+const holds = (pid: number, wanted: string): boolean =>
+  (unlessGone(() => readdirSync(`/proc/${pid}/fd`)) ?? []).some(
+    (file) => unlessGone(() => readlinkSync(`/proc/${pid}/fd/${file}`)) === wanted,
+  );

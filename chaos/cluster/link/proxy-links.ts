@@ -2,8 +2,10 @@
  * Links through TCP proxies on the machine's loopback interface. They need no privileges and no tools. The kernel's socket
  * table shows which member opened a connection. Without that table, only the links of Faultline members can be cut.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
+import type { ProcessIdentity } from "../process-tree.ts";
 import { Thread } from "../thread.ts";
 import { hasSocketTable } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
@@ -47,8 +49,8 @@ export class ProxyLinks {
   }
 
   /** Call it after each start and each end of the member's process. */
-  noteProcess(name: string, pid: number | undefined): void {
-    this.proxies?.tell("noteProcess", name, pid);
+  noteProcess(name: string, running: ProcessIdentity | undefined): void {
+    this.proxies?.tell("noteProcess", name, running);
   }
 
   async set(links: readonly Link[], state: LinkState): Promise<void> {

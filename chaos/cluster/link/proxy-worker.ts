@@ -2,7 +2,9 @@
  * The thread of a cluster's proxies. In the caller's thread they would stop whenever that thread blocks: the
  * `execSync("etcdctl put …")` of a test, a breakpoint or the page of another drill would cut all links.
  */
+
 import { seededRandom } from "../../member/random.ts";
+import type { ProcessIdentity } from "../process-tree.ts";
 import { serve } from "../thread.ts";
 import { connectionOwner, type DialledConnection } from "./connection-owner.ts";
 import { type Address, LinkProxy } from "./proxy.ts";
@@ -13,7 +15,7 @@ interface Member {
   /** Set if only this member connects from that host. */
   readonly ownHost: string | undefined;
   /** undefined while the member is down. */
-  pid: number | undefined;
+  process: ProcessIdentity | undefined;
 }
 
 const members: Member[] = [];
@@ -24,7 +26,7 @@ function senderOf(dialled: DialledConnection): string | undefined {
   const byHost = members.find(({ ownHost }) => ownHost === dialled.localAddress.replace(/^::ffff:/, ""));
   if (byHost !== undefined) return byHost.name;
   // Members dial a peer that is down many times a second. Those connections fail, and the lookup is slow.
-  const isUp = members.some(({ proxyPort, pid }) => proxyPort === dialled.remotePort && pid !== undefined);
+  const isUp = members.some(({ proxyPort, process }) => proxyPort === dialled.remotePort && process !== undefined);
   return isUp ? connectionOwner(dialled, members) : undefined;
 }
 
@@ -35,13 +37,13 @@ const api = {
   /** Returns the port of the member's proxy. */
   async addMember(name: string, way: { readonly at: string; readonly to: Address }): Promise<number> {
     const proxyPort = await proxy.addMember(name, way);
-    members.push({ name, proxyPort, pid: undefined, ownHost: way.to.host === way.at ? undefined : way.to.host });
+    members.push({ name, proxyPort, process: undefined, ownHost: way.to.host === way.at ? undefined : way.to.host });
     return proxyPort;
   },
-  noteProcess(name: string, pid: number | undefined): void {
-    for (const member of members) if (member.name === name) member.pid = pid;
+  noteProcess(name: string, process: ProcessIdentity | undefined): void {
+    for (const member of members) if (member.name === name) member.process = process;
     // The process may have connected before its id arrived here.
-    if (pid !== undefined) proxy.closeUnknown();
+    if (process !== undefined) proxy.closeUnknown();
   },
   addSender: proxy.addSender.bind(proxy),
   setLinks: proxy.setLinks.bind(proxy),

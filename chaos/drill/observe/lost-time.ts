@@ -3,7 +3,7 @@
  * Source: Linux, Documentation/scheduler/sched-stats.rst.
  */
 import { existsSync, readdirSync } from "node:fs";
-import { readOfProcess, unlessEnded } from "../../cluster/process-group.ts";
+import { readProc, unlessGone } from "../../cluster/process-tree.ts";
 
 const tickMs = 20;
 const sampleEveryMs = 500;
@@ -33,8 +33,7 @@ export class LostTime {
   observe(pids: () => readonly number[]): void {
     const own = `${process.pid}/task/${process.pid}`;
     // A kernel that keeps no statistics reports zeros.
-    if (this.#pids || !existsSync(`/proc/${own}/children`) || !/^[1-9]/.test(readOfProcess(`/proc/${own}/schedstat`)))
-      return;
+    if (this.#pids || !existsSync(`/proc/${own}/children`) || !/^[1-9]/.test(readProc(own, "schedstat") ?? "")) return;
     this.#sample();
     this.#pids = pids;
     // The next sample would otherwise include all earlier waits.
@@ -67,10 +66,10 @@ export class LostTime {
     const before = this.#statistics;
     this.#statistics = new Map();
     const waitOf = (thread: string): number => {
-      const [earlier = "", now] = [before.get(thread), readOfProcess(`/proc/${thread}/schedstat`)];
+      const [earlier = "", now] = [before.get(thread), readProc(thread, "schedstat") ?? ""];
       this.#statistics.set(thread, now);
       // The statistics count a wait only after its end, and never a wait for the disk.
-      if (now === earlier) return waitingState.test(readOfProcess(`/proc/${thread}/stat`)) ? passedMs : 0;
+      if (now === earlier) return waitingState.test(readProc(thread, "stat") ?? "") ? passedMs : 0;
       return Math.max(0, waitedMsOf(now) - waitedMsOf(earlier));
     };
     return Math.max(0, ...pids.map((pid) => threadsOf(pid).reduce((sum, thread) => sum + waitOf(thread), 0)));
@@ -81,7 +80,7 @@ const waitedMsOf = (statistics: string): number => Number(statistics.split(" ")[
 
 /** The directories of all threads of a process and its descendants. A script may have started the member. */
 function threadsOf(pid: number): string[] {
-  const own = unlessEnded(() => readdirSync(`/proc/${pid}/task`), []).map((name) => `${pid}/task/${name}`);
-  const children = own.flatMap((thread) => readOfProcess(`/proc/${thread}/children`).match(/\d+/g) ?? []);
+  const own = (unlessGone(() => readdirSync(`/proc/${pid}/task`)) ?? []).map((name) => `${pid}/task/${name}`);
+  const children = own.flatMap((thread) => (readProc(thread, "children") ?? "").match(/\d+/g) ?? []);
   return [...own, ...children.map(Number).flatMap(threadsOf)];
 }

@@ -73,7 +73,7 @@ async function network(): Promise<{
   const echo = await startEcho();
   // This test's process has the role of member a.
   const links = new LinkProxy({
-    senderOf: (dialled) => connectionOwner(dialled, [{ name: "a", pid: process.pid }]),
+    senderOf: (dialled) => connectionOwner(dialled, [{ name: "a", process: { pid: process.pid } }]),
     random: seededRandom("proxy-test"),
   });
   closers.push(() => links.close());
@@ -183,6 +183,6 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
 
   test("a closed connection has no known sender", () => {
     const gone = { localAddress: "127.0.0.1", localPort: 1, remoteAddress: "127.0.0.1", remotePort: 2 };
-    expect(connectionOwner(gone, [{ name: "a", pid: process.pid }])).toBeUndefined();
+    expect(connectionOwner(gone, [{ name: "a", process: { pid: process.pid } }])).toBeUndefined();
   });
 });

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -86,9 +86,9 @@ async function startWrapper(script: string, source = counter): Promise<number> {
   return pidOfChild();
 }
 
-test("a server that its script leaves in the background runs until it is killed", async () => {
-  const child = await startWrapper("CHILD &");
-  await waitUntil(() => !isAlive(supervisor.pidOf("a")), "the end of the script");
+test.each(["CHILD &", "setsid CHILD &"])("the server of the script `%s` runs until it is killed", async (script) => {
+  const child = await startWrapper(script);
+  await waitUntil(() => !existsSync(`/proc/${supervisor.pidOf("a")}`), "the end of the script");
   expect(supervisor.stateOf("a")).toBe("running");
   await supervisor.kill("a");
   expect(isAlive(child)).toBe(false);
@@ -118,7 +118,7 @@ test("the connection of a script's child belongs to that member", async () => {
   await startWrapper("CHILD; true", `require("node:net").connect(${port}, "127.0.0.1")`);
   const [{ remotePort: localPort }] = await accepted;
   const connection = { localAddress: "127.0.0.1", localPort, remoteAddress: "127.0.0.1", remotePort: port };
-  expect(connectionOwner(connection, [{ name: "a", pid: supervisor.pidOf("a") }])).toBe("a");
+  expect(connectionOwner(connection, [{ name: "a", process: supervisor.identityOf("a") }])).toBe("a");
 });
 
 test("a short program has ended when it exits, although its child keeps its pipes", async () => {
