@@ -61,8 +61,10 @@ export const faultlineCommand = (...args: readonly string[]): Command => ({
   args: [compiledFile("faultline.js"), ...args],
 });
 
+export type ProgramName = keyof typeof bundledPrograms;
+
 /** The file of a program that runs as a thread or process of its own: its bundle, unless that is outdated. */
-export const programFile = (name: keyof typeof bundledPrograms): string =>
+export const programFile = (name: ProgramName): string =>
   compiledFile(isCurrent("real") ? `bundles/${name}.js` : `${bundledPrograms[name]}.js`);
 
 /** The path of a file in `dist/`. It is the same whether this module runs as source, compiled or in a bundle. */

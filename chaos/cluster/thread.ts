@@ -4,7 +4,7 @@
  */
 import { on } from "node:events";
 import { parentPort, Worker } from "node:worker_threads";
-import { basicEnvironment, programFile } from "./programs.ts";
+import { basicEnvironment, type ProgramName, programFile } from "./programs.ts";
 
 type Functions = { readonly [name: string]: (...args: never[]) => unknown };
 
@@ -13,7 +13,7 @@ export class Thread<Api extends Functions> {
   readonly #waiting: { resolve(answer: unknown): void; reject(error: Error): void }[] = [];
   #failure: Error | undefined;
 
-  constructor(program: Parameters<typeof programFile>[0]) {
+  constructor(program: ProgramName) {
     const { NODE_OPTIONS = "" } = basicEnvironment();
     this.#worker = new Worker(programFile(program), { execArgv: [], env: { NODE_OPTIONS } });
     this.#worker.on("message", (answer: unknown) => this.#waiting.shift()?.resolve(answer));

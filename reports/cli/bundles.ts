@@ -25,6 +25,7 @@ export type BundleName = keyof typeof bundledModules;
 export const bundledPrograms = {
   "proxy-worker": "chaos/cluster/link/proxy-worker",
   "check-worker": "chaos/drill/observe/check-worker",
+  "page-worker": "chaos/drill/record/page-worker",
   "disk-server": "chaos/drill/disk/fuse/server",
 } as const;
 

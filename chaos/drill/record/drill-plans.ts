@@ -9,10 +9,11 @@ import { Progress } from "../../../reports/cli/command.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { judgeCampaign } from "../../../reports/explain/campaign.ts";
+import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/summary.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { tellCi } from "../../../reports/files/ci.ts";
-import { explainedSummaryOf, fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
+import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
@@ -24,11 +25,14 @@ import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";
 import { seededRandom } from "../../member/random.ts";
 import { ToolError } from "../machine/tools.ts";
 import type { Machine } from "../members/cluster-options.ts";
+import { callWithHistory } from "../observe/history-thread.ts";
 import type { Target } from "../targets/target.ts";
 import { runDrill } from "../world/world.ts";
+import type { Explain } from "./page-worker.ts";
 
 export interface DrilledRun {
   readonly run: RunResult;
+  readonly summary: ExplainedSummary;
   /** The run directory. */
   readonly directory: string;
 }
@@ -79,7 +83,7 @@ export async function drillSideBySide(plans: readonly Plan[], options: DrillOpti
   clearInterval(timer);
   progress.clear();
   for (const outcome of outcomes) {
-    if (outcome.status === "fulfilled") options.onRun({ run: outcome.value.run, directory: outcome.value.directory });
+    if (outcome.status === "fulfilled") options.onRun(outcome.value);
   }
   for (const outcome of outcomes) {
     if (outcome.status === "rejected") throw outcome.reason;
@@ -110,9 +114,13 @@ export function writing<Result>(out: string, body: () => Result): Result {
   try {
     return body();
   } catch (error) {
-    const cause = error instanceof Error ? (error.cause ?? error) : error;
-    throw cause instanceof Error && "code" in cause ? new OutputError(out, cause) : error;
+    throw asOutputError(out, error);
   }
+}
+
+function asOutputError(out: string, error: unknown): unknown {
+  const cause = error instanceof Error ? (error.cause ?? error) : error;
+  return cause instanceof Error && "code" in cause ? new OutputError(out, cause) : error;
 }
 
 /**
@@ -163,7 +171,12 @@ export async function drillOne(
     if (failure !== undefined) throw failure;
     if (hooks.keeps?.(checked) === false) {
       writing(out, () => rmSync(directory.path, { recursive: true }));
-      return { run: checked, directory: directory.path, failure: clusterFailure };
+      return {
+        run: checked,
+        summary: await explained(checked, undefined),
+        directory: directory.path,
+        failure: clusterFailure,
+      };
     }
     const gap = longestWriteGap(checked.history);
     const repeatPlan = repeatCommandOf(join(directory.path, "plan.json"), options);
@@ -173,15 +186,23 @@ export async function drillOne(
       repeatPlan,
       ...(gap === undefined ? {} : { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
     };
-    writing(out, () => {
-      history.close();
-      directory.writeVerdict(run);
-    });
-    return { run, directory: directory.path, failure: clusterFailure };
+    writing(out, () => history.close());
+    const summary = await explained(run, directory.path).catch((error: unknown) =>
+      Promise.reject(asOutputError(out, error)),
+    );
+    return { run, summary, directory: directory.path, failure: clusterFailure };
   } finally {
     clearInterval(flush);
     record(() => history.close());
   }
+}
+
+/** Returns the run's summary, and writes its results into the directory if there is one. */
+async function explained(run: RunResult, directory: string | undefined): Promise<ExplainedSummary> {
+  // Most runs of a search hold, and have nothing to explain.
+  if (directory === undefined && run.verdict === "holds") return summaryOf(run);
+  const { history, ...rest } = run;
+  return callWithHistory<Explain>("page-worker", [history, rest, directory]);
 }
 
 /**
@@ -258,7 +279,7 @@ const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network
  * @throws OutputError
  */
 export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): Judgement {
-  const runs = results.map(({ run, directory }) => ({ summary: explainedSummaryOf(run), directory }));
+  const runs = results.map(({ summary, directory }) => ({ summary, directory }));
   const campaign = judgeCampaign({ runs, planned });
   tellCi(out, campaign);
   if (planned > 1) process.stderr.write(`report   ${writing(out, () => writeCampaign(out, campaign))}\n`);

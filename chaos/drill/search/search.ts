@@ -5,7 +5,6 @@
  * A hanging member shows only as a missed time limit, which proves nothing on a busy machine. The search itself keeps
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
-import { explainedSummaryOf } from "../../../reports/files/run-directory.ts";
 import { type Finding, findingsOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -78,12 +77,12 @@ export async function search(
         : findings.some(({ cause }) => (groups.get(cause)?.runs.length ?? 0) < keptPerCause);
       return isKept;
     };
-    const { run, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
+    const { run, summary, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
     if (signal.aborted && findings.length === 0) return undefined;
     failedStarts = failure === undefined ? 0 : failedStarts + 1;
     if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
     learn(run);
-    const searched = searchedRunOf(run, { directory: isKept ? directory : undefined, findings });
+    const searched = searchedRunOf(run, { summary, directory: isKept ? directory : undefined, findings });
     events.onRun(searched);
     for (const first of findings) {
       const group = groups.get(first.cause);
@@ -127,12 +126,9 @@ export async function search(
   failing.signal.throwIfAborted();
 }
 
-function searchedRunOf(
-  run: RunResult,
-  { directory, findings }: { readonly directory: string | undefined; readonly findings: readonly Finding[] },
-): SearchedRun {
+function searchedRunOf(run: RunResult, known: Pick<SearchedRun, "summary" | "directory" | "findings">): SearchedRun {
   const faults = faultTallyOf(run.history);
   const healing = run.history.findLast((event) => event.type === "phase" && event.phase === "liveness");
   const loadMs = healing?.type === "phase" ? healing.atMs : 0;
-  return { summary: explainedSummaryOf(run), directory, findings, faults, loadMs };
+  return { ...known, faults, loadMs };
 }
