@@ -9,13 +9,13 @@ import type { LogMoment } from "../plan/moments.ts";
 import { isRecord } from "../shape.ts";
 
 /**
- * Alternatives are the messages of different releases. etcd 3.7 logs the compaction of its log only at the level debug,
- * directly after the snapshot.
+ * Alternatives are the messages of different releases. etcd 3.6 and 3.7 log the compaction of their log only at the
+ * level debug, directly after the snapshot.
  */
 const momentMessages: { readonly [Moment in LogMoment]: RegExp } = {
   voteRequested: /became candidate at term/,
   leaderElected: /became leader at term/,
-  logCompacted: /"(compacted Raft logs|saved snapshot)"/,
+  logCompacted: /"(compacted Raft logs|saved snapshot(?: to disk)?)"/,
   snapshotChunkSent: /"sending database snapshot"/,
   snapshotChunkReceived: /"receiving database snapshot"/,
   snapshotInstalled: /"applied snapshot"/,

@@ -7,8 +7,8 @@ import { waitUntil } from "../../kit/wait-until.ts";
 
 test.each([
   ["Faultline", ["compacted Raft logs"]],
-  ["etcd 3.4 to 3.6", ["saved snapshot", "compacted Raft logs"]],
-  ["etcd 3.7", ["saved snapshot"]],
+  ["etcd 3.4 and 3.5", ["saved snapshot", "compacted Raft logs"]],
+  ["etcd 3.6 and 3.7", ["saved snapshot to disk", "saved database snapshot to disk"]],
 ])("each compaction of the log of %s is one moment", async (_program, messages) => {
   const file = join(temporaryFolder(), "log");
   let moments = 0;
