@@ -2,9 +2,9 @@
  * Turns the seeds of a campaign into batches. A run of a small scope takes about a millisecond, so many share one batch.
  */
 
+import type { SeedRange } from "../../reports/cli/seeds.ts";
 import type { Shard } from "../../reports/cli/shard.ts";
 import { type ScopeName, smallScopeNames } from "../../scenarios/plan/step-plan.ts";
-import type { SeedRange } from "./selection.ts";
 import type { RunTask } from "./worker.ts";
 
 /** Runs of each small scope that accompany one seed of a campaign over all scopes. */

@@ -4,6 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
+import { type ChosenRun, chooseRuns, parseSeeds, type SeedRange } from "../../reports/cli/seeds.ts";
 import { type Shard, shardOfFlag } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
@@ -21,7 +22,6 @@ import {
   smallBatches,
   smallRunsPerSeed,
 } from "../campaign/seed-batches.ts";
-import { type ChosenRun, chooseRuns, parseSeeds, type SeedRange } from "../campaign/selection.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
 import { scenariosOfEtcd, whyNotOnEtcd } from "../guest/etcd/scenarios.ts";

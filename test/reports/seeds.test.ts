@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { chooseRuns, parseSeeds } from "../../reports/cli/seeds.ts";
 import { parseShard, shardOfRunner } from "../../reports/cli/shard.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
-import { chooseRuns, parseSeeds } from "../../sim/campaign/selection.ts";
 
 const three = scenarios.slice(0, 3);
 const shown = (runs: ReturnType<typeof chooseRuns>): string[] =>

@@ -4,8 +4,9 @@
  * With a single seed, every chosen scenario runs with it. With a range of seeds and several scenarios, seed s runs only
  * scenario s mod count, so the number of runs equals the number of seeds. Seed s belongs to shard s mod n + 1.
  */
-import type { Shard } from "../../reports/cli/shard.ts";
+
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import type { Shard } from "./shard.ts";
 
 /** Includes both ends. */
 export interface SeedRange {
