@@ -164,4 +164,4 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
   return exitCodes.passed;
 }
 
-await runProgram(main);
+await runProgram(main, { endsWithReader: process.argv[2] === "etcdctl" });

@@ -26,12 +26,28 @@ export function exitCodeOf(error: unknown): number {
   return exitCodes.broken;
 }
 
-/** Runs a program with the arguments of this process. */
-export async function runProgram(run: (argv: readonly string[]) => Promise<number>): Promise<void> {
-  // `faultline list | head` closes the pipe early, which is not an error.
+/**
+ * Runs a program with the arguments of this process. A program whose output fails goes on, so that it still cleans up,
+ * writes its reports and ends with its verdict. A reader that leaves early, as in `faultline list | head`, is no error.
+ *
+ * @param options.endsWithReader the program can print forever, as `etcdctl watch` does, and ends when its output fails
+ */
+export async function runProgram(
+  run: (argv: readonly string[]) => Promise<number>,
+  { endsWithReader = false } = {},
+): Promise<void> {
+  let isOutputLost = false;
+  // No stream is left on which this error could be reported.
+  process.stderr.on("error", () => {});
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code === "EPIPE") process.exit(exitCodes.passed);
-    throw error;
+    if (error.code !== "EPIPE" && !isOutputLost) {
+      isOutputLost = true;
+      process.stderr.write(`faultline: standard output cannot be written (${error.message}); redirect it elsewhere\n`);
+      process.on("exit", (code) => {
+        process.exitCode = code === exitCodes.passed ? exitCodes.usage : code;
+      });
+    }
+    if (endsWithReader) process.exit();
   });
   try {
     process.exitCode = await run(process.argv.slice(2));

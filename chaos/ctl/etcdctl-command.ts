@@ -6,6 +6,7 @@ import { loadBundled } from "../../reports/cli/bundles.ts";
 import { runProgram } from "../../reports/exit-code.ts";
 import { runWithDescriptors } from "../member/ports/file-descriptors.ts";
 
-await runProgram((argv) =>
-  runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./etcdctl.ts")), argv),
+await runProgram(
+  (argv) => runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./etcdctl.ts")), argv),
+  { endsWithReader: true },
 );

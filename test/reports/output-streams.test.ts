@@ -1,0 +1,47 @@
+/*
+ * A command keeps its verdict when nobody reads its output, or when that output cannot be written.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, existsSync, openSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { expect, test } from "vitest";
+import { builtProgram } from "../kit/build.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+
+/** Its faults never occur, so its run misses what it requires. */
+const failing = `import { scenario, workload } from "faultline";
+export default scenario({
+  name: "calm",
+  cluster: { voters: 1 },
+  workload: workload({ clients: 1, operationsPerSecond: 20, operations: { put: 1 } }),
+  faults: [],
+  meets: ["memberRestarted"],
+  durationMs: 500,
+});`;
+
+/** As in `faultline … 2>&1 | head`, after `head` has ended. */
+async function withoutReader(cwd: string, args: readonly string[]): Promise<unknown> {
+  const child = spawn(process.execPath, [builtProgram, ...args], { cwd });
+  child.stdout.destroy();
+  child.stderr.destroy();
+  const [code] = await once(child, "exit");
+  return code;
+}
+
+test("a command whose reader has left finishes its runs, and ends with their verdict", async () => {
+  const cwd = temporaryFolder({ "calm.ts": failing });
+  expect(await withoutReader(cwd, ["drill", "--from", "./calm.ts", "--seed", "1", "--out", "."])).not.toBe(0);
+  expect(existsSync(join(cwd, "calm-1-faultline/report.html"))).toBe(true);
+  expect(await withoutReader(cwd, ["list", "faults"])).toBe(0);
+});
+
+test.skipIf(!existsSync("/dev/full"))("a full disk under the standard output is no failed check", async () => {
+  const full = openSync("/dev/full", "w");
+  const child = spawn(process.execPath, [builtProgram, "list", "faults"], { stdio: ["ignore", full, "pipe"] });
+  closeSync(full);
+  const [stderr, [code]] = await Promise.all([child.stderr && text(child.stderr), once(child, "exit")]);
+  expect(stderr).toMatch(/^faultline: standard output cannot be written \(ENOSPC.*\n$/);
+  expect(code).toBe(2);
+});
