@@ -9,7 +9,9 @@ import type { Variables } from "../scenarios/history/tested.ts";
 /** Every shell has these, with values that fit its own machine. */
 const ofEveryShell = ["PATH", "HOME", "PWD", "USER", "TMPDIR", "SHELL"];
 /** Reports are published, so they never hold the values of these. */
-const secretName = /PASS|SECRET|TOKEN|KEY|CREDENTIAL|AUTH/i;
+const secretName = /PASS|SECRET|TOKEN|KEY|CREDENTIAL|AUTH|_PWD?$|^ETCDCTL_USER$/i;
+/** A password inside a value: `postgres://app:pw@db`, `app:pw@tcp(db)/kine`, `host=db password=pw`. */
+const secretValue = /:.*@|(?:pass\w*|pwd|secret|token|key)\s*[=:]/is;
 
 /**
  * The command that runs Faultline with these arguments. It also sets the variables that an argument mentions, as in
@@ -32,8 +34,10 @@ export const flagsOfMode = ({
 /** `NAME=value ` for each variable. The shell takes a secret from its own environment, or says that it is missing. */
 export const assignments = (variables: Variables = {}): string =>
   Object.entries(variables)
-    .map(([name, value]) => `${name}=${secretName.test(name) ? `"\${${name}?}"` : shellWord(value)} `)
+    .map(([name, value]) => `${name}=${isSecret(name, value) ? `"\${${name}?}"` : shellWord(value)} `)
     .join("");
+
+const isSecret = (name: string, value: string): boolean => secretName.test(name) || secretValue.test(value);
 
 function mentionedVariables(args: readonly string[]): Variables {
   const names = args.flatMap((word) => word.match(/(?<=\$\{?)[A-Za-z_]\w*/g) ?? []);

@@ -42,6 +42,17 @@ test("a command keeps its words, and sets the variables that they mention, excep
   expect(sh(`DB_PASSWORD=own; ${line}`).stdout).toBe(`/my job/it's\nown\ndrill\n--target\n${target}\n`);
 });
 
+test.each([
+  ["DATABASE_URL", "postgres://kine:hunter2@db/kine"],
+  ["DSN", "kine:hunter2@tcp(db:3306)/kine"],
+  ["CONNECTION", "host=db password=hunter2"],
+  ["MYSQL_PWD", "hunter2"],
+  ["ETCDCTL_USER", "root:hunter2"],
+])("a command does not publish the password in %s", (name, value) => {
+  vi.stubEnv(name, value);
+  expect(faultlineLine(["drill", `$${name}`])).toBe(`${name}="\${${name}?}" faultline drill '$${name}'`);
+});
+
 test("a command begins with npx if npx started this one", () => {
   vi.stubEnv("npm_lifecycle_script", '"faultline"');
   expect(faultlineLine(["sim"], { A: "1" })).toBe("A=1 npx faultline sim");
