@@ -25,7 +25,7 @@ import { readRun } from "./read-run.ts";
 export function writeCampaign(out: string, campaign: JudgedCampaign, page = "overview.html"): string {
   requireWritableDirectory("--out", out);
   const linkOf = ({ directory }: ListedRun): string | undefined =>
-    directory === undefined ? undefined : `${relative(out, directory).split(sep).join("/")}/report.html`;
+    directory && relative(out, join(directory, "report.html")).split(sep).map(encodeURIComponent).join("/");
   const causes = causesOfCampaign(campaign).map((cause, position) => ({
     ...cause,
     link: linkOf(cause.example),

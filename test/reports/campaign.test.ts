@@ -1,10 +1,14 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { judgeCampaign } from "../../reports/explain/campaign.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
+import { pageOf } from "../../reports/page/page.ts";
+import { focusedOn } from "../../scenarios/findings/causes.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 test("the page of a campaign links to the runs that were kept, and the JUnit file has all runs", () => {
@@ -27,4 +31,16 @@ test("the page of a campaign links to the runs that were kept, and the JUnit fil
   } finally {
     rmSync(parent, { recursive: true });
   }
+});
+
+test("the link of a cause leads to its section, also through a directory with # and % in its name", () => {
+  const parent = temporaryFolder();
+  const directory = join(parent, "job #7 100%", "run");
+  const run = focusedOn(syntheticRun(), () => 0) ?? expect.unreachable("the synthetic run has a violation");
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "report.html"), pageOf(run));
+  const page = writeCampaign(join(parent, "merged"), judgeCampaign({ runs: [{ summary: summaryOf(run), directory }] }));
+  const [, href = ""] = /<a href="([^"]*)">open its report/.exec(readFileSync(page, "utf8")) ?? [];
+  const link = new URL(href, pathToFileURL(page));
+  expect(readFileSync(link, "utf8")).toContain(` id="${link.hash.slice(1)}"`);
 });
