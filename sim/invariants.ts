@@ -259,7 +259,8 @@ export class Invariants {
   }
 
   #break(rule: keyof typeof ruleTexts, slot: number, expected: number, found: number, more = ""): void {
-    this.#broken ??= { rule, text: `${this.#names[slot]} ${ruleTexts[rule](expected, found)} ${more}`.trimEnd() };
+    const member = this.#names[slot] ?? "";
+    this.#broken ??= { rule, member, text: `${member} ${ruleTexts[rule](expected, found)} ${more}`.trimEnd() };
   }
 }
 

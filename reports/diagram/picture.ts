@@ -106,10 +106,8 @@ function fittingDiagram(
     selectEvents(events, { violation, steps, rowsMax, isOfProgram: isOfProgram(explanation) }),
   );
   const drawn = { ...whole, rows: whole.rows.map((row) => besideStep(row, steps[(row.stepNumber ?? 0) - 1])) };
-  const named = new Set(violation?.text.split(/\W+/));
-  const lastEvidence = drawn.rows.findLast(({ isEvidence }) => isEvidence)?.event;
-  const namedLanes = drawn.lanes.map(({ name }) => name).filter((name) => named.has(name));
-  const lanes = namedLanes.length === 0 && lastEvidence?.lane ? [lastEvidence.lane] : namedLanes;
+  const lane = violation?.member ?? drawn.rows.findLast(({ isEvidence }) => isEvidence)?.event.lane;
+  const lanes = drawn.lanes.map(({ name }) => name).filter((name) => name === lane);
   const diagram = explanation === undefined ? drawn : { ...drawn, failure: { text: explanation.name, lanes } };
   const excessRows = Math.ceil((heightOf(diagram, widths.wide) - heightMaxPx) / 25);
   if (excessRows <= 0 || rowsMax <= rowsMin) return diagram;

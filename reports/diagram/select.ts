@@ -92,15 +92,14 @@ function unrelatedEvents(events: readonly RunEvent[], told: readonly number[], {
   return events.flatMap((event, index) => (isUnrelated(event) ? index : []));
 }
 
-/** A rule inside a member ends the run at once, so the last event of the member that it names has broken it. */
-function lastAct(events: readonly RunEvent[], { text }: Violation): ReadonlySet<number> {
+/** A rule inside a member ends the run at once, so the last event of its member has broken it. */
+function lastAct(events: readonly RunEvent[], { member }: Violation): ReadonlySet<number> {
   const last = events.at(-1);
   if (last?.kind === "fault") return new Set([events.length - 1]);
   const index = events.findLastIndex(
-    (event) =>
-      event.position === last?.position && text.startsWith(`${placeOf(event)}`) && (event === last || !event.isRoutine),
+    (event) => event.position === last?.position && placeOf(event) === member && (event === last || !event.isRoutine),
   );
-  return new Set(index < 0 || placeOf(events[index]) === "" ? [] : [index]);
+  return new Set(index < 0 ? [] : [index]);
 }
 
 /** The calls of the violation. Of its watches, the replies with the revision of the violation, or else the last. */

@@ -13,6 +13,8 @@ export interface BrokenRule {
   readonly rule: string;
   /** One sentence with the expected and the actual values. */
   readonly text: string;
+  /** The member that failed, if the rule is about one member. */
+  readonly member?: string;
 }
 
 /** A broken rule with its evidence, small enough to verify by hand. */
@@ -22,8 +24,6 @@ export interface Violation extends BrokenRule {
   readonly watches: readonly number[];
   /** The revision that is wrong, or that a watch missed. */
   readonly revision?: number;
-  /** The member that failed, if the rule is about one member. */
-  readonly member?: string;
   /** The member's own words: its error, or its last log message. */
   readonly message?: string;
   /** The stack that the member logged with a panic, as lines. */

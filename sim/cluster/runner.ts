@@ -120,7 +120,7 @@ function invariantsOf(world: World): CheckResult {
     return { name, verdict: "holds", detail, violations: [], judged };
   }
   const at = `${(world.timeUs / 1_000).toFixed(3)} ms, event ${world.events}`;
-  const violation = { rule: broken.rule, text: `${broken.text} (at ${at})`, calls: [], watches: [] };
+  const violation = { ...broken, text: `${broken.text} (at ${at})`, calls: [], watches: [] };
   return { name, verdict: "violated", detail: violation.text, violations: [violation], judged };
 }
 

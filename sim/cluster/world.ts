@@ -287,7 +287,7 @@ export class World implements HostWorld<MemberHost> {
   }
 
   memberFailed(host: MemberHost, rule: string, reason: string): void {
-    this.#broken ??= { rule, text: `${host.name}: ${reason}` };
+    this.#broken ??= { rule, member: host.name, text: `${host.name}: ${reason}` };
   }
 
   /** The member says that it was removed. It is, if an operator requested that. */

@@ -10,7 +10,7 @@ export interface Named {
 
 /** @param text continues a sentence that begins with the member's name */
 export function fail(rule: string, member: Named, text: string): never {
-  throw new RuleError(rule, `${member.name} ${text}`);
+  throw new RuleError(rule, `${member.name} ${text}`, member.name);
 }
 
 /** The run has reached a documented limit of recovery, so no rule applies to the rest of it. */

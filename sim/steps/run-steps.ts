@@ -94,7 +94,10 @@ function run<Setup, Step>(
 
 /** Any error fails the run, as it would end a real member. */
 function brokenRuleOf(error: unknown): BrokenRule {
-  if (error instanceof RuleError) return { rule: error.rule, text: error.message };
+  if (error instanceof RuleError) {
+    const { rule, message: text, member } = error;
+    return member === undefined ? { rule, text } : { rule, text, member };
+  }
   if (error instanceof InvariantViolation) return { rule: "assertion", text: error.message };
   return { rule: "exception", text: (error instanceof Error && error.stack) || String(error) };
 }

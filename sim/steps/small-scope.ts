@@ -74,9 +74,12 @@ export interface StepWorld<Step> {
 export class RuleError extends Error {
   /** Constant name, for example "voted-twice". */
   readonly rule: string;
+  /** The member that broke the rule, if it is about one member. */
+  readonly member: string | undefined;
 
-  constructor(rule: string, text: string) {
+  constructor(rule: string, text: string, member?: string) {
     super(text);
     this.rule = rule;
+    this.member = member;
   }
 }

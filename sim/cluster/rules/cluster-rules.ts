@@ -38,7 +38,7 @@ export class ClusterRules {
   processStarted({ name, member, config, disk, slot }: MemberHost): void {
     if (member === undefined) return;
     const fail = (rule: string, text: string): void => {
-      this.broken ??= { rule, text: `${name}: ${text}` };
+      this.broken ??= { rule, member: name, text: `${name}: ${text}` };
     };
     const watched: WatchedProcess = { name, member, config, backend: disk.backend, fail };
     const links = new LostLinks(watched);

@@ -147,7 +147,7 @@ export class Rules implements ProcessObserver {
     }
     history.invariants.afterStep(member.slot, this.#watched);
     const { broken } = history.invariants;
-    if (broken !== undefined) throw new RuleError(broken.rule, broken.text);
+    if (broken !== undefined) throw new RuleError(broken.rule, broken.text, broken.member);
     if (raft.divergence !== undefined)
       fail("correct-member-ended", member, `takes its history for diverged from that of n${raft.divergence.from}`);
     if (raft.laterIncarnation > 0 && !member.incarnations.includes(raft.laterIncarnation)) {

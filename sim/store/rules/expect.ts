@@ -29,7 +29,7 @@ export type Rule =
   | "work-never-ends";
 
 export function fail({ name, machine }: MemberView, rule: Rule, text: string): never {
-  throw new RuleError(rule, `${name} at index ${machine.appliedIndex}: ${text}`);
+  throw new RuleError(rule, `${name} at index ${machine.appliedIndex}: ${text}`, name);
 }
 
 interface Comparison {
