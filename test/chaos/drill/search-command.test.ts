@@ -53,6 +53,8 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     expect(first.stdout).toContain("new      watch: watch-progress-early");
     expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times/);
     expect(first.code).toBe(1);
+    const [, page = "", anchor] = /^ {2}report {3}(\S+)#(\S+)/m.exec(first.stdout) ?? [];
+    expect(readFileSync(join(directory, page), "utf8")).toContain(` id="${anchor}"`);
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
 
