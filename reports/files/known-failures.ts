@@ -94,7 +94,7 @@ export class KnownFailures {
 
 function requirePlan(file: string): void {
   const reading = parseAnyPlan(readTextFile(file));
-  if (!reading.ok) throw new UsageError(`${file}: ${reading.error}; or delete this file`);
+  if (!reading.ok) throw new UsageError(`${file}: ${reading.error}; or move this file out of --known`);
 }
 
 export const lineOfFailure = ({ directory, isNew }: SettledFailure): string =>
