@@ -1,7 +1,7 @@
 /*
  * Writes commands that a user can paste into a new shell, in the same directory.
  */
-import { sep } from "node:path";
+import { basename, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../core/text.ts";
 import type { Variables } from "../scenarios/history/tested.ts";
@@ -21,6 +21,17 @@ export function faultlineLine(args: readonly string[], environment: Variables = 
   const words = [...(needsNpx() ? ["npx"] : []), "faultline", ...args];
   return `${assignments({ ...mentionedVariables(args), ...environment })}${words.map(shellWord).join(" ")}`;
 }
+
+/** The plan in a command of {@link faultlineLine}, as one word of `shellWord`. */
+const planWord = /(?<=faultline (?:replay|drill --plan) )(?:'[^']*'|\\'|[^\s'])+/;
+
+/** A repeat command for a run directory that was moved to this path, and has kept its name. */
+export const withRunDirectory = (line: string, directory: string): string =>
+  line.replace(planWord, (word) => {
+    const parts = word.replace(/'([^']*)'|\\(')/g, "$1$2").split(sep);
+    const position = parts.lastIndexOf(basename(directory));
+    return position < 0 ? word : shellWord(join(directory, ...parts.slice(position + 1)));
+  });
 
 /** The flags that select how the simulator checks a run. */
 export const flagsOfMode = ({

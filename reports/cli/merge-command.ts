@@ -4,7 +4,7 @@
  */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { testedByAll } from "../../scenarios/history/tested.ts";
 import { UsageError } from "../exit-code.ts";
 import { judgeCampaign, linesOfCauses } from "../explain/campaign.ts";
@@ -16,7 +16,7 @@ import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownFailures, lineOfFailure } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/output.ts";
-import { countText } from "../html.ts";
+import { amountText } from "../html.ts";
 import { runVerb } from "./command.ts";
 
 interface Flags {
@@ -51,7 +51,8 @@ function merge(paths: readonly string[], flags: Flags): number {
   requireWritableDirectory("--out", flags.out);
   // This comes first, so that failures are kept even if all shards were killed.
   const known = flags.known === undefined ? [] : new KnownFailures(flags.known).settle();
-  const files = paths.flatMap(shardFilesOf);
+  // A file counts once, also if two of the paths lead to it.
+  const files = [...new Map(paths.flatMap(shardFilesOf).map((file) => [resolve(file), file])).values()];
   if (files.length === 0) {
     throw new UsageError(`no file shard-I-of-N.json is in ${paths.join(", ")}; no shard has finished there`);
   }
@@ -81,7 +82,7 @@ function merge(paths: readonly string[], flags: Flags): number {
         }),
       ]
     : [
-        `${verdict} ${countText(total)} runs of ${files.length} shards, ${failed.length} failed${excused}`,
+        `${verdict} ${amountText(total, "run")} of ${amountText(files.length, "shard")}, ${failed.length} failed${excused}`,
         ...linesOfTested(summaries),
         ...linesOfCauses(campaign),
         ...[...linesOfProblems(judgement), ...linesOfCoverage(merged.coverage)].map((line) => `  ${line}`),

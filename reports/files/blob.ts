@@ -7,6 +7,7 @@ import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Work } from "../../scenarios/findings/judgement.ts";
 import { isRecord } from "../../scenarios/shape.ts";
+import { withRunDirectory } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import type { ListedRun } from "../explain/causes.ts";
 import { type Coverage, mergeCoverage } from "../explain/coverage.ts";
@@ -153,5 +154,12 @@ function runBeside(path: string, summary: ExplainedSummary): ListedRun {
   // A drill without `directoryName` was not kept.
   if (summary.world === "real" && summary.directoryName === undefined) return { summary, directory: undefined };
   const directory = join(dirname(path), summary.directoryName ?? runNameOf(summary));
-  return { summary, directory: summary.verdict !== "holds" && existsSync(directory) ? directory : undefined };
+  if (summary.verdict === "holds" || !existsSync(directory)) return { summary, directory: undefined };
+  // The commands of the shard have the paths of its own machine.
+  const { repeat, explanation } = summary;
+  const commands = {
+    ...(repeat && { repeat: withRunDirectory(repeat, directory) }),
+    ...(explanation && { explanation: { ...explanation, repeat: withRunDirectory(explanation.repeat, directory) } }),
+  };
+  return { summary: { ...summary, ...commands }, directory };
 }

@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { mergeBlobs, readBlob, type ShardBlob, writeBlob } from "../../reports/files/blob.ts";
-import { summaryOf } from "../../reports/files/run-directory.ts";
+import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 const blobOf = (index: number, count: number, seeds: readonly number[], change: Partial<ShardBlob> = {}) => ({
@@ -39,6 +40,20 @@ test("a merge refuses shards that tested different versions of a server", () => 
   };
   expect(mergeBlobs([shardOf(1, "3.6.0"), shardOf(2, "3.6.0")]).runs).toHaveLength(2);
   expect(() => mergeBlobs([shardOf(1, "3.6.0"), shardOf(2, "3.5.2")])).toThrow("different versions (3.5.2 and 3.6.0)");
+});
+
+test.each([
+  ["faultline replay reports/out/run-1 --verify", "faultline replay 'DIR' --verify"],
+  ["faultline replay '/it'\\''s out/run-1/shrunk.json'", "faultline replay 'DIR/shrunk.json'"],
+  ["A=1 faultline drill --plan run-1/plan.json --target etcd", "A=1 faultline drill --plan 'DIR/plan.json' --target etcd"],
+  ["faultline replay known/other", "faultline replay known/other"],
+])("after the download of its shard, %s names the plan where it is now", (repeat, expected) => {
+  const shard = join(temporaryFolder({ "my shard/run-1/plan.json": "" }), "my shard");
+  const run = { ...syntheticRun(), repeat };
+  const { blob } = blobOf(1, 1, [], { runs: [{ ...explainedSummaryOf(run), directoryName: "run-1" }] });
+  const [merged] = mergeBlobs([{ path: join(shard, "shard-1-of-1.json"), blob }]).runs;
+  const line = expected.replace("DIR", join(shard, "run-1"));
+  expect(merged?.summary).toMatchObject({ repeat: line, explanation: { repeat: line } });
 });
 
 test("a merge names missing shards, and refuses one that occurs twice", () => {

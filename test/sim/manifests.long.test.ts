@@ -61,7 +61,7 @@ test.each(manifests)(
     }
     const merged = await job(merging, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(
-      /^unknown \d+ runs of 1 shards, 0 failed.*known\/mine\S+ \(new\).*shards 2, 3, .* are missing/s,
+      /^unknown \d+ runs of 1 shard, 0 failed.*known\/mine\S+ \(new\).*shards 2, 3, .* are missing/s,
     );
     expect(merged.code).toBe(2);
 
