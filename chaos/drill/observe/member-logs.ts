@@ -11,6 +11,7 @@ import { tailOf } from "../../cluster/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;
+const noSpace = /no space left on device|disk quota exceeded/i;
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
 const quotedMax = 400;
@@ -32,12 +33,15 @@ export class MemberLogs {
     this.#calmUntil ??= this.#sizes();
   }
 
-  read(): { readonly check: CheckResult; readonly snapshots: number } {
+  /** @returns `withoutSpace`: a member that logged a full disk */
+  read(): { readonly check: CheckResult; readonly snapshots: number; readonly withoutSpace: string | undefined } {
     const violations: Violation[] = [];
     let snapshots = 0;
+    let withoutSpace: string | undefined;
     for (const [member, file] of this.#files) {
       const log = sizeOf(file) === 0 ? "" : readFileSync(file, "latin1");
       snapshots += log.match(installedSnapshot)?.length ?? 0;
+      if (noSpace.test(log)) withoutSpace ??= member;
       for (const { rule, pattern } of alarmingLines) {
         const match = pattern.exec(log);
         if (match === null) continue;
@@ -53,7 +57,7 @@ export class MemberLogs {
       }
     }
     const holds = "no member logged a panic, a rejected frame, or connections that break without a fault";
-    return { check: resultOf("member-logs", violations, this.#files.size, holds), snapshots };
+    return { check: resultOf("member-logs", violations, this.#files.size, holds), snapshots, withoutSpace };
   }
 
   #sizes(): ReadonlyMap<string, number> {

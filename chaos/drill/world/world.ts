@@ -29,6 +29,7 @@ import type { SettingNote } from "../members/cluster-options.ts";
 import { AlarmObserver } from "../observe/alarm-observer.ts";
 import { excuseMissedLimits, whyTooBusy } from "../observe/busy-machine.ts";
 import { checkHistory } from "../observe/check-history.ts";
+import { excuseFullDisk } from "../observe/full-machine.ts";
 import { checkLearners } from "../observe/learners.ts";
 import { LostTime } from "../observe/lost-time.ts";
 import { MemberLogs } from "../observe/member-logs.ts";
@@ -312,7 +313,8 @@ class DrillRun {
     ];
     const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
     const measured = { ...phases, faults, samples: this.#lostTime.samples, healedMs: this.#healedMs };
-    const { checks, tooBusy } = excuseMissedLimits(promised, measured);
+    const withSpace = excuseFullDisk(promised, { member: logs?.withoutSpace, needs: needsOf(this.#options) });
+    const { checks, tooBusy } = excuseMissedLimits(withSpace, measured);
     const verdict = worstVerdict(checks.map((check) => check.verdict));
     return {
       scenario: this.#plan.scenario,
