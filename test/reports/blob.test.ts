@@ -45,7 +45,10 @@ test("a merge refuses shards that tested different versions of a server", () => 
 test.each([
   ["faultline replay reports/out/run-1 --verify", "faultline replay 'DIR' --verify"],
   ["faultline replay '/it'\\''s out/run-1/shrunk.json'", "faultline replay 'DIR/shrunk.json'"],
-  ["A=1 faultline drill --plan run-1/plan.json --target etcd", "A=1 faultline drill --plan 'DIR/plan.json' --target etcd"],
+  [
+    "A=1 faultline drill --plan run-1/plan.json --target etcd",
+    "A=1 faultline drill --plan 'DIR/plan.json' --target etcd",
+  ],
   ["faultline replay known/other", "faultline replay known/other"],
 ])("after the download of its shard, %s names the plan where it is now", (repeat, expected) => {
   const shard = join(temporaryFolder({ "my shard/run-1/plan.json": "" }), "my shard");
