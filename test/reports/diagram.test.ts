@@ -109,7 +109,7 @@ test("a Jepsen history without times has no latency, and a crashed process leave
 });
 
 test("a rule inside a member marks the last event of that member, whatever its text says", () => {
-  const step = { position: 1, kind: "state", text: "", isRoutine: false } as const;
+  const step = { position: 1, kind: "state", text: "" } as const;
   const events = ["n1", "n10", "n2"].map((lane) => ({ ...step, lane }));
   const violation = { rule: "r", text: "n2 saw it first", member: "n1", calls: [], watches: [] };
   expect([...selectEvents(events, { violation, steps: [], rowsMax: 12 }).evidence]).toEqual([0]);
