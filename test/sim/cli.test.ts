@@ -94,11 +94,11 @@ describe("faultline sim", () => {
     const blob = join(folder, "blob.json");
     writeFileSync(blob, '{"format":"faultline-shard"}');
     const args = ["sim", "steady", "--seeds", "60", "--jobs", "1", "--shard", "1/1", "--blob", blob, "--out", folder];
-    const running = run(args);
-    setTimeout(() => process.emit("SIGINT"), 50);
-    expect(await running).toBe(130);
+    // With --json, the first output is the result of the first seed.
+    vi.mocked(process.stdout.write).mockImplementationOnce(() => process.emit("SIGINT"));
+    expect(await run([...args, "--json"])).toBe(130);
     expect(existsSync(blob)).toBe(false);
-    expect(readFileSync(join(folder, "junit.xml"), "utf8")).toContain("of 60 runs did not take place");
+    expect(readFileSync(join(folder, "junit.xml"), "utf8")).toContain("59 of 60 runs did not take place");
   });
 
   test("refuses unknown scenarios, invalid seeds, and --seed together with --seeds", async () => {
