@@ -164,17 +164,19 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
   });
 
   test("leases: grant, attach, time to live, list, keep alive, revoke", async () => {
-    const granted = await ctl(["lease", "grant", "100"]);
-    const id = /^lease ([0-9a-f]{16}) granted with TTL\(100s\)\n$/.exec(granted)?.[1] ?? "";
+    const askedMs = performance.now();
+    const granted = await ctl(["lease", "grant", "1000"]);
+    const id = /^lease ([0-9a-f]{16}) granted with TTL\(1000s\)\n$/.exec(granted)?.[1] ?? "";
     expect(id).toHaveLength(16);
     await ctl(["put", "leased", "v", "--lease", id]);
-    expect(await ctl(["lease", "timetolive", id, "--keys"])).toMatch(
-      new RegExp(
-        `^lease ${id} granted with TTL\\(100s\\), remaining\\((99|100|98)s\\), attached keys\\(\\[leased\\]\\)\n$`,
-      ),
-    );
+    const described = await ctl(["lease", "timetolive", id, "--keys"]);
+    const passedS = Math.ceil((performance.now() - askedMs) / 1_000);
+    const remainingS = Number(/remaining\((\d+)s\)/.exec(described)?.[1]);
+    expect(described).toBe(`lease ${id} granted with TTL(1000s), remaining(${remainingS}s), attached keys([leased])\n`);
+    expect(remainingS).toBeGreaterThanOrEqual(1_000 - passedS);
+    expect(remainingS).toBeLessThanOrEqual(1_000);
     expect(await ctl(["lease", "list"])).toBe(`found 1 leases\n${id}\n`);
-    expect(await ctl(["lease", "keep-alive", "--once", id])).toBe(`lease ${id} keepalived with TTL(100)\n`);
+    expect(await ctl(["lease", "keep-alive", "--once", id])).toBe(`lease ${id} keepalived with TTL(1000)\n`);
     expect(await ctl(["lease", "revoke", id])).toBe(`lease ${id} revoked\n`);
     expect(await ctl(["get", "leased"])).toBe("");
     expect(await ctl(["lease", "timetolive", id])).toBe(`lease ${id} already expired\n`);
