@@ -1,6 +1,6 @@
 /*
  * What a cluster must do once its faults have ended: elect a leader, commit on every member, answer reads, and keep
- * working when a minority fails. A leader may step down at any tick, so no check fails for that alone.
+ * working when a minority fails. A leader may step down at any tick, so no check fails for that alone (control-run.ts).
  * Source: Raft thesis §3.10 (transfer), §4.2.2 (removing a leader), §6.2 (check-quorum), §9.6 (pre-vote).
  */
 
@@ -14,6 +14,7 @@ import type { Member } from "../member/member.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { partition } from "../world/perform.ts";
 import { exchange, runRounds, settle } from "../world/rounds.ts";
+import { withControlRun } from "./control-run.ts";
 import { checkPartialLinks } from "./partial-links.ts";
 import { runUntilWorking, type Working } from "./progress.ts";
 
@@ -51,9 +52,11 @@ export function runFinalCheck(cluster: RaftCluster): void {
   if (!leader.isLeader || leader.raft?.lastIndex !== state.index || members.some(({ isStopped }) => isStopped)) return;
   const followers = members.filter(({ id }) => id !== leader.id && isVoter(leader.state.configuration, id));
   const [follower] = someOf(random, followers, 1);
-  if (finalCheck === "requests") checkRequests(cluster, leader);
-  else if (follower !== undefined && followers.length >= 2)
-    checks[finalCheck]({ cluster, leader, followers, follower, random });
+  withControlRun(cluster, () => {
+    if (finalCheck === "requests") checkRequests(cluster, leader);
+    else if (follower !== undefined && followers.length >= 2)
+      checks[finalCheck]({ cluster, leader, followers, follower, random });
+  });
 }
 
 function stopMinority(cluster: RaftCluster, voters: readonly Member[], random: Random): void {

@@ -9,14 +9,12 @@ import { fail } from "../failure.ts";
 import type { Member } from "../member/member.ts";
 import type { RaftCluster } from "../world/cluster.ts";
 import { cut, heal } from "../world/perform.ts";
-import { runRounds, settle, tickAll } from "../world/rounds.ts";
-import { runUntilWorking, type Working } from "./progress.ts";
+import { settle, tickAll } from "../world/rounds.ts";
+import type { Working } from "./progress.ts";
 
 /** Each pattern of links lasts long enough for a campaign and for two checks of the quorum. */
 const patterns = 2;
 const timeoutsPerPattern = 3;
-/** Far longer than the check itself. */
-const controlTimeouts = 40;
 
 export function checkPartialLinks(working: Working): void {
   const { cluster, leader, followers, random } = working;
@@ -29,12 +27,12 @@ export function checkPartialLinks(working: Working): void {
     cutOtherLinks(working, quorum);
     // Without a write, the logs of the other members stay good enough to win an election.
     const command = withProbability(random, 40) ? cluster.write(leader) : undefined;
-    if (!staysInOffice(cluster, leader, timeoutsPerPattern * electionTicks, situation)) return;
+    checkStaysInOffice(cluster, leader, timeoutsPerPattern * electionTicks, situation);
     if (command !== undefined && !cluster.history.committedCommands.has(command))
       fail("quorum-not-used", leader, `does not commit command ${command} ${situation}`);
   }
   heal(cluster);
-  staysInOffice(cluster, leader, electionTicks, "when all links work again");
+  checkStaysInOffice(cluster, leader, electionTicks, "when all links work again");
 }
 
 /** Replaces the cuts by random ones that spare the links between the leader and its quorum. */
@@ -51,26 +49,12 @@ function cutOtherLinks({ cluster, leader, random }: Working, quorum: readonly Me
   }
 }
 
-/** @returns false if the leader has stepped down, but not because of the links */
-function staysInOffice(cluster: RaftCluster, leader: Member, rounds: number, situation: string): boolean {
+function checkStaysInOffice(cluster: RaftCluster, leader: Member, rounds: number, situation: string): void {
   const term = leader.raft?.term;
   for (let round = 0; round < rounds; round++) {
     tickAll(cluster);
-    if (!leader.isLeader) {
-      if (stepsDownWithoutFault(cluster)) return false;
-      fail("leader-gives-up", leader, `steps down in term ${term} ${situation}`);
-    }
+    if (!leader.isLeader) fail("leader-gives-up", leader, `steps down in term ${term} ${situation}`);
     settle(cluster);
     if (leader.raft?.term !== term) fail("leader-disturbed", leader, `loses its term ${term} ${situation}`);
   }
-  return true;
-}
-
-/** Raft allows a leader to step down at any time. The links are the cause only if no leader does so while all work. */
-function stepsDownWithoutFault(cluster: RaftCluster): boolean {
-  heal(cluster);
-  const leader = runUntilWorking(cluster);
-  const term = leader.raft?.term;
-  runRounds(cluster, controlTimeouts * cluster.config.electionTicks);
-  return !leader.isLeader || leader.raft?.term !== term;
 }
