@@ -6,12 +6,14 @@ import type { ScopeName } from "../scenarios/plan/step-plan.ts";
 import { clusterScope } from "./cluster/scope.ts";
 import { raftScope } from "./raft/scope.ts";
 import type { Scope } from "./scope.ts";
+import { serverScope } from "./server/scope.ts";
 import { scopeOfSteps } from "./steps/step-scope.ts";
 import { storeScope } from "./store/scope.ts";
 
 export const scopes: { readonly [Name in ScopeName]: Scope } = {
   raft: scopeOfSteps(raftScope),
   store: scopeOfSteps(storeScope),
+  server: scopeOfSteps(serverScope),
   cluster: clusterScope,
 };
 

@@ -6,7 +6,7 @@
 export const stepPlanFormat = "faultline-steps";
 export const stepPlanVersion = 1;
 
-export const smallScopeNames = ["raft", "store"] as const;
+export const smallScopeNames = ["raft", "store", "server"] as const;
 export type SmallScopeName = (typeof smallScopeNames)[number];
 
 export const scopeNames = [...smallScopeNames, "cluster"] as const;

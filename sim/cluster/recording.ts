@@ -75,7 +75,7 @@ function runObserved(plan: Plan, options: RunOptions, recorder: TraceRecorder): 
   }
 }
 
-function snapshotOf({ name, member, paused, disk }: MemberHost): MemberSnapshot {
+export function snapshotOf({ name, member, paused, disk }: MemberHost): MemberSnapshot {
   const stored = disk.durableCopy();
   const keys = keysOf(stored.backend).map(([key, value]): Fact => [`key ${key}`, value]);
   const durable = [...durableLogFacts(stored.disk.read()), ...keys];

@@ -134,7 +134,7 @@ class CampaignRunner {
     const endMs = performance.now() + options.durationMs;
     this.#tally.searchEndMs = endMs;
     for await (const finished of pool.run(search.batches())) {
-      search.learn(finished.task, finished.reached);
+      search.learn(finished.task, finished.reached, finished.result.events ?? 0);
       this.#count(finished);
       this.#tally.add(finished.result, "searched");
       if (finished.result.verdict !== "holds" || performance.now() >= endMs) break;

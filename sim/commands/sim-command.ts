@@ -37,7 +37,7 @@ export function run(argv: readonly string[]): Promise<number> {
       .addOption(
         new Option(
           "--scope <scope>",
-          `simulate only Raft or only the store of one member, ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all three)`,
+          `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
         ).choices(scopeNames),
       )
       .option(

@@ -6,7 +6,7 @@ import type { Raft, Random } from "../../core/raft-only.ts";
 import { beliefsText } from "../../scenarios/history/beliefs.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import { raftBeliefOf } from "../raft-belief.ts";
-import type { SmallScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
+import type { PartialScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { LimitReached } from "./failure.ts";
 import { runFinalCheck } from "./final/final-checks.ts";
 import { generateSetup } from "./generate/setup.ts";
@@ -22,7 +22,7 @@ import { DiskFaults } from "./world/disk-faults.ts";
 import { performStep } from "./world/perform.ts";
 import { entryText, snapshotOf } from "./world/snapshot.ts";
 
-export const raftScope: SmallScope<RaftSetup, RaftStep> = {
+export const raftScope: PartialScope<RaftSetup, RaftStep> = {
   name: "raft",
   setupShape,
   stepShape,

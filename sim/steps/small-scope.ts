@@ -29,8 +29,11 @@ export interface SmallScope<Setup = unknown, Step = unknown> extends StepChanges
   /** What a diagram shows for a step that the world does not trace. */
   observationOf?(step: Step): Observation | undefined;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
-  toCluster(plan: StepPlan<Setup, Step>, attempt: number): Plan;
+  toCluster?(plan: StepPlan<Setup, Step>, attempt: number): Plan;
 }
+
+/** A scope that simulates only a part of a member, so that its failures are also tried in whole clusters. */
+export type PartialScope<Setup, Step> = SmallScope<Setup, Step> & Required<Pick<SmallScope<Setup, Step>, "toCluster">>;
 
 /** What the world of a small scope is created from. */
 export interface WorldStart<Setup> {

@@ -45,7 +45,7 @@ export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
     }),
     issueOf: ({ setup, steps }) =>
       small.setupShape(setup, "plan.setup") ?? listOf(small.stepShape)(steps, "plan.steps"),
-    toCluster: small.toCluster,
+    ...(small.toCluster === undefined ? {} : { toCluster: small.toCluster }),
   };
 }
 

@@ -16,6 +16,7 @@ import {
 import type { KvOperation, LoginOperation, PutOperation, TxnOperation } from "../../scenarios/history/history.ts";
 import { keysOfLease } from "../../scenarios/model/kv.ts";
 import { keyRangeOf, requestOf } from "../../scenarios/session/convert.ts";
+import type { ObservedState } from "../../scenarios/session/observed-state.ts";
 import { replyOf } from "./context.ts";
 import type { StoreMember } from "./member.ts";
 import { refusalOfAccess } from "./model/access.ts";
@@ -27,7 +28,7 @@ import { expectSame } from "./rules/expect.ts";
 
 /** @param leader serves the calls about the time of a lease */
 export function call(member: StoreMember, step: CallStep, leader: StoreMember): void {
-  const operation = resolve(member, step.operation);
+  const operation = resolveOperation(member.cluster.log.observed, step.operation);
   if (operation.op === "login") {
     member.logins.begin(operation);
     return;
@@ -93,13 +94,13 @@ export function mayWatch(member: StoreMember, step: WatchOptions & Caller): bool
 }
 
 /** Fills in the parts of an operation that depend on the state. */
-function resolve(
-  { cluster }: StoreMember,
+export function resolveOperation(
+  observed: ObservedState,
   planned: StepOperation,
 ): Exclude<Command, { op: "login" }> | LoginOperation | KeyRead | Query {
   if (planned.op === "fill") return txnOfFill(planned);
   const isRelative = planned.op === "txn" || "revisionBack" in planned;
-  return isRelative ? cluster.log.observed.resolve(planned) : planned;
+  return isRelative ? observed.resolve(planned) : planned;
 }
 
 /** The numbers have different lengths, so the keys are not written in key order. */

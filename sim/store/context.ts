@@ -61,7 +61,7 @@ export interface MemberView {
 }
 
 /** For a diagram: a reply to the client of all calls, or to a stream of watches. */
-export const replyOf = ({ name }: Pick<MemberView, "name">, to = "client", label?: string): Observation => ({
+export const replyOf = ({ name }: { readonly name: string }, to = "client", label?: string): Observation => ({
   ...(label === undefined ? {} : { label }),
   kind: "reply",
   lane: name,

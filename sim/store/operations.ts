@@ -35,7 +35,8 @@ export type MemberListChange =
 /** `minor` stands for the release 3.minor. */
 export type VersionChange =
   | { readonly op: "memberVersion"; readonly id: number; readonly minor: number }
-  | { readonly op: "clusterVersion" | "downgrade"; readonly minor: number }
+  | { readonly op: "clusterVersion"; readonly minor: number }
+  | { readonly op: "downgrade"; readonly minor: number }
   | { readonly op: "endDowngrade" };
 
 /** The content of a log entry. */

@@ -39,7 +39,16 @@ const absoluteRange: Shape = (value, place) =>
     ? { place: `${place}.revisionBack`, problem: "is not allowed in a filtered range", remedy: "write revision" }
     : byTag("op", { range: ofCluster })(value, place);
 
-const anyOperation = byTag("op", {
+export const filteredRangeFields = {
+  op,
+  range: absoluteRange,
+  filter: objectOf(
+    {},
+    { minModRevision: count, maxModRevision: count, minCreateRevision: count, maxCreateRevision: count },
+  ),
+};
+
+const operations: Fields = {
   ...operationShapes,
   compact: either(
     { yes: objectOf({ op, revision: positive }), no: ofCluster },
@@ -53,14 +62,7 @@ const anyOperation = byTag("op", {
     deleteRole: objectOf({ op, change: name, role: name }),
   }),
   fill: objectOf({ op, prefix: bytes, keys: wholeNumber({ min: 1, max: 5_000 }), value: bytes }, { lease }),
-  filteredRange: objectOf({
-    op,
-    range: absoluteRange,
-    filter: objectOf(
-      {},
-      { minModRevision: count, maxModRevision: count, minCreateRevision: count, maxCreateRevision: count },
-    ),
-  }),
+  filteredRange: objectOf(filteredRangeFields),
   userGet: objectOf({ op, user: name }),
   roleGet: objectOf({ op, role: name }),
   alarm: objectOf({
@@ -77,7 +79,7 @@ const anyOperation = byTag("op", {
   clusterVersion: objectOf({ op, minor }),
   downgrade: objectOf({ op, minor }),
   endDowngrade: objectOf({ op }),
-});
+};
 
 /** Refuses, at any depth, the two things that the shapes of a cluster plan accept but the model cannot execute. */
 const executable: Shape = (value, place) => {
@@ -93,7 +95,12 @@ const executable: Shape = (value, place) => {
     .find((issue) => issue !== undefined);
 };
 
-const operation: Shape = (value, place) => anyOperation(value, place) ?? executable(value, place);
+/** An operation of this scope, or one of `further`. */
+export function operationShapeWith(further: Fields): Shape {
+  const anyOperation = byTag("op", { ...operations, ...further });
+  return (value, place) => anyOperation(value, place) ?? executable(value, place);
+}
+const operation = operationShapeWith({});
 
 const ofMember = { step: name, member: oneOfTexts(memberNames) };
 const ofStream = { ...ofMember, stream: positive };

@@ -20,7 +20,7 @@ export const idOfMember = (id: number): MemberId => memberIdOf(BigInt(id));
 export const idOfLease = (lease: string): LeaseId => leaseIdOf(BigInt(lease));
 export const releaseOfMinor = (minor: number): string => `3.${minor}.0`;
 
-const peerUrlsOf = (host: number): string[] => [`http://host${host}:2380`];
+const peerUrlsOf = (host: number): string[] => [`http://n${host}:2380`];
 const clientUrlsOf = (name: string): string[] => (name === "" ? [] : [`http://${name}:2379`]);
 
 export const recordOf = ({ id, host, name, isLearner, wasDemoted }: ListedMember): MemberRecord => ({

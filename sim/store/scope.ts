@@ -5,7 +5,7 @@
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { commandText } from "../recording/snapshots.ts";
 import { runSteps } from "../steps/run-steps.ts";
-import type { SmallScope, WorldStart } from "../steps/small-scope.ts";
+import type { PartialScope, WorldStart } from "../steps/small-scope.ts";
 import { generateSetup } from "./generate/setup.ts";
 import type { Settings, StoreSetup, StoreStep } from "./plan.ts";
 import { setupShape, stepShape } from "./plan-shape.ts";
@@ -14,7 +14,7 @@ import { finishText, setupText, tell } from "./story.ts";
 import { toCluster } from "./to-cluster.ts";
 import { StoreWorld } from "./world.ts";
 
-export const storeScope: SmallScope<StoreSetup, StoreStep> = {
+export const storeScope: PartialScope<StoreSetup, StoreStep> = {
   name: "store",
   setupShape,
   stepShape,

@@ -74,8 +74,10 @@ export function tell(step: StoreStep): Told {
   }
 }
 
-const callerText = ({ user, token }: Caller): string =>
-  user === undefined ? "a client" : `${user}${token === undefined ? "" : ` with a ${token} token`}`;
+export const callerText = ({ user, token }: Pick<Caller, "user"> & { readonly token?: string }): string =>
+  user === undefined
+    ? "a client"
+    : `${user}${token === undefined ? "" : ` with ${token === "unknown" ? "an" : "a"} ${token} token`}`;
 
 function streamText(step: StreamStep): string {
   switch (step.step) {

@@ -33,12 +33,14 @@ const baseConfig: MemberConfig = { ...defaultMemberConfig, ...baseSettings };
 
 export class StoreWorld implements StepWorld<StoreStep> {
   readonly #setup: StoreSetup;
+  readonly #seed: number;
   readonly #run: Run;
   #cluster = new ClientKnowledge({ index: 0, state: initialState });
   #members: StoreMember[] = [];
 
-  constructor({ setup, trace }: WorldStart<StoreSetup>) {
+  constructor({ setup, seed, trace }: WorldStart<StoreSetup>) {
     this.#setup = setup;
+    this.#seed = seed;
     this.#run = new Run(trace);
     this.#startCluster(() => new SimBackend());
     this.#work();
@@ -68,6 +70,7 @@ export class StoreWorld implements StepWorld<StoreStep> {
   generateSteps(random: Random): Iterable<StoreStep> {
     return generateSteps(random, {
       setup: this.#setup,
+      seed: this.#seed,
       performed: this.#run.steps,
       state: () => this.#cluster.log.lastState,
     });

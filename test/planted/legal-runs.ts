@@ -13,7 +13,7 @@ import { scopes } from "../../sim/scopes.ts";
 export function* runsOf([own = "", common = ""]: readonly string[]): Generator<RunResult<unknown>> {
   yield runPlan(planOf(builtInScenario(common), 1));
   yield runPlan(planOf({ ...builtInScenario(own), shortRun: undefined }, 2));
-  for (const scope of [scopes.raft, scopes.store]) {
+  for (const scope of [scopes.raft, scopes.store, scopes.server]) {
     for (let seed = 1; seed <= 10; seed++) yield scope.run(scope.generate({ scenario: scope.name, seed }));
   }
 }

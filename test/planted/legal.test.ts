@@ -46,7 +46,7 @@ describe("no check reports a legal change", () => {
         .map((check) => `${scenario} ${seed}: ${check.name} ${check.verdict}: ${check.detail}`),
     );
     expect(reported).toEqual([]);
-    expect([code, runs.length], errors).toEqual([0, 22]);
+    expect([code, runs.length], errors).toEqual([0, 32]);
     expect(differsFromUnchanged(runs, scenarios), "the change has an effect").toBe(true);
   });
 });

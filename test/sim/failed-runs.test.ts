@@ -48,7 +48,7 @@ test("without shrinking, the steps keep the faults and the beliefs of the member
   expect(text).not.toContain("shrunk");
 });
 
-test.each(["raft", "store"] as const)("each step of the %s scope is told in words", (name) => {
+test.each(["raft", "store", "server"] as const)("each step of the %s scope is told in words", (name) => {
   const scope = scopes[name];
   for (let seed = 1; seed <= 10; seed++) {
     const { plan } = scope.run(scope.generate({ scenario: name, seed }));

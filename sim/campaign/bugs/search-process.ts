@@ -43,7 +43,7 @@ export async function run([text = ""]: readonly string[]): Promise<number> {
   let status: SearchStatus = { runs: 0, ...elapsed() };
   let printedMs = 0;
   for await (const { task, result, reached } of pool.run(search.batches())) {
-    search.learn(task, reached);
+    search.learn(task, reached, result.events ?? 0);
     status = { runs: status.runs + 1, ...elapsed() };
     const { verdict, checks, plan } = result;
     if (verdict === "violated" && plan !== undefined) {

@@ -1,16 +1,21 @@
 /*
- * Chooses the runs of a search: new seeds of all scopes in turn, and variations of interesting runs. The choice depends
+ * Chooses the runs of a search: new seeds of all scopes, and variations of interesting runs. The choice depends
  * only on the options and on earlier results, never on time, so a search repeats exactly.
  */
 
 import type { Random } from "../../../core/index.ts";
 import { simulatedScenarios } from "../../../scenarios/catalog/index.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { profiles } from "../../../scenarios/plan/profile.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
+import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { SimRandom } from "../../random.ts";
 import { scopes } from "../../scopes.ts";
 import { Corpus, type Recipe } from "./corpus.ts";
 import type { ReachedPoints } from "./points.ts";
+import { ScopeTurns } from "./scope-turns.ts";
 
 export interface SearchOptions {
   readonly scopes: readonly ScopeName[];
@@ -28,25 +33,16 @@ export interface ScenarioRecipe extends Recipe {
   readonly scenario: string;
 }
 
-interface Share {
-  /** Runs in each round. */
-  readonly runs: number;
-  readonly variedPercent: number;
-}
-
 /** Variations find rare bugs of the store faster. In the other scopes, new seeds find more bugs in the same time. */
-const shares: { readonly [Scope in ScopeName]: Share } = {
-  raft: { runs: 18, variedPercent: 10 },
-  store: { runs: 12, variedPercent: 50 },
-  cluster: { runs: 1, variedPercent: 10 },
-};
-/** The small scopes find most bugs in the time that V8 needs to compile a whole cluster. */
-const roundsWithoutCluster = 8;
+const variedPercents: { readonly [Scope in ScopeName]: number } = { raft: 10, store: 40, server: 15, cluster: 10 };
 /** Nearly every early run reaches a new point, so the search cannot yet tell which points are rare. */
-const roundsWithoutVariation = 10;
+const turnsWithoutVariation = 12;
 const inheritedPercent = 30;
-/** Of the new seeds of clusters, this share runs a scenario other than `mixed-everything`. */
-const otherScenarioPercent = 10;
+/**
+ * The shares of the new seeds of clusters that do not run `mixed-everything`. Its runs are tuned to the simulator: they
+ * cost a third of a combined run, and reach more coverage points.
+ */
+const clusterPercents = { combined: 7, named: 8 };
 
 interface ScopeState {
   readonly scope: ScopeName;
@@ -54,21 +50,31 @@ interface ScopeState {
   readonly corpus: Corpus;
   readonly inherited: Recipe[];
   newSeeds: number;
+  turns: number;
 }
 
 export class GuidedSearch {
   readonly #options: SearchOptions;
   readonly #states: readonly ScopeState[];
+  readonly #turns: ScopeTurns;
+  readonly #combined: PlanSearch;
+  /** By seed: the combined runs without a result. */
+  readonly #features = new Map<number, Pick<Plan, "features">>();
   #otherScenarios = 0;
 
   constructor(options: SearchOptions) {
+    const { firstSeed, seedStep } = options;
     this.#options = options;
+    this.#turns = new ScopeTurns(options.scopes);
+    const randomOf = (seed: number): Random => new SimRandom(seed);
+    this.#combined = new PlanSearch({ profile: profiles.sim, firstSeed, seedStep, randomOf });
     this.#states = options.scopes.map((scope) => ({
       scope,
       random: new SimRandom(options.firstSeed).fork(`search/${scope}`),
       corpus: new Corpus(),
       inherited: options.inherited.filter((recipe) => recipe.scope === scope),
       newSeeds: 0,
+      turns: 0,
     }));
   }
 
@@ -78,36 +84,47 @@ export class GuidedSearch {
 
   /** Never ends. Each batch uses the results that `learn` has received before it is requested. */
   *batches(): Generator<readonly ScenarioRecipe[]> {
-    for (let round = 0; ; round++) {
-      for (const state of this.#states) {
-        if (!scopes[state.scope].isSmall && round < roundsWithoutCluster) continue;
-        yield Array.from({ length: shares[state.scope].runs }, () => this.#next(state, round));
+    for (;;) {
+      const { scope, runs } = this.#turns.next();
+      for (const state of this.#states.filter((each) => each.scope === scope)) {
+        state.turns += 1;
+        yield Array.from({ length: runs }, () => this.#next(state));
       }
     }
   }
 
-  learn({ scope, scenario, seed, variations }: ScenarioRecipe, reached: ReachedPoints): void {
+  /** @param events the inputs that core has handled in the run */
+  learn({ scope, scenario, seed, variations }: ScenarioRecipe, reached: ReachedPoints, events: number): void {
+    this.#turns.learn(scope, events, this.#options.isGuided ? reached.points : []);
+    if (scenario === combined.name && this.#options.isGuided)
+      this.#combined.learn(this.#features.get(seed) ?? {}, new Set(reached.points.map(String)));
+    if (scenario === combined.name) this.#features.delete(seed);
     if (scenario !== scopes[scope].variedScenario) return;
     this.#states.find((state) => state.scope === scope)?.corpus.add({ scope, seed, variations }, reached);
   }
 
-  #next(state: ScopeState, round: number): ScenarioRecipe {
-    const recipe = this.#options.isGuided ? this.#guided(state, round) : undefined;
+  #next(state: ScopeState): ScenarioRecipe {
+    const recipe = this.#options.isGuided ? this.#guided(state) : undefined;
     return recipe === undefined ? this.#newSeed(state) : { ...recipe, scenario: scopes[state.scope].variedScenario };
   }
 
-  #guided({ scope, random, corpus, inherited }: ScopeState, round: number): Recipe | undefined {
+  #guided({ scope, random, corpus, inherited, turns }: ScopeState): Recipe | undefined {
     if (inherited.length > 0 && withProbability(random, inheritedPercent)) {
       return inherited.splice(random.below(inherited.length), 1)[0];
     }
-    const varies = round >= roundsWithoutVariation && withProbability(random, shares[scope].variedPercent);
+    const varies = turns > turnsWithoutVariation && withProbability(random, variedPercents[scope]);
     return varies ? corpus.vary(random) : undefined;
   }
 
   #newSeed(state: ScopeState): ScenarioRecipe {
     const { scope, random } = state;
+    if (!scopes[scope].isSmall && withProbability(random, clusterPercents.combined)) {
+      const { seed, features = [] } = this.#combined.next();
+      this.#features.set(seed, { features });
+      return { scope, scenario: combined.name, seed, variations: [] };
+    }
     const seed = this.#options.firstSeed + state.newSeeds++ * this.#options.seedStep;
-    const isOther = !scopes[scope].isSmall && withProbability(random, otherScenarioPercent);
+    const isOther = !scopes[scope].isSmall && withProbability(random, clusterPercents.named);
     const other = isOther ? simulatedScenarios[this.#otherScenarios++ % simulatedScenarios.length] : undefined;
     return { scope, scenario: other?.name ?? scopes[scope].variedScenario, seed, variations: [] };
   }

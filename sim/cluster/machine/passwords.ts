@@ -37,10 +37,12 @@ export class SimPasswords {
       const hash = hashOf(password, randomValue.toString(16));
       return { afterUs, result: { type: "passwordHashed", requestId, hash } };
     }
-    const salt = work.hash.split("$")[1] ?? "";
-    return { afterUs, result: { type: "passwordChecked", requestId, matches: hashOf(password, salt) === work.hash } };
+    return { afterUs, result: { type: "passwordChecked", requestId, matches: isPasswordOf(password, work.hash) } };
   }
 }
+
+export const isPasswordOf = (password: string, hash: string): boolean =>
+  hashOf(password, hash.split("$")[1] ?? "") === hash;
 
 /** `sim$salt$digest`. */
 function hashOf(password: string, salt: string): string {

@@ -4,14 +4,19 @@
  */
 import { allKeys } from "../../../scenarios/model/kv.ts";
 import { oneOf } from "../../../scenarios/random-values.ts";
+import type { Action as ActionOf } from "../../steps/feature-mix.ts";
 import { type memberSteps, paces, type StepOperation, type StoreStep } from "../plan.ts";
 import type { Choices, Draft } from "./choices.ts";
 import * as operations from "./operations.ts";
 
-/** `other` generates the steps of another action of the run. */
-export type Action = (choose: Choices, other: () => Iterable<StoreStep>) => Iterable<StoreStep>;
+export type Action = ActionOf<Choices, StoreStep>;
 
-const callOf = (choose: Choices, operation: StepOperation, rootPercent = 25, member = choose.member()): StoreStep => ({
+export const callOf = (
+  choose: Choices,
+  operation: StepOperation,
+  rootPercent = 25,
+  member = choose.member(),
+): StoreStep => ({
   step: "call",
   member,
   operation,
@@ -28,7 +33,7 @@ export const atMember =
   (step: (typeof memberSteps)[number]): Action =>
   (choose) => [{ step, member: choose.member() }];
 
-const tick: StoreStep = { step: "tick", ms: 100 };
+export const tick: StoreStep = { step: "tick", ms: 100 };
 export const shortTick: Action = () => [tick];
 
 export const longTick = (choose: Choices): StoreStep[] => {

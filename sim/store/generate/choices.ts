@@ -9,9 +9,7 @@ import type { ModelState } from "../model/state.ts";
 import type { Caller, MemberName, StoreSetup } from "../plan.ts";
 
 export interface WorldView {
-  readonly setup: StoreSetup;
-  /** The number of steps before the first generated one. */
-  readonly performed: number;
+  readonly setup: Pick<StoreSetup, "n2">;
   /** The model after the last committed entry. */
   state(): ModelState;
 }

@@ -13,6 +13,7 @@ import { oneOf } from "../../../scenarios/random-values.ts";
 import { nextVersion } from "../model/cluster.ts";
 import {
   type AlarmChange,
+  type FilteredRange,
   type MemberListChange,
   memberChangeKinds,
   type Query,
@@ -49,7 +50,7 @@ export const deleteMany = (choose: Choices): StepOperation =>
     ? { op: "leaseRevoke", lease: choose.lease() }
     : { op: "deleteRange", ...choose.range(0) };
 
-function currentRange(choose: Choices): Draft<RangeOperation> {
+export function currentRange(choose: Choices): Draft<RangeOperation> {
   const operation: Draft<RangeOperation> = { op: "range", ...choose.range(20) };
   if (choose.percent(35)) operation.limit = 1 + choose.random.below(3);
   if (choose.percent(30)) operation.sortOrder = oneOf(choose.random, ["ascend", "descend"]);
@@ -70,6 +71,10 @@ export function read(choose: Choices): StepOperation {
   if (choose.percent(60)) return range(choose);
   if (choose.percent(35)) return txnOf(choose, () => range(choose));
   if (choose.percent(60)) return { op: "hashKv", revision: choose.percent(60) ? 0 : choose.revision() };
+  return filteredRange(choose);
+}
+
+export function filteredRange(choose: Choices): FilteredRange {
   const bound = () =>
     oneOf(choose.random, ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"]);
   return {

@@ -37,15 +37,18 @@ const newMember = (id: number, isLearner = false): ListedMember => ({
   wasDemoted: false,
 });
 
-export const initialCluster: ClusterState = {
-  members: [newMember(1), newMember(2)],
+/** A new cluster whose voters have the ids 1, 2 and so on. */
+export const clusterOf = (voters: number): ClusterState => ({
+  members: Array.from({ length: voters }, (_, position) => newMember(position + 1)),
   removed: [],
   outgoing: [],
   leaving: [],
   memberVersions: new Map(),
   version: undefined,
   downgradeTo: undefined,
-};
+});
+
+export const initialCluster = clusterOf(2);
 
 type Changes = Extract<MemberListChange, { op: "changeMembers" }>["changes"];
 

@@ -64,7 +64,7 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
 }
 
 /** The fields of an operator's answer that depend on the state. */
-function fieldsOfAnswer(command: Command, before: ModelState, after: ModelState): object {
+export function fieldsOfAnswer(command: Command, before: ModelState, after: ModelState): object {
   switch (command.op) {
     case "login":
       return { user: command.user, authRevision: after.auth.revision };
@@ -112,7 +112,10 @@ function labelOf(actual: { revision: number; answer: OperationAnswer | string } 
 }
 
 /** As in etcd 3.7, a read of keys only omits their leases, unless it sorts by value. */
-function withoutUnreadLeases<Body extends OperationAnswer>(operation: Operation | undefined, answer: Body): Body {
+export function withoutUnreadLeases<Body extends OperationAnswer>(
+  operation: Operation | undefined,
+  answer: Body,
+): Body {
   if (operation?.op === "txn" && answer.op === "txn") {
     const branch = answer.succeeded ? operation.success : operation.failure;
     return { ...answer, responses: answer.responses.map((inner, at) => withoutUnreadLeases(branch[at], inner)) };
@@ -122,7 +125,7 @@ function withoutUnreadLeases<Body extends OperationAnswer>(operation: Operation 
 }
 
 /** The filter applies before the limit, and does not change the count. */
-function readFiltered(kv: KvState, { range, filter }: FilteredRange): KvResult {
+export function readFiltered(kv: KvState, { range, filter }: FilteredRange): KvResult {
   if (Object.values(filter).every((bound) => bound === 0)) return applyKv(kv, range);
   const all = applyKv(kv, { ...range, limit: 0 });
   if (!all.ok || all.answer.op !== "range") return all;

@@ -1,7 +1,7 @@
 /*
  * Compares the state of a member with the model. This finds a wrong state before a request depends on it.
  */
-import { compareBytes, emptyBytes, textOfBytes, utf8Encode } from "../../../core/index.ts";
+import { compareBytes, emptyBytes, type Permission, textOfBytes, utf8Encode } from "../../../core/index.ts";
 import { allKeys, contents } from "../../../scenarios/model/kv.ts";
 import { intervalOf } from "../../../scenarios/model/rights.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
@@ -53,10 +53,18 @@ function checkKeys(member: MemberView): void {
   });
 }
 
-const inByteOrder = (names: Iterable<string>): string[] =>
+export const inByteOrder = (names: Iterable<string>): string[] =>
   [...names].sort((a, b) => compareBytes(utf8Encode(a), utf8Encode(b)));
-const byRange = (a: Grant, b: Grant): number => ((a.key === b.key ? a.rangeEnd < b.rangeEnd : a.key < b.key) ? -1 : 1);
-const grantsOfRoot: readonly Grant[] = [{ right: "readWrite", key: "", rangeEnd: "\0" }];
+export const byRange = (a: Grant, b: Grant): number =>
+  (a.key === b.key ? a.rangeEnd < b.rangeEnd : a.key < b.key) ? -1 : 1;
+export const grantsOfRoot: readonly Grant[] = [{ right: "readWrite", key: "", rangeEnd: "\0" }];
+
+export const grantsOf = (permissions: readonly Permission[] | undefined): readonly Grant[] | undefined =>
+  permissions?.map(({ type, key, rangeEnd = emptyBytes }) => ({
+    right: type,
+    key: textOfBytes(key),
+    rangeEnd: textOfBytes(rangeEnd),
+  }));
 
 function checkUsers(member: MemberView): void {
   const { auth } = member.machine;
@@ -71,11 +79,7 @@ function checkUsers(member: MemberView): void {
   });
   const actualRole = (name: string) => ({
     name,
-    grants: auth.permissionsOf(name)?.map(({ type, key, rangeEnd = emptyBytes }) => ({
-      right: type,
-      key: textOfBytes(key),
-      rangeEnd: textOfBytes(rangeEnd),
-    })),
+    grants: grantsOf(auth.permissionsOf(name)),
   });
   expectSame(member, "wrong-state", {
     of: "users and roles",

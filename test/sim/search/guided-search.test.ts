@@ -40,7 +40,7 @@ test("a search has the same runs on any number of threads", async () => {
     const runs = [];
     for await (const { task, result } of pool.run(search.batches())) {
       // This thread records no points, so the length of the run stands for one.
-      search.learn(task, { points: [result.operations % 100], moments: [3] });
+      search.learn(task, { points: [result.operations % 100], moments: [3] }, result.events ?? 0);
       runs.push({ ...task, digest: result.digest });
       if (runs.filter(({ variations }) => variations.length > 0).length === 20) break;
     }

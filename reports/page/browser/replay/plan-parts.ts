@@ -155,4 +155,11 @@ const stepAdditions: { readonly [Scope in SmallScopeName]: Additions<object> } =
     reconnect: (member) => ({ step: "pace", member, pace: "fast" }),
     "become leader": (member) => ({ step: "lead", member }),
   },
+  server: {
+    "cut off": (target) => ({ step: "fault", fault: { fault: "isolate", target } }),
+    "lose power": (target) => ({ step: "fault", fault: { fault: "kill", target, powerLoss: true } }),
+    restart: (target) => ({ step: "fault", fault: { fault: "restart", target } }),
+    "heal all links": () => ({ step: "fault", fault: { fault: "healNetwork" } }),
+    "let a second pass": () => ({ step: "wait", ms: 1_000 }),
+  },
 };

@@ -1,0 +1,211 @@
+/*
+ * Sends the calls and streams of a run directly to the members, and passes each reply to its rule.
+ */
+import {
+  type Credential,
+  type Reply,
+  requestIdOf,
+  type StreamRequest,
+  streamIdOf,
+  watchIdOf,
+} from "../../core/index.ts";
+import { keyRangeOf } from "../../scenarios/session/convert.ts";
+import type { MemberHost } from "../cluster/machine/member-host.ts";
+import type { WorldStart } from "../steps/small-scope.ts";
+import { replyOf } from "../store/context.ts";
+import { idOfLease } from "../store/requests.ts";
+import type { MemberStep, ServerCluster } from "./cluster.ts";
+import type { FollowedLog } from "./followed-log.ts";
+import type { Caller, KeepAliveStep, Sender, WatchStep } from "./plan.ts";
+import { clientRequestOf, type Sent, writeOf } from "./requests.ts";
+import { Call } from "./rules/call.ts";
+import { Exchange, isTransient, type Login, type Presented } from "./rules/exchange.ts";
+import { fail } from "./rules/failure.ts";
+import { LeasePromises } from "./rules/lease-promises.ts";
+import { KeepAliveStream, type Stream, WatchStream } from "./rules/streams.ts";
+import { serverOperationText } from "./story.ts";
+
+/** A call, as the final check needs it. */
+export interface SentCall {
+  readonly sender: Sender;
+  readonly sent: Sent;
+  /** True once it has an answer, or a refusal that is not transient. */
+  isDecided: boolean;
+}
+
+interface OpenCall {
+  readonly id: number;
+  readonly call: Call;
+  readonly record: SentCall;
+}
+
+export class Clients {
+  readonly calls: SentCall[] = [];
+  readonly #cluster: ServerCluster;
+  readonly #log: FollowedLog;
+  readonly #trace: WorldStart<unknown>["trace"];
+  readonly #promises = new LeasePromises();
+  readonly #logins = new Map<string, Login>();
+  #open: OpenCall[] = [];
+  #streams: { readonly id: number; readonly stream: Stream }[] = [];
+  #newestIndex = 0;
+
+  constructor(cluster: ServerCluster, log: FollowedLog, trace: WorldStart<unknown>["trace"]) {
+    this.#cluster = cluster;
+    this.#log = log;
+    this.#trace = trace;
+    cluster.onStep = (step) => this.#afterStep(step);
+  }
+
+  /** The watches of running members that lack events. */
+  get watchesBehind(): readonly Exchange[] {
+    return this.#streams
+      .filter(({ stream }) => stream instanceof WatchStream && stream.exchange.isConnected && stream.isBehind)
+      .map(({ stream }) => stream.exchange);
+  }
+
+  /** @returns whether the call still waits for its reply */
+  call(host: MemberHost, sender: Sender, sent: Sent): () => boolean {
+    const exchange = this.#exchange(host, sender);
+    const write = writeOf(sent, host.config);
+    const call = new Call(exchange, sent, {
+      log: this.#log,
+      proposals: write && this.#log.expect(host.memberId, write),
+    });
+    host.lastRequestId += 1;
+    const open = { id: host.lastRequestId, call, record: { sender, sent, isDecided: false } };
+    this.#open.push(open);
+    this.calls.push(open.record);
+    host.step({
+      type: "clientRequest",
+      nowMs: host.nowMs,
+      requestId: requestIdOf(open.id),
+      request: clientRequestOf(sent),
+      requireLeader: sender.requireLeader === true,
+      credential: exchange.presented.credential,
+    });
+    return () => exchange.isConnected && this.#open.includes(open);
+  }
+
+  watch(host: MemberHost, step: WatchStep): () => boolean {
+    const { key, rangeEnd, revisionBack } = step;
+    const startRevision = revisionBack === undefined ? 0 : Math.max(1, this.#log.lastState.kv.revision - revisionBack);
+    const keys = rangeEnd === undefined ? { key } : { key, rangeEnd };
+    const stream = new WatchStream(this.#exchange(host, step), this.#log, { ...keys, startRevision });
+    const options = { progressNotify: false, noPut: false, noDelete: false, prevKv: false, fragment: false };
+    const request = {
+      type: "watchCreate",
+      ...keyRangeOf(keys),
+      startRevision,
+      watchId: watchIdOf(0n),
+      ...options,
+    } as const;
+    return this.#openStream(stream, step, [request]);
+  }
+
+  keepAlive(host: MemberHost, step: KeepAliveStep): () => boolean {
+    const stream = new KeepAliveStream(this.#exchange(host, step), this.#log, this.#promises, step.leases);
+    const requests = step.leases.map((lease) => ({ type: "leaseKeepAlive", leaseId: idOfLease(lease) }) as const);
+    return this.#openStream(stream, step, requests);
+  }
+
+  /** The clients of all open calls give up. */
+  abandon(): void {
+    for (const { id, call } of this.#open.splice(0)) {
+      const { host, isConnected } = call.exchange;
+      if (isConnected) host.step({ type: "clientGone", nowMs: host.nowMs, requestId: requestIdOf(id) });
+    }
+  }
+
+  #openStream(stream: Stream, step: WatchStep | KeepAliveStep, requests: readonly StreamRequest[]): () => boolean {
+    const { host, presented } = stream.exchange;
+    host.lastStreamId += 1;
+    const open = { id: host.lastStreamId, stream };
+    this.#streams.push(open);
+    const isOpen = (): boolean => stream.exchange.isConnected && this.#streams.includes(open);
+    const streamId = streamIdOf(open.id);
+    const kind = step.step === "watch" ? "watch" : "leaseKeepAlive";
+    const requireLeader = step.requireLeader === true;
+    host.step({
+      type: "streamOpened",
+      nowMs: host.nowMs,
+      streamId,
+      kind,
+      requireLeader,
+      credential: presented.credential,
+    });
+    for (const request of requests)
+      if (isOpen()) host.step({ type: "streamRequest", nowMs: host.nowMs, streamId, request });
+    return () => isOpen() && stream.isWaiting;
+  }
+
+  #exchange(host: MemberHost, caller: Caller): Exchange {
+    const presented = this.#presentedBy(caller);
+    return new Exchange({ host, presented, sentMs: this.#cluster.nowMs, newestIndex: this.#newestIndex }, this.#log);
+  }
+
+  /** A user without a login presents a certificate. */
+  #presentedBy({ user, token }: Caller): Presented {
+    if (user === undefined) return { credential: undefined };
+    if (token === "unknown") return { credential: { type: "token", token: "unknown.1" } };
+    const login = token === undefined ? undefined : this.#logins.get(user);
+    if (login !== undefined && token === "simple") return { credential: { type: "token", token: login.token }, login };
+    const credential: Credential =
+      login === undefined ? { type: "certificate", user } : { type: "signed", user, authRevision: login.authRevision };
+    return { credential };
+  }
+
+  #afterStep(step: MemberStep): void {
+    const { host, member, outputs } = step;
+    const { nowMs } = this.#cluster;
+    if (member.raft.commitIndex > this.#log.lastIndex) {
+      for (const entry of this.#log.follow(member.raft)) {
+        this.#trace?.(`entry ${entry.index} is committed: ${serverOperationText(entry.command)}`);
+        this.#promises.checkExpiry(entry, this.#log, nowMs);
+      }
+    }
+    this.#newestIndex = Math.max(this.#newestIndex, member.appliedIndex);
+    const isHere = ({ host: other, isConnected }: Exchange): boolean => other === host && isConnected;
+    for (const { call } of this.#open) if (isHere(call.exchange)) call.exchange.note(step, nowMs);
+    for (const { stream } of this.#streams)
+      if (stream.isWaiting && isHere(stream.exchange)) stream.exchange.note(step, nowMs);
+    for (const output of outputs) {
+      if (output.type === "reply") {
+        const open = this.#open.find(({ id, call }) => id === output.requestId && isHere(call.exchange));
+        if (open !== undefined) this.#checkReply(open, output.reply, step);
+      } else if (output.type === "streamReply" || output.type === "streamEnded") {
+        const open = this.#streams.find(({ id, stream }) => id === output.streamId && isHere(stream.exchange));
+        if (open === undefined) fail(host.name, "wrong-reply", `it uses stream ${output.streamId}, which is not open`);
+        if (output.type === "streamReply") open.stream.check(output.reply, nowMs);
+        else {
+          this.#streams = this.#streams.filter((other) => other !== open);
+          open.stream.checkEnd(output.refusal);
+        }
+      }
+    }
+  }
+
+  #checkReply(open: OpenCall, reply: Reply, step: MemberStep): void {
+    const { call, record } = open;
+    const result = reply.ok ? `revision ${reply.header.revision}` : `refused: ${reply.refusal}`;
+    this.#trace?.(
+      `${step.host.name} answers ${serverOperationText(call.sent)}: ${result}`,
+      replyOf(step.host, "client", result),
+    );
+    this.#open = this.#open.filter((other) => other !== open);
+    const entry = call.check(reply, step);
+    record.isDecided = reply.ok || !isTransient(reply.refusal);
+    if (!reply.ok || entry === undefined) return;
+    const { answer } = reply;
+    if (answer.type === "leaseGrant") {
+      const grant = entry.outcome.state.leases.get(String(answer.leaseId))?.grant;
+      if (grant !== undefined) this.#promises.promise(grant, call.exchange.sentMs);
+    } else if (answer.type === "authenticate") {
+      const { user, token, authRevision } = answer;
+      const processes = this.#cluster.hosts.map(({ processNumber }) => processNumber);
+      // A token ends with the index of its entry. `entry` may be that of an overlapping login of the same user.
+      const index = Number(token.split(".").at(-1));
+      this.#logins.set(user, { user, token, authRevision, index, processes });
+    }
+  }
+}

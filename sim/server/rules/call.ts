@@ -1,0 +1,240 @@
+/*
+ * Checks the reply to a call. A write must have the outcome of its own log entry. A read must show a state that its
+ * member had meanwhile; a linearizable one also contains every entry that any member had applied before the request.
+ * Source: etcd v3 API, guarantees; Auth, permission check.
+ */
+import { type RefusalName, type Reply, refusals } from "../../../core/index.ts";
+import { firstDifference } from "../../../scenarios/model/first-difference.ts";
+import { applyCommand, refusalOfAlarms } from "../../store/model/state.ts";
+import { invalidityOf } from "../../store/model/validity.ts";
+import type { Command } from "../../store/operations.ts";
+import { fieldsOfAnswer } from "../../store/rules/answers.ts";
+import { show } from "../../store/rules/expect.ts";
+import type { MemberStep } from "../cluster.ts";
+import {
+  checkProposals,
+  type Followed,
+  type FollowedLog,
+  isCheckedOnArrival,
+  type Proposals,
+} from "../followed-log.ts";
+import type { Sent } from "../requests.ts";
+import { serverOperationText } from "../story.ts";
+import { type Exchange, isTransient } from "./exchange.ts";
+import { fail } from "./failure.ts";
+import { type Expected, expectedOfKeys, expectedOfRead, fieldsOf } from "./read-answers.ts";
+
+/** A reply that the model allows, and the entry that has it as its outcome. */
+type Allowed = readonly [Expected, Followed?];
+
+/** These depend on connections and on the leader. `cluster/rules/operator-requests.ts` checks most of them. */
+const refusalsBySituation: { readonly [Op in Sent["op"]]?: readonly RefusalName[] } = {
+  changeMembers: ["unhealthy", "notEnoughStarted", "learnerNotReady", "memberNotFound", "changeUnderWay"],
+  moveMember: ["changeUnderWay"],
+  moveLeader: ["notLeader", "badLeaderTransferee"],
+};
+
+export class Call {
+  readonly exchange: Exchange;
+  readonly sent: Sent;
+  readonly #log: FollowedLog;
+  readonly #proposals: Proposals | undefined;
+  /** Later entries may belong to this call. */
+  readonly #committedBefore: number;
+
+  constructor(
+    exchange: Exchange,
+    sent: Sent,
+    { log, proposals }: { log: FollowedLog; proposals?: Proposals | undefined },
+  ) {
+    this.exchange = exchange;
+    this.sent = sent;
+    this.#log = log;
+    this.#proposals = proposals;
+    this.#committedBefore = log.lastIndex;
+  }
+
+  /** Returns the entry whose outcome the reply is, if there is one. */
+  check(reply: Reply, step: MemberStep): Followed | undefined {
+    const { sent, exchange } = this;
+    const actual = reply.ok ? fieldsOf(sent, reply.header.revision, reply.answer) : reply.refusal;
+    const allowed = this.#allowed();
+    const match = allowed.find(([expected]) => fits(expected, actual));
+    if (match === undefined && (reply.ok || !isTransient(reply.refusal))) {
+      const expected = [...new Set(allowed.map(([each]) => show(each)))].join("\n  or       ") || "no reply yet";
+      const text = `${serverOperationText(sent)}: wrong reply\n  expected ${expected}\n  got      ${show(actual)}`;
+      fail(exchange.host.name, "wrong-reply", text);
+    }
+    if (reply.ok) checkMember(sent, reply, step);
+    else if (this.#proposals !== undefined && match?.[1] === undefined && isFinal(reply.refusal)) {
+      this.#proposals.calls -= 1;
+      checkProposals(exchange.host.name, this.#proposals);
+    }
+    return match?.[1];
+  }
+
+  #allowed(): Allowed[] {
+    const { sent, exchange } = this;
+    const { wasLearner, wasVoter } = exchange.roles;
+    const range = sent.op === "filteredRange" ? sent.range : sent;
+    const isForLearners =
+      range.op === "range" ? range.serializable === true : sent.op === "look" && sent.at === "status";
+    const allowed: Allowed[] = wasLearner && !isForLearners ? [["notSupportedForLearner"]] : [];
+    if (!wasVoter && !isForLearners) return allowed;
+    const invalidity = invalidityOfCall(sent, exchange.host.config.txnOperationsMax);
+    if (invalidity !== undefined) return [...allowed, [invalidity]];
+    if (sent.op === "login") return [...allowed, ...this.#ofLogin(sent)];
+    const { command } = this.#proposals ?? {};
+    return [
+      ...(command === undefined ? this.#ofRead() : this.#ofWrite(command)),
+      ...allowed,
+      ...(exchange.mayLackToken ? [["invalidAuthToken"] as const] : []),
+      ...(refusalsBySituation[sent.op] ?? []).map((refusal): Allowed => [refusal]),
+    ];
+  }
+
+  #ofRead(): Allowed[] {
+    const { sent, exchange } = this;
+    const isOfLeader = sent.op === "leaseTimeToLive";
+    const indexes = exchange.indexes(isOfLeader);
+    const isOfLeases = isOfLeader || (sent.op === "look" && sent.at === "leases");
+    // These calls are checked in one state and answered in another.
+    const isUnknown = (isOfLeases && exchange.hasMetSlices) || (isOfLeader && indexes.length > 1);
+    const accesses = indexes.map((index) => exchange.accessAt(index, accessOf(sent)));
+    const firstIndex = isLinearizable(sent) ? exchange.newestIndex : 0;
+    const allowed = indexes.flatMap((index, position): Allowed[] => {
+      const access = accesses[position];
+      const refused: Allowed[] = access === undefined || access === "allowed" ? [] : [[access]];
+      const isServed = access === "allowed" || isUnknown || (sent.op === "moveLeader" && accesses.includes("allowed"));
+      return isServed && index >= firstIndex ? [[expectedOfRead(sent, this.#log.stateAt(index))], ...refused] : refused;
+    });
+    return isUnknown ? [...allowed, ["permissionDenied"], ["authOldRevision"], ["userEmpty"]] : allowed;
+  }
+
+  #ofWrite(command: Command): Allowed[] {
+    const { exchange } = this;
+    const indexes = exchange.indexes();
+    const early = indexes.flatMap((index) => this.#withoutEntry(command, index).map((each): Allowed => [each]));
+    const isTooLong = command.op === "leaseGrant" && command.ttlSeconds > exchange.host.config.leaseTtlMaxSeconds;
+    if (isTooLong) return [...early, ["leaseTtlTooLarge"]];
+    const mayPropose = ({ identity }: Followed, index: number): boolean =>
+      firstDifference(exchange.identityAt(index), identity) === undefined &&
+      (!isCheckedOnArrival(command) || exchange.accessAt(index, command) === "allowed");
+    const own = this.#applied(this.#proposals?.entries ?? []).filter((entry) =>
+      indexes.some((index) => index < entry.index && mayPropose(entry, index)),
+    );
+    return [...own.map((entry): Allowed => [this.#outcomeOf(entry), entry]), ...early];
+  }
+
+  /** The replies that a member may give from its own state, which may be outdated. */
+  #withoutEntry(command: Command, index: number): Expected[] {
+    const state = this.#log.stateAt(index);
+    const access = this.exchange.accessAt(index, command);
+    if (access === undefined) return [];
+    const byAlarm = refusalOfAlarms(state, command);
+    if (access !== "allowed") return byAlarm === undefined ? [access] : [access, byAlarm];
+    if (command.op === "endDowngrade") return state.cluster.downgradeTo === undefined ? [{}] : [];
+    const refusal = isCheckedOnArrival(command) ? applyCommand(state, { type: "member" }, command).refusal : byAlarm;
+    return refusal === undefined ? [] : [refusal];
+  }
+
+  #outcomeOf({ index, command, outcome }: Followed): Expected {
+    const { sent } = this;
+    const { state, refusal, answer } = outcome;
+    if (refusal !== undefined) return refusal;
+    if (sent.op === "loggedRange") return expectedOfRead(sent, state);
+    if ((sent.op === "put" || sent.op === "deleteRange" || sent.op === "txn") && answer !== undefined)
+      return expectedOfKeys(sent, { ok: true, state: state.kv, answer });
+    const { revision } = state.kv;
+    if (command.op === "leaseGrant")
+      return { revision, leaseId: BigInt(command.lease), ttlSeconds: command.ttlSeconds };
+    if (command.op === "leaseRevoke" || command.op === "compact") return { revision };
+    return { ...fieldsOfAnswer(command, this.#log.stateAt(index - 1), state) };
+  }
+
+  #ofLogin({ user, password }: Extract<Sent, { op: "login" }>): Allowed[] {
+    const refusalAt = (index: number): RefusalName | undefined => {
+      const { enabled, users } = this.#log.stateAt(index).auth;
+      const known = users.get(user)?.password;
+      if (!enabled) return "authNotEnabled";
+      return known === "" ? "authNoPassword" : known === password ? undefined : "authFailed";
+    };
+    const logins = this.#applied(this.#log.entries).filter(
+      ({ index, command, outcome }) =>
+        command.op === "login" && command.user === user && !outcome.refusal && !refusalAt(index),
+    );
+    const current = this.exchange.indexes().filter((index) => index >= this.exchange.newestIndex);
+    return [
+      ...logins.map((entry): Allowed => [this.#outcomeOf(entry), entry]),
+      ...current.flatMap((index) => refusalAt(index) ?? []).map((refusal): Allowed => [refusal]),
+    ];
+  }
+
+  /** The entries that were committed after the request, and that the member has applied. */
+  #applied(entries: readonly Followed[]): Followed[] {
+    const appliedIndex = this.exchange.host.member?.appliedIndex ?? 0;
+    return entries.filter(({ index }) => index > this.#committedBefore && index <= appliedIndex);
+  }
+}
+
+const isFinal = (refusal: RefusalName): boolean => refusals[refusal].definite;
+
+function fits(expected: Expected, actual: Expected): boolean {
+  if (typeof expected === "string" || typeof actual === "string") return expected === actual;
+  return Object.entries(expected).every(([field, value]) => firstDifference(value, actual[field]) === undefined);
+}
+
+function invalidityOfCall(sent: Sent, operationsMax: number): RefusalName | undefined {
+  if (sent.op === "filteredRange" || sent.op === "loggedRange") return invalidityOf(sent.range, operationsMax);
+  const hasKeys = sent.op === "range" || sent.op === "put" || sent.op === "deleteRange" || sent.op === "txn";
+  return hasKeys ? invalidityOf(sent, operationsMax) : undefined;
+}
+
+/** An operation of the model that needs the same permission. */
+function accessOf(read: Sent): Parameters<Exchange["accessAt"]>[1] {
+  switch (read.op) {
+    case "listAlarms":
+      return { op: "look", at: "alarms" };
+    case "range":
+    case "txn":
+    case "filteredRange":
+    case "look":
+    case "userGet":
+    case "roleGet":
+    case "leaseTimeToLive":
+      return read;
+    default:
+      // All other reads need the root role.
+      return { op: "hashKv", revision: 0 };
+  }
+}
+
+function isLinearizable(read: Sent): boolean {
+  if (read.op === "range") return read.serializable !== true;
+  if (read.op === "filteredRange") return isLinearizable(read.range);
+  if (read.op === "txn") return [...read.success, ...read.failure].some(isLinearizable);
+  if (read.op === "look") return ["membersNow", "auth", "users", "roles"].includes(read.at);
+  return read.op === "userGet" || read.op === "roleGet" || read.op === "leaseTimeToLive";
+}
+
+/** Checks what an answer says about the member itself. */
+function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { host, member, inputs }: MemberStep): void {
+  const { raft, identity } = member;
+  const early = (text: string): never => fail(host.name, "answered-too-early", `${serverOperationText(sent)}: ${text}`);
+  if (sent.op === "compact" && sent.physical === true && member.compactedPhysically < sent.revision)
+    early(`it has removed the history only up to revision ${member.compactedPhysically}`);
+  // With several inputs, the state at the reply is unknown.
+  if (inputs.length !== 1) return;
+  if (sent.op === "moveLeader" && raft.leaderId !== BigInt(sent.id)) early("it does not know the target as its leader");
+  if (inputs[0]?.type !== "clientRequest") return;
+  const own = { clusterId: identity.clusterId, memberId: identity.memberId, raftTerm: raft.term };
+  const status = {
+    leaderId: raft.leaderId,
+    raftTerm: raft.term,
+    appliedIndex: member.appliedIndex,
+    committedIndex: raft.commitIndex,
+    isLearner: raft.configuration.learners.includes(raft.id),
+  };
+  if (fits(own, { ...header }) && (answer.type !== "status" || member.hasPostponed || fits(status, answer))) return;
+  fail(host.name, "wrong-reply", `it describes itself as ${show([header, answer])}, but has ${show([own, status])}`);
+}

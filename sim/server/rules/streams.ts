@@ -1,0 +1,154 @@
+/*
+ * Checks the replies on a watch stream and on a keep-alive stream.
+ * Source: etcd v3 API, Watch and Lease.
+ */
+import { type RefusalName, refusals, type StreamReply, textOfBytes, type WatchReply } from "../../../core/index.ts";
+import { isInside } from "../../../scenarios/model/kv.ts";
+import { show } from "../../store/rules/expect.ts";
+import type { FollowedLog } from "../followed-log.ts";
+import type { WatchStep } from "../plan.ts";
+import { type Exchange, isTransient } from "./exchange.ts";
+import { fail } from "./failure.ts";
+import type { LeasePromises } from "./lease-promises.ts";
+
+export interface Stream {
+  readonly exchange: Exchange;
+  /** True while a request has no reply. */
+  readonly isWaiting: boolean;
+  check(reply: StreamReply, nowMs: number): void;
+  checkEnd(refusal: RefusalName | undefined): void;
+}
+
+type Access = ReturnType<Exchange["accessAt"]>;
+
+function checkRefusal(
+  { host, roles, mayLackToken }: Exchange,
+  refusal: RefusalName | undefined,
+  accesses: readonly Access[],
+): void {
+  if (refusal !== undefined && (isTransient(refusal) || accesses.includes(refusal))) return;
+  if (refusal === "notSupportedForLearner" ? roles.wasLearner : refusal === "invalidAuthToken" && mayLackToken) return;
+  fail(host.name, "wrong-reply", `it refuses a stream's request with ${refusal}, which does not apply`);
+}
+
+function checkAllowed({ host }: Exchange, accesses: readonly Access[]): void {
+  if (!accesses.includes("allowed"))
+    fail(host.name, "wrong-reply", `it serves a stream's request that it must refuse with ${accesses.at(-1)}`);
+}
+
+/** A stream with one watch. */
+export class WatchStream implements Stream {
+  readonly exchange: Exchange;
+  isWaiting = true;
+  readonly #log: FollowedLog;
+  readonly #keys: Pick<WatchStep, "key" | "rangeEnd">;
+  #startRevision: number;
+  #received = 0;
+  #isActive = false;
+
+  constructor(
+    exchange: Exchange,
+    log: FollowedLog,
+    watch: Pick<WatchStep, "key" | "rangeEnd"> & { startRevision: number },
+  ) {
+    const { startRevision, ...keys } = watch;
+    this.exchange = exchange;
+    this.#log = log;
+    this.#keys = keys;
+    this.#startRevision = startRevision;
+  }
+
+  /** True while the member still owes events. */
+  get isBehind(): boolean {
+    return this.#isActive && this.#received < this.#changes().length;
+  }
+
+  check(reply: StreamReply): void {
+    const { name } = this.exchange.host;
+    if (reply.type !== "watch" || reply.created !== this.isWaiting)
+      fail(name, "wrong-reply", `a watch gets ${show(reply)} as its ${this.isWaiting ? "first" : "next"} reply`);
+    if (reply.created) this.#checkCreation(reply);
+    const changes = this.#changes();
+    for (const { type, keyValue } of reply.events) {
+      const change = changes[this.#received++];
+      const expected = change && `${change.kv === undefined ? "delete" : "put"} ${change.key} at ${change.revision}`;
+      const actual = `${type} ${textOfBytes(keyValue.key)} at ${keyValue.modRevision}`;
+      if (actual !== expected) fail(name, "wrong-event", `a watch gets ${show(actual)} instead of ${show(expected)}`);
+    }
+    if (!reply.canceled || reply.created) return;
+    this.#isActive = false;
+    if (reply.compactRevision === 0 || reply.compactRevision > this.#log.lastState.kv.compactRevision)
+      fail(name, "wrong-reply", `it cancels a watch without a compaction: ${show(reply)}`);
+  }
+
+  checkEnd(refusal: RefusalName | undefined): void {
+    checkRefusal(this.exchange, refusal, []);
+  }
+
+  #checkCreation({ canceled, cancelReason, header }: WatchReply): void {
+    const { exchange } = this;
+    this.isWaiting = false;
+    this.#isActive = !canceled;
+    this.#startRevision ||= header.revision + 1;
+    const accesses = exchange.indexes().map((index) => exchange.accessAt(index, { op: "range", ...this.#keys }));
+    const named = [...accesses, "invalidAuthToken", "tooManyRequests"] as const;
+    const refusal = named.find(
+      (each) => each !== undefined && each !== "allowed" && cancelReason.endsWith(refusals[each].text),
+    );
+    if (canceled) checkRefusal(exchange, refusal === "allowed" ? undefined : refusal, accesses);
+    else checkAllowed(exchange, accesses);
+  }
+
+  #changes() {
+    const { changes } = this.#log.lastState.kv;
+    return changes.filter(({ key, revision }) => revision >= this.#startRevision && isInside(key, this.#keys));
+  }
+}
+
+/** A stream with several keep-alives, which are answered in order. */
+export class KeepAliveStream implements Stream {
+  readonly exchange: Exchange;
+  readonly #log: FollowedLog;
+  readonly #promises: LeasePromises;
+  readonly #leases: string[];
+
+  constructor(exchange: Exchange, log: FollowedLog, promises: LeasePromises, leases: readonly string[]) {
+    this.exchange = exchange;
+    this.#log = log;
+    this.#promises = promises;
+    this.#leases = [...leases];
+  }
+
+  get isWaiting(): boolean {
+    return this.#leases.length > 0;
+  }
+
+  check(reply: StreamReply, nowMs: number): void {
+    const { exchange } = this;
+    const lease = this.#leases.shift();
+    if (reply.type !== "leaseKeepAlive" || lease !== String(reply.leaseId))
+      fail(exchange.host.name, "wrong-reply", `the keep-alive of lease ${lease} gets ${show(reply)}`);
+    if (!exchange.hasMetSlices) checkAllowed(exchange, this.#accesses(lease));
+    const current = exchange.indexes(true).filter((index) => index >= exchange.newestIndex);
+    const grants = [...new Set(current.map((index) => this.#log.stateAt(index).leases.get(lease)?.grant))];
+    const { ttlSeconds } = reply;
+    const isRight = grants.some((grant) =>
+      ttlSeconds > 0
+        ? grant?.ttlSeconds === ttlSeconds
+        : grant === undefined || this.#promises.untilMs(grant) <= nowMs + 1,
+    );
+    if (!isRight)
+      fail(exchange.host.name, "wrong-reply", `it renews lease ${lease} for ${ttlSeconds} s; granted: ${show(grants)}`);
+    const [grant] = grants;
+    if (ttlSeconds > 0 && grant !== undefined && grants.length === 1) this.#promises.promise(grant, exchange.sentMs);
+  }
+
+  checkEnd(refusal: RefusalName | undefined): void {
+    const accesses = this.#leases.flatMap((lease) => this.#accesses(lease));
+    checkRefusal(this.exchange, refusal, this.exchange.hasMetSlices ? [...accesses, "permissionDenied"] : accesses);
+  }
+
+  #accesses(lease: string): Access[] {
+    return this.exchange.indexes().map((index) => this.exchange.accessAt(index, { op: "leaseKeepAlive", lease }));
+  }
+}

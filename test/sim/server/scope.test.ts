@@ -1,0 +1,69 @@
+import { afterEach, expect, test, vi } from "vitest";
+import { type Reply, revisionOf } from "../../../core/index.ts";
+import { Outbox } from "../../../core/store-only.ts";
+import { stepPlanFormat, stepPlanVersion } from "../../../scenarios/plan/step-plan.ts";
+import { scopes } from "../../../sim/scopes.ts";
+import type { CallStep, ServerSetup, ServerStep } from "../../../sim/server/plan.ts";
+import { serverScope } from "../../../sim/server/scope.ts";
+import { runSteps } from "../../../sim/steps/run-steps.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const setup: ServerSetup = { members: 3, settings: { strictReconfig: false }, finalCheck: "heal" };
+const call = (operation: CallStep["operation"]): ServerStep => ({ step: "call", member: "n1", operation });
+const put = call({ op: "put", key: "a", value: "1" });
+
+const ruleOf = (steps: readonly ServerStep[], changes: Partial<ServerSetup> = {}) =>
+  runSteps(serverScope, {
+    format: stepPlanFormat,
+    version: stepPlanVersion,
+    scope: "server",
+    seed: 1,
+    setup: { ...setup, ...changes },
+    steps,
+  }).broken?.rule;
+
+/** Every member replaces its accepted replies. */
+function replaceReplies(replace: (reply: Reply & { ok: true }) => Reply): void {
+  const { push } = Outbox.prototype;
+  vi.spyOn(Outbox.prototype, "push").mockImplementation(function (this: Outbox, output) {
+    push.call(this, output.type === "reply" && output.reply.ok ? { ...output, reply: replace(output.reply) } : output);
+  });
+}
+
+test("generated runs hold, and their plans are valid and repeat them", () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const { plan, checks, digest } = scopes.server.run(scopes.server.generate({ scenario: "server", seed }));
+    expect(checks, `seed ${seed}`).toMatchObject([{ verdict: "holds" }]);
+    expect(scopes.server.issueOf?.(JSON.parse(JSON.stringify(plan)))).toBeUndefined();
+    if (seed <= 3) expect(scopes.server.run(plan).digest).toBe(digest);
+  }
+});
+
+test.each(["heal", "restartAll", "forceNewCluster"] as const)("a write survives the final check %s", (finalCheck) => {
+  expect(ruleOf([put], { finalCheck })).toBeUndefined();
+});
+
+test("a write that is acknowledged with another revision than that of its entry is reported", () => {
+  replaceReplies((reply) => ({
+    ...reply,
+    header: { ...reply.header, revision: revisionOf(reply.header.revision + 1) },
+  }));
+  expect(ruleOf([put])).toBe("wrong-reply");
+});
+
+test("a write that is refused for good although it has an entry is reported", () => {
+  replaceReplies((reply) => (reply.answer.type === "put" ? { ok: false, refusal: "proposalDropped" } : reply));
+  expect(ruleOf([put])).toBe("entry-without-call");
+});
+
+test("a kind of call that always times out is reported, but a single timeout is not", () => {
+  let timeouts = 1;
+  replaceReplies((reply) =>
+    reply.answer.type === "roleAdd" && timeouts-- > 0 ? { ok: false, refusal: "timedOut" } : reply,
+  );
+  expect(ruleOf([call({ op: "auth", change: "addRole", role: "r" })])).toBeUndefined();
+  vi.restoreAllMocks();
+  replaceReplies((reply) => (reply.answer.type === "hashKv" ? { ok: false, refusal: "timedOut" } : reply));
+  expect(ruleOf([call({ op: "hashKv", revision: 0 })])).toBe("never-answered");
+});
