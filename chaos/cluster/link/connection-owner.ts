@@ -5,7 +5,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
-import { type ProcessIdentity, ProcessTree, unlessGone } from "../process-tree.ts";
+import { type ProcessIdentity, ProcessTree, readProc, unlessGone } from "../process-tree.ts";
 
 /** Both ends of a connection from the client's side; IPv4 only. */
 export interface DialledConnection {
@@ -35,6 +35,9 @@ export function connectionOwner(
 }
 
 function withChildren({ pid, treeId }: ProcessIdentity): readonly number[] {
+  // On a busy machine, a scan for each connection that its member has given up would keep the proxy from catching up.
+  const threads = unlessGone(() => readdirSync(`/proc/${pid}/task`));
+  if (threads?.every((thread) => readProc(`${pid}/task/${thread}`, "children") === "")) return [];
   const tree = new ProcessTree(treeId);
   tree.adopt(pid);
   return tree.scan();

@@ -181,7 +181,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
 
   test("member list and endpoint status print one line for each member", async () => {
     expect((await ctl("member", "list")).stdout).toMatch(
-      /^[0-9a-f]+, started, n1, http:\/\/\S+, http:\/\/\S+, false\n$/,
+      /^[0-9a-f]+, started, m1, http:\/\/\S+, http:\/\/\S+, false\n$/,
     );
     const [status] = (await ctl("endpoint", "status")).stdout.split("\n");
     expect(status).toMatch(
