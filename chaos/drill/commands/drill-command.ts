@@ -17,11 +17,14 @@ import { builtInScenario } from "../../../reports/files/scenario-file/built-in.t
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Judgement } from "../../../scenarios/findings/judgement.ts";
+import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { Interruption } from "../../cluster/interruption.ts";
+import { seededRandom } from "../../member/random.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { capabilityLines, type NetworkKind } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
@@ -156,11 +159,17 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   if (search === undefined) {
     const plans =
       flags.plan === undefined
-        ? await plansOf({ names, from, runsAll }, target, seed)
+        ? await plansOf({ names: names.filter((name) => name !== combined.name), from, runsAll }, target, seed)
         : [readPlan(flags.plan, [...names, ...from])];
-    work = (options) => reportDrills(fittedPlans(plans, options.target, runsAll), options, json);
+    work = (options) => {
+      // As in a search, this plan depends on what the probe of the machine has found.
+      const ofSearch = names.includes(combined.name)
+        ? [generatePlan(combined, { seed, random: seededRandom(String(seed)), world: profileOf(options) })]
+        : [];
+      return reportDrills(fittedPlans([...plans, ...ofSearch], options.target, runsAll), options, json);
+    };
   } else {
-    const how = { json, flags: flagsOfShards(flags) };
+    const how = { json, flags: flagsOfShards(flags), memberFlags: flags.memberFlag ?? [] };
     work = (options) => {
       const begun = search(profileOf(options));
       const planOf = fittedSearch(begun.planOf, options.target);

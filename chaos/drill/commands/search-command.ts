@@ -19,7 +19,8 @@ import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { type DrillOptions, drillOne, repeatCommandOf } from "../record/drill-plans.ts";
+import type { RunSummary } from "../../../scenarios/run.ts";
+import { type DrillOptions, drillLine, drillOne, repeatCommandOf } from "../record/drill-plans.ts";
 import type { Search } from "../search/choose-search.ts";
 import { reduce, sizeText } from "../search/reduce.ts";
 import { type CauseGroup, type SearchedRun, search } from "../search/search.ts";
@@ -29,12 +30,17 @@ type Options = Omit<DrillOptions, "onRun">;
 
 /**
  * @param how.flags the flags that must be equal in all shards
+ * @param how.memberFlags the values of `--member-flag`
  * @returns the exit code
  */
 export async function runSearch(
   chosen: Search,
   options: Options,
-  { json, flags }: { readonly json: boolean; readonly flags: readonly string[] },
+  {
+    json,
+    flags,
+    memberFlags,
+  }: { readonly json: boolean; readonly flags: readonly string[]; readonly memberFlags: readonly string[] },
 ): Promise<number> {
   const { shard } = chosen;
   const { out, signal } = options;
@@ -64,7 +70,12 @@ export async function runSearch(
   // The runs before an error still get their reports.
   if (errors.length > 0 && runs.length === 0) throw errors[0];
   const searchedMs = performance.now() - beganMs;
-  const listed = runs.map((run) => listedRunOf(run, known));
+  const repeatOf = ({ scenario, seed }: RunSummary): string =>
+    drillLine(chosen.argumentsOf(scenario), options, [
+      ...["--seed", String(seed)],
+      ...memberFlags.map((flag) => `--member-flag=${flag}`),
+    ]);
+  const listed = runs.map((run) => listedRunOf(run, known, repeatOf));
   const campaign = judgeCampaign({ runs: listed, planned: runs.length + errors.length, isSearch: true });
   // A job that is killed while it reduces plans must not count as a missing shard.
   if (shard !== undefined && !signal.aborted && errors.length === 0)
@@ -97,10 +108,13 @@ export async function runSearch(
   return exitCodeOfJudgement(campaign.judgement, signal.aborted);
 }
 
+/** @param repeatOf the command for a run whose plan was not kept */
 function listedRunOf(
   { summary, directory, findings, wasRepeated }: SearchedRun,
   knownCauses: KnownCauses | undefined,
+  repeatOf: (run: RunSummary) => string,
 ): ListedRun {
+  const { repeat = repeatOf(summary), explanation } = summary;
   const marked = findings.map((finding) => {
     const { cause, check, violation } = finding;
     const position = summary.checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
@@ -108,7 +122,13 @@ function listedRunOf(
     return { cause, check, position, ...(known !== undefined && { known }) };
   });
   return {
-    summary: { ...summary, ...(marked.length > 0 && { causes: marked }), ...(wasRepeated && { wasRepeated }) },
+    summary: {
+      ...summary,
+      repeat,
+      ...(explanation && { explanation: { ...explanation, repeat } }),
+      ...(marked.length > 0 && { causes: marked }),
+      ...(wasRepeated && { wasRepeated }),
+    },
     directory,
   };
 }

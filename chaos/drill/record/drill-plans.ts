@@ -258,14 +258,15 @@ function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">): string | un
 export const repeatCommandOf = (file: string, options: Omit<DrillOptions, "onRun">): string =>
   drillLine(["--plan", file], options);
 
-function drillLine(
+/** @param rest the seed, and flags that the plan does not hold */
+export function drillLine(
   source: readonly string[],
   { target, machine }: Omit<DrillOptions, "onRun">,
-  seed: readonly string[] = [],
+  rest: readonly string[] = [],
 ): string {
   const network = machine.network === "netns" ? ["--network", "netns"] : [];
   return faultlineLine(
-    ["drill", ...source, "--target", target.name, ...seed, ...network, ...(target.selection?.options ?? [])],
+    ["drill", ...source, "--target", target.name, ...rest, ...network, ...(target.selection?.options ?? [])],
     target.selection?.environment,
   );
 }

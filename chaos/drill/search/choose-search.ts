@@ -31,6 +31,8 @@ export interface SearchFlags {
 
 export interface Search {
   readonly scenarios: readonly string[];
+  /** The arguments of `faultline drill` that select one of these scenarios. */
+  readonly argumentsOf: (scenario: string) => readonly string[];
   /** The plan of the run with this number, from 0. Call it once for each run. */
   readonly planOf: (run: number) => Plan;
   /** Lets the result of a run guide the next plans. */
@@ -99,6 +101,10 @@ export async function chooseSearch(
     });
     return {
       scenarios: scenarios.map(({ name }) => name),
+      argumentsOf: (name) => {
+        const file = files.find(({ scenario }) => scenario.name === name);
+        return file === undefined ? [name] : ["--from", file.compiled.path];
+      },
       planOf: (run) => planOf(run, guided),
       learn: (run) =>
         guided.learn(run.plan, new Set([...reachedIn(run.history), ...situationsMetIn(run.situations ?? {})])),

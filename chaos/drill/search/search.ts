@@ -5,15 +5,16 @@
  * A hanging member shows only as a missed time limit, which proves nothing on a busy machine. The search itself keeps
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
+import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { type Finding, findingsOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { RunResult, RunSummary } from "../../../scenarios/run.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
 import type { Search } from "./choose-search.ts";
 
 export interface SearchedRun {
-  readonly summary: RunSummary;
+  readonly summary: ExplainedSummary;
   /** undefined: it was not kept. */
   readonly directory: string | undefined;
   readonly findings: readonly Finding[];

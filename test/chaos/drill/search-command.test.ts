@@ -73,6 +73,19 @@ test("shards search different seeds, keep no run that holds, and can be merged",
   expect(shards.map(({ stderr }) => /holds +future seed (\d+)/.exec(stderr)?.[1])).toEqual(["2", "1"]);
   expect(readdirSync(join(directory, "out")).filter((name) => name.startsWith("future"))).toEqual([]);
   expect(await faultline("merge out --out merged")).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds/) });
+  expect(readFileSync(join(directory, "merged", "junit.xml"), "utf8")).toContain(
+    '"repeat" value="faultline drill --from future.ts --target faultline --seed 1"',
+  );
+});
+
+test("a run of the search is repeated by the name combined and its seed", async () => {
+  // This server ends at once, so both commands only write their plans.
+  const env = { FAULTLINE_ETCD: "/bin/false" };
+  await faultline("drill --search-s 1 --jobs 1 --seed 1 --target etcd --out searched", env);
+  const [name = ""] = readdirSync(join(directory, "searched"));
+  await faultline(`drill combined --seed ${name.split("-")[1]} --target etcd --out again`, env);
+  const planIn = (out: string): string => readFileSync(join(directory, out, name, "plan.json"), "utf8");
+  expect(planIn("again")).toBe(planIn("searched"));
 });
 
 test("a merge has the verdict of one search over all runs, and lists the unknown ones", async () => {
