@@ -23,6 +23,9 @@ export interface Recipe {
   readonly features: ReadonlyMap<string, Feature>;
 }
 
+const isTuned = ({ load, faults }: Pick<Recipe, "load" | "faults">): boolean =>
+  load === faults && load.isOnlyCombined !== true;
+
 /** @param variant the stream that the scenario's `variant` gets */
 export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
   // One stream for all choices: a search compares hundreds of recipes for each run.
@@ -33,10 +36,9 @@ export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
   const load = oneOf(random, topics);
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
   const features = new Map<string, Feature>();
-  const isTuned = load === faults && load.isOnlyCombined !== true;
   for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
     const needsRows = kind === "fault" && faults.takesFaultRows === true;
-    const percent = oneOf(random, needsRows ? [20, 50] : isTuned ? tunedPercents : percents);
+    const percent = oneOf(random, needsRows ? [20, 50] : isTuned({ load, faults }) ? tunedPercents : percents);
     for (const [name, feature] of Object.entries(rows)) {
       const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
       if (isChosen && isPossible(feature)) features.set(`${kind}/${name}`, feature);
@@ -75,7 +77,7 @@ function combine(random: Random, profile: WorldProfile): Variant {
   // The main topic comes last, because it needs its settings.
   const topic = joinTopics([...added, main]);
   const exercises = profile.abilities.has("exercises")
-    ? exercisesOf(topic, random.fork("exercises"), profile)
+    ? exercisesOf(topic, random.fork("exercises"), profile, isTuned(recipe) ? 20 : 55)
     : undefined;
   const complete: Topic = {
     ...topic,
@@ -135,7 +137,8 @@ function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, {
   return context.config.leaseReads ? withVisiblePauses(all) : all;
 }
 
-function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile): PlannedExercises {
+/** @param percent of the exercises that follow the run. All of them together cost as much CPU time as the run itself. */
+function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile, percent: number): PlannedExercises {
   // Users of the load authenticate with certificates, which the HTTP interfaces do not accept in all releases.
   const hasUsers = topic.load?.beside !== undefined;
   const isOwn = abilities.has("ownMember");
@@ -146,10 +149,10 @@ function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile):
   );
   return {
     during: [...new Set(topic.exercises)].filter(fits),
-    after: exerciseNames.filter((name) => withProbability(random, 60) && fits(name)),
+    after: exerciseNames.filter((name) => withProbability(random, percent) && fits(name)),
     pauseMs: anyMagnitude(random, { min: 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
-    procedures: possible.filter(() => withProbability(random, 14)),
+    procedures: possible.filter(() => withProbability(random, percent / 3)),
   };
 }
 
