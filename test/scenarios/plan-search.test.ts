@@ -18,6 +18,12 @@ const frugal: WorldProfile = {
   pace: { ...profiles.real.pace, callsMax, probesPerSecond: 1 },
   abilities: new Set([...abilityNames, ...profiles.real.abilities, "ownMember"]),
 };
+/** Its plans are the cheapest to generate. */
+const idle: WorldProfile = {
+  world: "real",
+  pace: { ...frugal.pace, callsMax: 1, clientsMax: 1 },
+  abilities: new Set(),
+};
 const randomOf = (seed: number) => new SimRandom(seed);
 
 function searched(runs: number, { firstSeed = 1, profile = frugal, reach = (_plan: Plan): string[] => [] } = {}) {
@@ -96,7 +102,7 @@ test("a world gets no feature that needs an ability which it lacks", () => {
 test("a topic whose runs reach rare situations gets more runs", () => {
   const isFavoured = has("load-of/watch-edges");
   const reach = (plan: Plan): string[] => (isFavoured(plan) ? [`rare ${plan.seed}`] : ["common"]);
-  const [guided = 0, unguided = 0] = [searched(120, { reach }), searched(120)].map(
+  const [guided = 0, unguided = 0] = [searched(120, { reach, profile: idle }), searched(120, { profile: idle })].map(
     (all) => all.filter(isFavoured).length,
   );
   expect(guided).toBeGreaterThan(1.5 * unguided);

@@ -38,7 +38,9 @@ export const reads: Exercise = async (story) => {
   const base = { request: { ...range, keysOnly, revision: revisionOf(first) }, kvs: first.kvs.map(plainOf) };
   for (let forms = story.stage.isCalm && base.kvs.length < 1_000 ? 8 : 2; forms > 0; forms--)
     await withOptions(story, base);
-  await asStream(story, base);
+  await asStream(story, { ...base.request, countOnly: true, keysOnly: true, serializable: true, limit: 1n });
+  const limit = story.chance(50) ? 0n : BigInt(story.upTo(256));
+  await asStream(story, { ...base.request, limit, revision: story.chance(60) ? 0n : base.request.revision });
   await hashes(story, base.request.revision);
 };
 
@@ -102,17 +104,12 @@ async function withOptions(story: Story, { request, kvs }: Base): Promise<void> 
 }
 
 /** Without a revision, all messages must show the revision of the last one, although writes go on. */
-async function asStream(story: Story, { request }: Base): Promise<void> {
+async function asStream(
+  story: Story,
+  asked: Base["request"] & { limit: bigint; countOnly?: true; serializable?: true },
+): Promise<void> {
   const member = story.anyMember();
   await catchUp(member);
-  const limit = story.chance(50) ? 0n : BigInt(story.upTo(256));
-  const asked = {
-    ...request,
-    limit,
-    revision: story.chance(60) ? 0n : request.revision,
-    countOnly: story.chance(20),
-    serializable: story.chance(30),
-  };
   const collect = async (): Promise<RangeResponse[]> => {
     const pages: RangeResponse[] = [];
     for await (const { rangeResponse } of member.stream(KV.method.rangeStream, [asked]))
@@ -120,15 +117,16 @@ async function asStream(story: Story, { request }: Base): Promise<void> {
     return pages;
   };
   // The load of other runs does this.
-  const overwrite = story.stage.mayWrite
-    ? story.write(KV.method.deleteRange, { key: request.key, rangeEnd: request.rangeEnd })
-    : undefined;
+  const overwrite =
+    story.stage.mayWrite && asked.countOnly !== true
+      ? story.write(KV.method.deleteRange, { key: asked.key, rangeEnd: asked.rangeEnd })
+      : undefined;
   const [pages] = await Promise.all([unless(unknownMethod, collect()), overwrite]);
   if (pages === undefined) return;
   const last = pages.at(-1);
   const revision = asked.revision === 0n ? revisionOf(last ?? {}) : asked.revision;
   const whole = await member.call(KV.method.range, { ...asked, revision });
-  const what = `RangeStream at ${member.name}, revision ${revision}, limit ${limit}`;
+  const what = `RangeStream at ${member.name}, revision ${revision}, limit ${asked.limit}`;
   expectEqual(
     "range-stream-differs",
     what,

@@ -87,7 +87,12 @@ async function changeUser(story: Story, state: Accounts, role: string): Promise<
   } else if (state.roles.has(role)) {
     await story.write(Auth.method.userGrantRole, { user: name, role });
     held.add(role);
-  } else await story.write(Auth.method.userChangePassword, { name, hashedPassword: await hashedPasswordOf("second") });
+  } else
+    await story.write(Auth.method.userChangePassword, {
+      name,
+      password: "second",
+      hashedPassword: await hashedPasswordOf("second"),
+    });
 }
 
 async function changeRole(story: Story, { roles, held }: Accounts, role: string): Promise<void> {

@@ -114,6 +114,7 @@ async function referenceEvents(story: Story, { prefix, first, last }: Span): Pro
   for await (const response of story
     .anyMember()
     .stream(Watch.method.watch, [{ requestUnion: { case: "createRequest", value } }], { isGrpc: true })) {
+    if (response.compactRevision > 0n) throw new Unsettled("watch-ends", `revision ${first} was compacted`);
     if (response.canceled) break;
     events.push(...response.events);
     if (events.some((event) => modRevisionOf(event) >= last))

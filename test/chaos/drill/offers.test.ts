@@ -101,6 +101,8 @@ function setFieldsOf(schema: DescMessage, message: Message, prefix: string): str
 const used = new Set<string>();
 function note(route: string, message?: Message): void {
   used.add(route);
+  // An exercise chooses among all routes of a call.
+  for (const [alias, { path }] of jsonRoutes) if (path === jsonRoutes.get(route)?.path) used.add(alias);
   const schema = methods.find(({ path }) => path === route)?.input;
   if (schema !== undefined && message !== undefined)
     for (const name of setFieldsOf(schema, message, `${route} `)) used.add(name);
@@ -111,7 +113,7 @@ const world: WorldProfile = {
   pace: { ...profiles.real.pace, callsMax: 100, probesPerSecond: 1 },
   abilities: new Set([...abilityNames, ...profiles.real.abilities, "ownMember"]),
 };
-const plans = Array.from({ length: 200 }, (_none, seed) =>
+const plans = Array.from({ length: 120 }, (_none, seed) =>
   generatePlan(combined, { seed, random: new SimRandom(seed), world }),
 );
 
@@ -164,9 +166,15 @@ beforeAll(async () => {
   };
   const isComplete = () =>
     [...unexplained(offeredCalls, used, otherCalls), ...unexplained(offeredRoutes, used, otherRoutes)].length === 0;
-  // Exercises choose their calls at random.
+  // Exercises choose their calls at random. Most choices are in two cheap ones.
   for (let round = 0; round < roundsMax && !isComplete(); round++) {
-    const exercises = { during: [], after: exerciseNames, pauseMs: 1, gatewayPercent: 70, procedures: [] };
+    const exercises = {
+      during: [],
+      after: round % 10 === 0 ? exerciseNames : (["records", "administration"] as const),
+      pauseMs: 1,
+      gatewayPercent: 100,
+      procedures: [],
+    };
     const run = new ExerciseRun({
       plan: { members: [], clients: [], phases: { safetyMs: 0, progressBoundMs: 0, settleMs: 0 }, exercises },
       cluster: exercised,
