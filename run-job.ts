@@ -22,10 +22,10 @@ import { requireWritableDirectory } from "./reports/files/output.ts";
 import { explain } from "./reports/files/program-failure.ts";
 import { faultTallyOf } from "./scenarios/findings/fault-tally.ts";
 import { type JudgedRun, judge } from "./scenarios/findings/judgement.ts";
-import { type ProgramFaultKind, programFaultKinds } from "./scenarios/generate/program-faults.ts";
+import { type ProgramFaultKind, programFaultKinds } from "./scenarios/program/seeds/program-faults.ts";
 import { testedOf, testedText } from "./scenarios/history/tested.ts";
 import { MisuseError } from "./scenarios/program/misuse.ts";
-import { asksForFaults } from "./scenarios/program/seed-plans.ts";
+import { asksForFaults } from "./scenarios/program/seeds/seed-plans.ts";
 import type { RunResult } from "./scenarios/run.ts";
 import { settingsOf } from "./sim/program/options.ts";
 

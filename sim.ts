@@ -6,7 +6,7 @@ import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Environment, SimulatedRun } from "./sim/program/simulate.ts";
 import type { Program } from "./sim/program/simulation.ts";
 
-export type { ProgramFaultKind } from "./scenarios/generate/program-faults.ts";
+export type { ProgramFaultKind } from "./scenarios/program/seeds/program-faults.ts";
 export { at } from "./scenarios/plan/timeline.ts";
 export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
 export { MisuseError } from "./scenarios/program/misuse.ts";

@@ -13,7 +13,7 @@ import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
-import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seed-plans.ts";
+import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import {
   type ErrorDescription,
   type Failure,

@@ -7,7 +7,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { mayHaveDuration, messageKinds, momentCalls, type ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { dayMs, memberFaultsOf } from "../../scenarios/program/seed-plans.ts";
+import { dayMs, memberFaultsOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import {
   byTag,
   either,

@@ -2,10 +2,10 @@
  * The options of `simulate`: their validation and their defaults.
  */
 
-import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/generate/program-faults.ts";
+import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { type PlanSettings, planOf } from "../../scenarios/program/seed-plans.ts";
+import { type PlanSettings, planOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import type { Users } from "../../scenarios/program/users.ts";
 import {
   aFunction,

@@ -3,8 +3,8 @@
  */
 import { Etcd3 } from "etcd3";
 import { expect, test } from "vitest";
-import { momentKinds, rotationSeeds } from "../../../scenarios/generate/moment-faults.ts";
-import { faultsOf } from "../../../scenarios/program/seed-plans.ts";
+import { momentKinds, rotationSeeds } from "../../../scenarios/program/seeds/moment-faults.ts";
+import { faultsOf } from "../../../scenarios/program/seeds/seed-plans.ts";
 import { settingsOf } from "../../../sim/program/options.ts";
 import { type MessageMoment, type ProgramFault, simulate } from "../../../sim.ts";
 import { failureOf, stepsOf } from "./kit.ts";

@@ -3,8 +3,8 @@
  */
 import { createHash } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { basicFaultKinds } from "../../../scenarios/generate/program-faults.ts";
-import { faultsOf } from "../../../scenarios/program/seed-plans.ts";
+import { basicFaultKinds } from "../../../scenarios/program/seeds/program-faults.ts";
+import { faultsOf } from "../../../scenarios/program/seeds/seed-plans.ts";
 import { settingsOf } from "../../../sim/program/options.ts";
 import { simulate } from "../../../sim.ts";
 import { election, StaleLeader } from "./election.ts";

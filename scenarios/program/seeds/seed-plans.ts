@@ -1,13 +1,13 @@
 /*
  * The plan of each seed of a program: its cluster, its faults, and the selection of some of them that repeats a failure.
  */
-import type { Random } from "../../core/index.ts";
-import { generateProgramFaults, type ProgramFaultKind } from "../generate/program-faults.ts";
-import { standardChecks } from "../plan/checks.ts";
-import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
-import { oneOf } from "../random-values.ts";
-import { isMemberFault, type ProgramFault } from "./faults.ts";
-import { programScenario } from "./program-cluster.ts";
+import type { Random } from "../../../core/index.ts";
+import { generateProgramFaults, type ProgramFaultKind } from "./program-faults.ts";
+import { standardChecks } from "../../plan/checks.ts";
+import { type Plan, type PlannedMember, planFormat, planVersion } from "../../plan/plan.ts";
+import { oneOf } from "../../random-values.ts";
+import { isMemberFault, type ProgramFault } from "../faults.ts";
+import { programScenario } from "../program-cluster.ts";
 
 /** The settings that decide the plan of a seed. */
 export interface PlanSettings {

@@ -6,10 +6,10 @@
  * grow longer with the time, until they outlast long leases. Each seed uses a subset of the kinds, because one kind can
  * hide another (Groce et al., "Swarm testing", 2012).
  */
-import type { Random } from "../../core/index.ts";
-import type { Fault } from "../plan/faults.ts";
-import { isMemberFault, mayHaveDuration, type ProgramFault } from "../program/faults.ts";
-import { between, oneOf, someOf, withProbability } from "../random-values.ts";
+import type { Random } from "../../../core/index.ts";
+import type { Fault } from "../../plan/faults.ts";
+import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
+import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 
 /** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */

@@ -6,9 +6,9 @@
  * in rotation, so each fault is tried at each kind before any pair is repeated. The rotation depends only on the number
  * of the seed, and a seed therefore has the same faults whichever seeds ran before it.
  */
-import type { Random } from "../../core/index.ts";
-import { type MessageMoment, momentCalls, type ProgramFault } from "../program/faults.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
+import type { Random } from "../../../core/index.ts";
+import { type MessageMoment, momentCalls, type ProgramFault } from "../faults.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 
 export type MomentAction = "disconnect" | "cutOff" | "killProcess" | "pauseProcess";
 
