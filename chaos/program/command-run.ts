@@ -22,7 +22,7 @@ import { operatorCaller } from "../../scenarios/program/program-failure.ts";
 import { recording } from "../../scenarios/program/recording.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
-import { CommandOutput } from "./commands/command-output.ts";
+import { CommandOutput } from "./processes/command-output.ts";
 
 /** A command behind its proxy. It does not run before the first `restart`. */
 export interface CommandProcess extends TargetProcess {
