@@ -247,6 +247,8 @@ export interface WatchEndEvent {
   readonly watch: number;
   readonly atMs: number;
   readonly reason: string;
+  /** A program under test has ended the watch itself. */
+  readonly byProgram?: true;
 }
 
 /** A fault was applied, or could not be. `members` are the affected ones. */

@@ -75,6 +75,7 @@ interface StreamEnds {
 
 /** The answer to a progress request has this id. It applies to all watches of the stream. */
 const allWatches = -1n;
+const byProgram = { byProgram: true } as const;
 
 /** The watches of one stream. A client may put several watches on it; the history records each one by itself. */
 export class WatchStreamHistory {
@@ -146,18 +147,24 @@ export class WatchStreamHistory {
     else this.#record(watch, whole);
     if (!reply.canceled) return;
     this.#watches.delete(reply.watchId);
-    this.#canceled.delete(reply.watchId);
-    this.#recorder.record({ type: "watchEnd", watch, atMs: this.#nowMs(), reason: `canceled: ${reply.cancelReason}` });
+    const by = this.#canceled.delete(reply.watchId) && reply.compactRevision === 0 ? byProgram : undefined;
+    this.#recorder.record({
+      type: "watchEnd",
+      watch,
+      atMs: this.#nowMs(),
+      reason: `canceled: ${reply.cancelReason}`,
+      ...by,
+    });
   }
 
   #record(watch: number, reply: WatchReply): void {
     this.#recorder.record(watchReplyEventOf(reply, { watch, atMs: this.#nowMs() }, this.#recorder.keyValues));
   }
 
-  ended(reason: string): void {
+  ended(reason: string, isByProgram: boolean): void {
     const atMs = this.#nowMs();
     for (const watch of [...this.#watches.values(), ...this.#created]) {
-      this.#recorder.record({ type: "watchEnd", watch, atMs, reason });
+      this.#recorder.record({ type: "watchEnd", watch, atMs, reason, ...(isByProgram && byProgram) });
     }
     this.#watches.clear();
     this.#created.length = 0;

@@ -6,7 +6,7 @@ import { callsByPath, streamCalls, type UnaryCall } from "../../core/wire/calls.
 import { CallHistory, type RecordedCall, type WatchStreamHistory } from "./call-history.ts";
 import { operationOf, withoutFilteredKeys } from "./operation-of-request.ts";
 import type { ProgramCluster } from "./program-cluster.ts";
-import type { Status, Transport } from "./transport.ts";
+import { droppedStatus, type Status, type Transport } from "./transport.ts";
 
 /** Observes the messages of one call. */
 interface Tap {
@@ -112,6 +112,7 @@ function watchTap(stream: WatchStreamHistory): Tap {
       const reply = streamCalls.watch.decodeReply(bytes);
       if (reply.type === "watch") stream.replied(reply);
     },
-    end: ({ text }) => stream.ended(text),
+    // A proxy cancels the other calls of a connection that it has to break.
+    end: ({ code, text }) => stream.ended(text, code === rpcCodeNumbers.CANCELLED && text !== droppedStatus.text),
   };
 }
