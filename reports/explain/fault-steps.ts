@@ -31,7 +31,9 @@ function programFaultText(fault: MadeFault["fault"], event: FaultEvent): string 
     case "cutOff":
       return `${detail} is silently cut off from all members`;
     case "disconnect":
-      return `${detail} loses its connections and cannot connect`;
+      return fault.except === undefined
+        ? `${detail} loses its connections and cannot connect`
+        : `${detail} reaches only ${fault.except}`;
     case "loseReply":
       return `${detail} loses its next reply`;
     case "slowClient":

@@ -44,6 +44,8 @@ export class ClientNetwork {
   /** Messages in both directions that wait for the repair, in order. */
   readonly #held: (() => void)[] = [];
   #state: "connected" | "cutOff" | "disconnected" = "connected";
+  /** The member that a disconnected client still reaches. */
+  #exception = -1;
   #isPaused = false;
   #delayMs = 0;
   #losesReply = false;
@@ -58,11 +60,16 @@ export class ClientNetwork {
     return this.#state === "connected" && !this.#isPaused;
   }
 
+  get isCutOff(): boolean {
+    return this.#state === "cutOff";
+  }
+
   readonly open = (head: CallHead, listener: CallListener): OpenCall => {
     const observer = this.#options.observerOf(head.path);
     const flow: Flow = { head, listener, observer, call: undefined, isDropped: false };
     this.#flows.add(flow);
-    if (this.#state === "disconnected") this.#options.later(refusalMs, () => this.#end(flow, refusedStatus));
+    if (this.#state === "disconnected" && head.member !== this.#exception)
+      this.#options.later(refusalMs, () => this.#end(flow, refusedStatus));
     else this.#carry(() => this.#connect(flow));
     return {
       send: (bytes) => this.#send(flow, bytes),
@@ -80,11 +87,13 @@ export class ClientNetwork {
     this.#state = "cutOff";
   }
 
-  disconnect(): void {
+  /** @param except the position of a member that stays reachable; -1: none */
+  disconnect(except = -1): void {
+    this.#exception = except;
     this.#state = "disconnected";
     // A break at a message must also lose the messages behind it.
     if (!this.#isObserving) this.#release();
-    for (const flow of [...this.#flows]) this.#drop(flow);
+    for (const flow of [...this.#flows]) if (flow.head.member !== except) this.#drop(flow);
     this.#release();
   }
 

@@ -49,6 +49,11 @@ export class FaultDriver {
     return this.#plan.filter((planned) => this.#begun.has(planned));
   }
 
+  /** True from `heal` until the next fault. */
+  get isHealed(): boolean {
+    return this.#isHealed;
+  }
+
   /** Times count from now. Call this before the program starts, so that faults can wait for its first message. */
   arm(plan: readonly ProgramFault[]): void {
     this.#armedEpoch = this.#epoch;
@@ -190,7 +195,8 @@ export class FaultDriver {
       });
       return;
     }
-    network[fault.fault]();
+    if (fault.fault === "disconnect") network.disconnect(this.#targets.cluster.members.indexOf(fault.except ?? ""));
+    else network[fault.fault]();
     if (fault.fault === "loseReply") return;
     const reconnect = (): void => {
       recordFault(this.#targets, "reconnect", "done", name);

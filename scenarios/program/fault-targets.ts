@@ -26,7 +26,7 @@ export interface TargetProcess {
 
 /** All that faults can reach. The maps grow while the program runs; their order is that of positions in a plan. */
 export interface FaultTargets {
-  readonly cluster: Pick<ProgramCluster, "recorder" | "nowMs" | "makeFault">;
+  readonly cluster: Pick<ProgramCluster, "members" | "recorder" | "nowMs" | "makeFault">;
   readonly networks: ReadonlyMap<string, ClientNetwork>;
   /** Clients that only a fault with their name affects. */
   readonly spared: ReadonlySet<string>;

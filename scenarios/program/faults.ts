@@ -20,6 +20,8 @@ export type ClientFault =
        */
       readonly fault: "cutOff" | "disconnect" | "loseReply";
       readonly client: ProgramTarget;
+      /** For `disconnect`: the name of a member that the client still reaches. */
+      readonly except?: string;
     }
   | {
       /** Each message takes `byMs` longer, in both directions. */

@@ -31,7 +31,7 @@ const ofProcess = objectOf({ fault: name, process: target });
 const anyFault = byTag("fault", {
   ...faultShapes,
   cutOff: ofClient,
-  disconnect: ofClient,
+  disconnect: objectOf({ fault: name, client: target }, { except: name }),
   loseReply: ofClient,
   slowClient: objectOf({ fault: name, client: target, byMs: duration }),
   killProcess: ofProcess,

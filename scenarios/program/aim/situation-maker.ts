@@ -1,0 +1,73 @@
+/*
+ * Makes one situation: it waits until the program has started and offers a target, makes the faults, and keeps them
+ * until the situation is reached.
+ */
+import type { Aim } from "./lessons.ts";
+import { type Opening, type Scene, type SituationName, situations } from "./situations.ts";
+
+export interface SituationResult {
+  readonly situation: SituationName;
+  /** Why it was not reached. Undefined: it was. */
+  readonly miss: string | undefined;
+}
+
+/** A habit of the calm run may be rare, so the wait for it is limited. */
+const habitsWaitMs = 10_000;
+const targetWaitMs = 30_000;
+
+export class SituationMaker {
+  readonly #aim: Aim;
+  readonly #scene: Scene;
+  readonly #startMs: number;
+  #opening: (Opening & { readonly atMs: number }) | undefined;
+  #reachedMs: number | undefined;
+  #isLate = false;
+
+  constructor(aim: Aim, scene: Scene) {
+    this.#aim = aim;
+    this.#scene = scene;
+    this.#startMs = scene.nowMs() + aim.afterMs;
+  }
+
+  /** Whether the faults can be repaired. */
+  get isOver(): boolean {
+    const heldMs = this.#scene.nowMs() - (this.#reachedMs ?? Number.POSITIVE_INFINITY);
+    return this.#isLate || heldMs >= (this.#opening?.holdMs ?? 0);
+  }
+
+  get result(): SituationResult {
+    const { situation } = this.#aim;
+    if (this.#reachedMs !== undefined) return { situation, miss: undefined };
+    if (!this.#isLate) return { situation, miss: "the program ended too early; let it run longer" };
+    if (this.#opening === undefined)
+      return { situation, miss: `unlike in the calm run, ${situations[situation].lack}` };
+    return { situation, miss: `its faults did not have that effect within ${this.#opening.waitMs / 1_000} s` };
+  }
+
+  /** Makes the faults if the program offers a target. Call this after each message, because a lock may be held briefly. */
+  aim(): void {
+    const { activity, nowMs, make } = this.#scene;
+    const waitedMs = nowMs() - this.#startMs;
+    if (this.#opening !== undefined || this.#isLate || waitedMs < 0) return;
+    if (waitedMs < habitsWaitMs && !this.#aim.habits.every((habit) => activity.habits.has(habit))) return;
+    const opening = situations[this.#aim.situation].findOpening(this.#scene);
+    this.#isLate = opening === undefined && waitedMs > targetWaitMs;
+    this.#opening = opening && { ...opening, atMs: nowMs() };
+    for (const fault of opening?.faults ?? []) make(fault);
+  }
+
+  /** Call this when the program ends. Its last calls may have reached the situation. */
+  end(): void {
+    if (this.#opening?.isReached() === true) this.#reachedMs ??= this.#scene.nowMs();
+  }
+
+  /** Call this periodically. */
+  step(): void {
+    this.aim();
+    if (this.#opening === undefined || this.#reachedMs !== undefined || this.#isLate) return;
+    const nowMs = this.#scene.nowMs();
+    if (this.#opening.isReached()) this.#reachedMs = nowMs;
+    else if (nowMs > this.#opening.atMs + this.#opening.waitMs) this.#isLate = true;
+    else this.#opening.proceed?.();
+  }
+}

@@ -1,0 +1,204 @@
+/*
+ * The situations at which faults aim. Each finds its target in what the program does at that moment. A calm run asks the
+ * same question to learn which situations apply. A situation has at most three faults, and lasts until it is reached.
+ */
+
+import type { ProgramFault } from "../faults.ts";
+import type { Operator } from "../operator.ts";
+import type { Activity } from "../rules/activity.ts";
+import { accessesOf, overlaps } from "../rules/key-ranges.ts";
+import type { LeasedKey } from "../rules/leases.ts";
+import type { Instance, Watch } from "../rules/records.ts";
+import type { ProgramFaultKind } from "../seeds/program-faults.ts";
+
+/** The run, as a situation sees it. */
+export interface Scene {
+  readonly activity: Activity;
+  readonly nowMs: () => number;
+  /** The instances that run, and the names of those that are processes. */
+  readonly instances: () => readonly Instance[];
+  readonly isProcess: (name: string) => boolean;
+  readonly members: readonly string[];
+  readonly operator: Operator;
+  readonly make: (fault: Omit<ProgramFault, "atMs">) => void;
+  /** No situation waits for a lease with a longer time to live. */
+  readonly ttlMsMax: number;
+  /** The duration of an outage that waits for nothing. */
+  readonly outageMs: number;
+}
+
+/** A situation that can be made now. */
+export interface Opening {
+  readonly faults: readonly Omit<ProgramFault, "atMs">[];
+  /** Called periodically after the faults, with the calls and further faults that the situation needs. */
+  readonly proceed?: () => void;
+  readonly isReached: () => boolean;
+  /** The longest wait for `isReached`, and the time from then to the healing. */
+  readonly waitMs: number;
+  readonly holdMs: number;
+}
+
+interface Situation {
+  readonly meaning: string;
+  /** The kinds of faults that the user must have allowed. */
+  readonly kinds: readonly ProgramFaultKind[];
+  /** Why it does not apply if the calm run offers no target. */
+  readonly lack: string;
+  /** It needs something that goes on, and not only happens during the start of the program. */
+  readonly needsRoutine?: true;
+  readonly findOpening: (scene: Scene) => Opening | undefined;
+}
+
+/** The time for a successor to act after a lease has expired. */
+const successionMs = 3_000;
+/** The longest wait for a call of Faultline or of the program, beyond the time that it needs without load. */
+const patienceMs = 20_000;
+const recentMs = 1_000;
+const writeCalls = ["txn", "put", "deleteRange"] as const;
+
+/** In the order of their runs: rare targets come first, and variants last. */
+export const situations = {
+  "waiter-cut-off": {
+    meaning: "an instance that waits for a lock or an election is cut off until its lease has expired",
+    kinds: ["partitions"],
+    lack: "no instance waits in the queue of a lock or an election",
+    findOpening: (scene) => cutOff(scene, leasedKeys(scene).waiting[0]),
+  },
+  "holder-cut-off": {
+    meaning: "the holder of a lock or a leased key is cut off until its lease has expired",
+    kinds: ["partitions"],
+    lack: "no instance holds a leased key",
+    findOpening: (scene) => cutOff(scene, leasedKeys(scene).holding[0]),
+  },
+  "members-down": {
+    meaning: "all members are down",
+    kinds: ["crashes"],
+    lack: "the program makes no call",
+    findOpening(scene) {
+      if (scene.instances().length === 0) return undefined;
+      const faults = [{ fault: { fault: "killAll", powerLoss: false } }] as const;
+      return { faults, isReached: () => wasMade(scene, "killAll"), waitMs: patienceMs, holdMs: scene.outageMs };
+    },
+  },
+  "watcher-away": {
+    meaning: "a watcher is disconnected while its range is written and compacted",
+    kinds: ["partitions", "compactions"],
+    lack: "no instance watches a range that another process keeps writing",
+    needsRoutine: true,
+    findOpening: sendWatcherAway,
+  },
+  "reply-lost": {
+    meaning: "a write takes effect, but its reply is lost",
+    kinds: ["lostReplies"],
+    lack: "no instance writes",
+    findOpening: loseReplies,
+  },
+  "holder-paused": {
+    meaning: "the holder of a lock or a leased key is paused until its lease has expired",
+    kinds: ["processPauses"],
+    lack: "no process holds a leased key",
+    findOpening(scene) {
+      const held = leasedKeys(scene).holding.find(({ instance }) => scene.isProcess(instance.name));
+      return held && untilExpired(scene, held, [{ fault: { fault: "pauseProcess", process: held.instance.name } }]);
+    },
+  },
+  "cut-off-with-member": {
+    meaning: "an instance and its member are cut off from the other members, until its lease has expired if it has one",
+    kinds: ["partitions"],
+    lack: "the cluster has fewer than three members",
+    findOpening(scene) {
+      const [held] = leasedKeys(scene).holding;
+      const instances = scene.instances();
+      const instance = held?.instance ?? instances.find(({ watches }) => watches.length > 0) ?? instances[0];
+      if (instance === undefined || scene.members.length < 3) return undefined;
+      const { client, member } = instance.last;
+      const faults = [
+        { fault: { fault: "disconnect", client, except: member } },
+        { fault: { fault: "isolate", target: member } },
+      ] as const;
+      if (held !== undefined) return untilExpired(scene, held, faults);
+      return { faults, isReached: () => wasMade(scene, "isolate"), waitMs: patienceMs, holdMs: scene.outageMs };
+    },
+  },
+} satisfies { readonly [name: string]: Situation };
+export type SituationName = keyof typeof situations;
+
+export const isSituationName = (name: string): name is SituationName => Object.hasOwn(situations, name);
+export const situationNames = Object.keys(situations).filter(isSituationName);
+
+const wasMade = ({ activity }: Scene, name: string): boolean => activity.faults.some(({ fault }) => fault === name);
+
+/** `holding` has the holders of locks first. */
+function leasedKeys(scene: Scene): { readonly holding: readonly LeasedKey[]; readonly waiting: readonly LeasedKey[] } {
+  const instances = scene.instances();
+  const all = scene.activity.leases.heldAt(scene.nowMs()).toSorted((a, b) => a.write.revision - b.write.revision);
+  const holders = new Map(all.toReversed().map((held) => [held.lock, held]));
+  const usable = all.filter(({ lease, instance }) => lease.ttlMs <= scene.ttlMsMax && instances.includes(instance));
+  const ofLocks = usable.filter(({ lock }) => lock !== undefined);
+  return {
+    holding: [...ofLocks.filter((held) => holders.get(held.lock) === held), ...usable.filter(({ lock }) => !lock)],
+    waiting: ofLocks.filter((held) => holders.get(held.lock) !== held),
+  };
+}
+
+function cutOff(scene: Scene, held: LeasedKey | undefined): Opening | undefined {
+  const client = held?.write.call.event.caller;
+  if (held === undefined || client === undefined) return undefined;
+  return untilExpired(scene, held, [{ fault: { fault: "cutOff", client } }]);
+}
+
+function untilExpired({ nowMs, operator }: Scene, { lease }: LeasedKey, faults: Opening["faults"]): Opening {
+  let askedMs = Number.NEGATIVE_INFINITY;
+  const proceed = (): void => {
+    if (nowMs() < Math.max(lease.renewedMs + lease.ttlMs, askedMs + recentMs)) return;
+    askedMs = nowMs();
+    operator.askForLease(lease.id);
+  };
+  const isReached = (): boolean => lease.goneBy !== undefined;
+  // A new leader gives the lease its whole time again.
+  return { faults, proceed, isReached, waitMs: 2 * lease.ttlMs + patienceMs, holdMs: successionMs };
+}
+
+/** A compaction ends a watch only if it removes a revision that the watch needs, so the range must be written twice. */
+function sendWatcherAway(scene: Scene): Opening | undefined {
+  const { activity, nowMs } = scene;
+  const writesSince = (sinceMs: number, { open, instance }: Watch): number =>
+    activity.changes
+      .slice(activity.changes.findLastIndex(({ call }) => (call.returned?.atMs ?? 0) < sinceMs) + 1)
+      .filter(({ access, call }) => call.instance !== instance && overlaps(access, open)).length;
+  const startMs = nowMs();
+  const watch = scene
+    .instances()
+    .flatMap(({ watches }) => watches.filter(({ isEstablished, end }) => isEstablished && end === undefined))
+    .find((it) => writesSince(startMs - recentMs / 2, it) > 0 && writesSince(it.open.atMs, it) > 1);
+  const client = watch?.open.caller;
+  if (watch === undefined || client === undefined) return undefined;
+  let compactions: number | undefined;
+  const proceed = (): void => {
+    if (compactions !== undefined || writesSince(startMs + 1, watch) < 2) return;
+    compactions = activity.compactions;
+    scene.make({ fault: { fault: "compact" } });
+  };
+  const isReached = (): boolean => activity.compactions > (compactions ?? activity.compactions);
+  return {
+    faults: [{ fault: { fault: "disconnect", client } }],
+    proceed,
+    isReached,
+    waitMs: 2 * patienceMs,
+    holdMs: 0,
+  };
+}
+
+/** Loses the reply to a write that is on its way, and then the next reply to each other kind of write. */
+function loseReplies(scene: Scene): Opening | undefined {
+  const pending = scene
+    .instances()
+    .flatMap(({ calls }) => calls.slice(-1))
+    .find(({ event, returned }) => !returned && accessesOf(event.operation).some(({ op }) => op !== "range"));
+  const client = pending?.event.caller;
+  if (client === undefined) return undefined;
+  const faults = writeCalls.map(
+    (call) => ({ fault: { fault: "loseReply", client }, when: { before: "reply", call, client } }) as const,
+  );
+  return { faults, isReached: () => wasMade(scene, "loseReply"), waitMs: patienceMs, holdMs: successionMs };
+}

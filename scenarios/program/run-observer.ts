@@ -1,0 +1,240 @@
+/*
+ * Follows one run of a program in any world. It learns from a calm run or makes a situation, waits for the program's
+ * recovery, and applies the rules for programs. It has no clock of its own.
+ */
+
+import type { HistoryEvent } from "../history/history.ts";
+import { type Aim, Learner, type Lessons } from "./aim/lessons.ts";
+import { SituationMaker, type SituationResult } from "./aim/situation-maker.ts";
+import type { Scene } from "./aim/situations.ts";
+import type { FaultDriver, MadeFault } from "./fault-driver.ts";
+import type { FaultTargets } from "./fault-targets.ts";
+import { mayHaveDuration, type ProgramFault } from "./faults.ts";
+import type { Operator } from "./operator.ts";
+import { Activity } from "./rules/activity.ts";
+import type { Concern, Evidence } from "./rules/concern.ts";
+import { finalConcerns, openConcerns } from "./rules/concerns.ts";
+import type { ProgramFaultKind } from "./seeds/program-faults.ts";
+
+/** "seed": the faults of a plan. "calm": no faults, to learn which of the situations with these kinds apply. */
+export type Purpose =
+  | { readonly type: "seed" }
+  | { readonly type: "calm"; readonly kinds: readonly ProgramFaultKind[] }
+  | ({ readonly type: "situation" } & Aim);
+
+export interface ObserverSettings extends Pick<Scene, "ttlMsMax" | "outageMs">, Pick<Evidence, "recoverMs"> {
+  /** The names of the rules that are switched off, among others. */
+  readonly ignored: readonly string[];
+}
+
+export interface Observation {
+  /** The rules that the program has broken. */
+  readonly findings: readonly Concern[];
+  /** The rules that it did not keep at its end, when its time to recover had not passed. */
+  readonly suspicions: readonly Concern[];
+  /** Whether it has used a lease or a watch, which most rules and situations are about. */
+  readonly hasLeasesOrWatches: boolean;
+  readonly lessons?: Lessons;
+  readonly situation?: SituationResult;
+}
+
+interface Observed {
+  readonly observation: Observation;
+  /** The faults that repeat the run, and those that were made with their times in the history. */
+  readonly faults: readonly ProgramFault[];
+  readonly made: readonly MadeFault[];
+}
+
+interface ObserverOptions {
+  readonly purpose: Purpose;
+  readonly settings: ObserverSettings;
+  readonly targets: FaultTargets;
+  readonly faults: FaultDriver;
+  readonly operator: Operator;
+}
+
+const stepMs = 100;
+const judgeEveryMs = 500;
+/** After the healing, a program needs some time to show a wrong reaction. */
+const observationMsMin = 5_000;
+
+export class RunObserver {
+  readonly #options: ObserverOptions;
+  readonly #scene: Scene;
+  #learner: Learner | undefined;
+  #maker: SituationMaker | undefined;
+  #isAiming = false;
+  #hasRecovered = false;
+  /** The faults of the situation, and its start and end. All times are those of the history. */
+  readonly #aimed: ProgramFault[] = [];
+  #startMs = 0;
+  #aimedUntilMs = 0;
+  /** The length of the history, and the instances that ran, when the program ended. */
+  #end: { readonly length: number; readonly running: readonly string[] } | undefined;
+
+  constructor(options: ObserverOptions) {
+    this.#options = options;
+    const { targets, faults, operator, settings } = options;
+    const activity = new Activity(this.#instanceOf);
+    this.#scene = {
+      ...settings,
+      activity,
+      operator,
+      nowMs: targets.cluster.nowMs,
+      members: targets.cluster.members,
+      instances: () => activity.instances.filter(({ name }) => this.#isRunning(name)),
+      isProcess: (name) => targets.processes.has(name),
+      make: (fault) => {
+        this.#aimed.push({ atMs: targets.cluster.nowMs(), ...fault });
+        faults.add({ atMs: 0, ...fault });
+      },
+    };
+  }
+
+  /** Whether a calm run has lasted that long, and longer if the program was still starting. */
+  hasLearned(minMs: number): boolean {
+    const lastedMs = this.#scene.nowMs() - this.#startMs;
+    return lastedMs >= Math.min(Math.max(minMs, (this.#learner?.newHabitMs ?? 0) + minMs / 2), 3 * minMs);
+  }
+
+  /** True from `start` until the situation is over and repaired. */
+  get isMakingSituation(): boolean {
+    return this.#isAiming && this.#maker !== undefined;
+  }
+
+  /** Calls `done` when no situation is being made. */
+  untilSituationIsOver(done: () => void): void {
+    if (this.isMakingSituation) this.#options.targets.later(stepMs, () => this.untilSituationIsOver(done));
+    else done();
+  }
+
+  /** Call this when the faults of a seed would begin. */
+  start(): void {
+    const { purpose, targets } = this.#options;
+    if (purpose.type === "seed") return;
+    if (purpose.type === "calm") this.#learner = new Learner(this.#scene);
+    else this.#maker = new SituationMaker(purpose, this.#scene);
+    this.#isAiming = true;
+    this.#startMs = this.#scene.nowMs();
+    const fire = (): boolean => {
+      this.#look();
+      return false;
+    };
+    for (const after of ["request", "reply"] as const) targets.moments.wait({ when: { after }, fromMs: 0, fire });
+    this.#step();
+  }
+
+  /** Ends the learning or the situation. */
+  stop(): void {
+    if (this.#isAiming) this.#aimedUntilMs = this.#scene.nowMs();
+    this.#isAiming = false;
+    if (this.#maker !== undefined) this.#read().#maker?.end();
+  }
+
+  /** Call this after the healing. `done` is called when the program keeps all rules, has broken one, or has ended. */
+  untilRecovered(done: () => void): void {
+    const { targets, settings } = this.#options;
+    const endMs = this.#scene.nowMs() + 2 * settings.ttlMsMax + (settings.recoverMs ?? 0);
+    const judge = (): void => {
+      this.#hasRecovered = this.#read().#isDecided(endMs);
+      if (this.#hasRecovered) done();
+      else targets.later(judgeEveryMs, judge);
+    };
+    judge();
+  }
+
+  /** Call this when the program has ended, before its processes and calls are stopped. */
+  end(): void {
+    const { cluster, networks, processes } = this.#options.targets;
+    this.stop();
+    const running = [...processes.keys(), ...networks.keys()].filter(this.#isRunning);
+    this.#end ??= { length: cluster.recorder.history.length, running };
+  }
+
+  /** @param history of the finished run, whose times a world may have shifted. The program ended at `endedMs` */
+  resultOf(history: readonly HistoryEvent[], endedMs: number): Observed {
+    const { purpose, settings, faults } = this.#options;
+    const activity = new Activity(this.#instanceOf).read(history, this.#end?.length);
+    const instances = activity.instances.filter(({ name }) => this.#end?.running.includes(name));
+    const evidence = { activity, instances, nowMs: endedMs, recoverMs: settings.recoverMs };
+    const concerns = this.#wanted(finalConcerns(evidence, history));
+    const findings = concerns.filter(({ dueMs }) => dueMs <= endedMs);
+    const observation = {
+      findings,
+      suspicions: concerns.filter(({ dueMs }) => dueMs > endedMs),
+      hasLeasesOrWatches: activity.leases.all.size > 0 || activity.hasWatches,
+      ...(purpose.type === "calm" && this.#learner ? { lessons: this.#learner.lessons(purpose.kinds) } : undefined),
+    };
+    if (this.#maker === undefined) return { observation, faults: faults.begun, made: faults.made };
+    const { situation, miss } = this.#maker.result;
+    const isJudged = this.#hasRecovered || findings.length > 0 || instances.length === 0;
+    const early = "the program ended before it could recover; let it wait for heal() before its end";
+    return {
+      observation: { ...observation, situation: { situation, miss: miss ?? (isJudged ? undefined : early) } },
+      faults: this.#aimed.map((fault) => ({
+        ...this.#withDuration(fault),
+        atMs: Math.round(fault.atMs - this.#startMs),
+      })),
+      made: faults.made.map((fault) => this.#withDuration(fault)),
+    };
+  }
+
+  /** The duration of an aimed fault is known only at its end. */
+  #withDuration<Item extends ProgramFault | MadeFault>(item: Item): Item {
+    const forMs = Math.max(1, Math.round(this.#aimedUntilMs - item.atMs));
+    return item.forMs === undefined && mayHaveDuration(item.fault) ? { ...item, forMs } : item;
+  }
+
+  #isDecided(endMs: number): boolean {
+    const { targets, faults, settings } = this.#options;
+    const { activity } = this.#scene;
+    const { recoverMs } = settings;
+    const [instances, nowMs] = [this.#scene.instances(), this.#scene.nowMs()];
+    const isRunning = instances.length > 0 || [...targets.processes.keys()].some(this.#isRunning);
+    if (!isRunning || faults.made.length === 0 || !faults.isHealed || nowMs >= endMs) return true;
+    const concerns = this.#wanted(openConcerns({ activity, instances, nowMs, recoverMs }));
+    if (concerns.some(({ dueMs }) => dueMs <= nowMs)) return true;
+    const isObserved =
+      nowMs - (activity.healedMs ?? nowMs) >= Math.min(observationMsMin, recoverMs ?? observationMsMin);
+    return isObserved && concerns.every(({ dueMs }) => Number.isFinite(dueMs) && dueMs > endMs);
+  }
+
+  #look(): void {
+    if (!this.#isAiming) return;
+    this.#read();
+    this.#learner?.look();
+    this.#maker?.aim();
+  }
+
+  #step(): void {
+    if (!this.#isAiming) return;
+    this.#look();
+    this.#maker?.step();
+    if (this.#maker?.isOver !== true) this.#options.targets.later(stepMs, () => this.#step());
+    else {
+      this.stop();
+      this.#options.faults.heal();
+    }
+  }
+
+  #read(): this {
+    this.#scene.activity.read(this.#options.targets.cluster.recorder.history);
+    return this;
+  }
+
+  #wanted(concerns: readonly Concern[]): Concern[] {
+    return concerns.filter(({ rule }) => !this.#options.settings.ignored.includes(rule));
+  }
+
+  readonly #instanceOf = (client: string): string | undefined => {
+    const { networks, spared, processes } = this.#options.targets;
+    if (!networks.has(client) || spared.has(client)) return undefined;
+    for (const [name, { clients }] of processes) if (clients.has(client)) return name;
+    return client;
+  };
+
+  readonly #isRunning = (name: string): boolean => {
+    const target = this.#options.targets.processes.get(name);
+    return target === undefined || (target.state === "running" && target.isIdle !== true);
+  };
+}
