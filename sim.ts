@@ -2,14 +2,16 @@
  * The entry point "faultline/sim": runs a program that uses an etcd client under faults (sim/program/README.md). This
  * file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
  */
+
+import type { Environment, SimulatedRun } from "./sim/program/campaign.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
-import type { Environment, SimulatedRun } from "./sim/program/simulate.ts";
 import type { Program } from "./sim/program/simulation.ts";
 
-export type { ProgramFaultKind } from "./scenarios/program/seeds/program-faults.ts";
 export { at } from "./scenarios/plan/timeline.ts";
 export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
 export { MisuseError } from "./scenarios/program/misuse.ts";
+export type { ProgramRule } from "./scenarios/program/rules/concern.ts";
+export type { ProgramFaultKind } from "./scenarios/program/seeds/program-faults.ts";
 export type { User, Users } from "./scenarios/program/users.ts";
 export type { ClientOptions } from "./sim/program/client/channel.ts";
 export { SimulationFailure } from "./sim/program/errors.ts";
@@ -34,6 +36,10 @@ async function load(): Promise<typeof simulate> {
       return requestsFor(users);
     },
     explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
+    writeReport: async (run, place) => (await import("./reports/files/program-failure.ts")).writeReport(run, place),
+    async discardLogs(run) {
+      if (run.memberLogs !== undefined) (await import("./chaos/program/real-world.ts")).discardLogs(run);
+    },
   };
   return (options, program) => simulateIn(environment, options, program);
 }

@@ -1,114 +1,229 @@
 /*
- * Runs a command once for each seed, until one fails. It then repeats that seed with fewer faults for a limited time.
- * Timing is real, so a repeat can pass by chance: the result is a plan that failed, and not the shortest one.
+ * The runs of one `faultline run`: a calm one, one for each situation that applies, and one for each seed, until one
+ * fails. A failed seed is repeated with fewer faults for a limited time. Timing is real, so a repeat can pass by chance:
+ * the result is a plan that failed, and not the shortest one.
+ *
+ * Without --checks, only the seeds decide the verdict. They run first, and whatever the aimed runs find is a warning.
  */
-
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
 import { assert } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
-import { shrinkFaults } from "../../scenarios/findings/shrink-plan.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
-import type { Fault } from "../../scenarios/plan/faults.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { Lessons } from "../../scenarios/program/aim/lessons.ts";
+import type { SituationResult } from "../../scenarios/program/aim/situation-maker.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
+import {
+  type AimedRunName,
+  aimedSeed,
+  calmRun,
+  type ProgramChecks,
+  wantedAims,
+} from "../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import type { Observation, ObserverSettings, Purpose } from "../../scenarios/program/run-observer.ts";
 import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seeds/seed-plans.ts";
+import { shrinkRealRun } from "../../scenarios/program/shrink-real-run.ts";
 import {
   type ErrorDescription,
   type Failure,
-  failureOf,
   hasSameCause,
-  type TrialResult,
+  type JudgedTrial,
+  judgeTrial,
+  unshrunk,
 } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { CommandFailed, CommandRun, type CommandTrial } from "./command-run.ts";
+import { ClusterError } from "../cluster/cluster-error.ts";
+import { CommandRun } from "./command-run.ts";
+import { CommandFailed, type Job } from "./processes/job.ts";
+import { discardLogs, type RealWorld } from "./real-world.ts";
 
-export interface CommandCampaign {
-  readonly settings: PlanSettings & { readonly seeds: readonly number[]; readonly signal: AbortSignal | undefined };
-  readonly world: (
-    plan: Plan,
-    faults: readonly Fault[],
-    body: (cluster: ProgramCluster) => Promise<boolean>,
-  ) => Promise<RunResult>;
-  /** Returns the parts of a trial that do not depend on its seed. Each call gives a new shared directory. */
-  readonly newTrial: () => Omit<CommandTrial, "random" | "faults">;
+export interface CampaignOptions {
+  readonly job: Job;
+  readonly plans: PlanSettings;
+  readonly seeds: readonly number[];
+  /** False: only the seeds run. A name: only the calm run and that one. */
+  readonly aims: boolean | AimedRunName;
+  readonly checks: ProgramChecks;
+  readonly observing: ObserverSettings;
+  readonly world: RealWorld;
+  /** The number of runs at a time. */
+  readonly jobs: number;
   /** No further repeat of a failed seed begins after this time. */
   readonly shrinkMs: number;
-  readonly onPassed: (run: RunResult) => void;
+  /** Each run gets a directory in this one. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+  /** Receives each run but the failed one. The logs of its members are removed afterwards. */
+  readonly onRun: (finished: FinishedRun) => void;
   readonly onShrinking: (failure: Failure) => void;
-  /** Receives each failed run that no report will show. */
-  readonly discard: (run: RunResult) => void;
 }
 
-/** Returns undefined if all seeds pass. @throws MisuseError for a command that cannot be tested */
-export async function runCommandSeeds(campaign: CommandCampaign): Promise<ProgramFailure | undefined> {
-  const { settings } = campaign;
-  for (const seed of settings.seeds) {
-    const done = await runTrial(campaign, seed, selectedFaultsOf(settings, seed));
-    const first = failureOf(done, describe);
-    if (first === undefined) {
-      campaign.onPassed(done.run);
-      continue;
+export interface FinishedRun {
+  readonly run: RunResult;
+  readonly aimed: AimedRunName | undefined;
+  /** The value of `FAULTLINE_SEED` that repeats it. */
+  readonly selection: string;
+  /** False: the verdict does not depend on it. */
+  readonly counts: boolean;
+  readonly warnings: readonly ProgramFailure[];
+}
+
+type Trial = JudgedTrial & { readonly observation: Observation };
+
+export class Campaign {
+  /** Undefined until a calm run has passed. */
+  lessons: Lessons | undefined;
+  readonly situations: SituationResult[] = [];
+  readonly #options: CampaignOptions;
+  /** Ends the other runs when one has failed. */
+  readonly #decided = new AbortController();
+  #failed: { readonly failure: Failure; readonly aimed: AimedRunName | undefined } | undefined;
+  #hasLeasesOrWatches = false;
+
+  constructor(options: CampaignOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if no run fails. @throws MisuseError for a command that cannot be tested */
+  async run(): Promise<ProgramFailure | undefined> {
+    const { aims, seeds, checks, plans, shrinkMs } = this.#options;
+    const seedRuns = seeds.map((seed) => () => this.#runSeed(seed));
+    if (typeof aims === "string") await this.#all(await this.#aimedRuns(aims));
+    else if (aims && checks.enforced.length > 0) await this.#all([...(await this.#aimedRuns()), ...seedRuns]);
+    else {
+      await this.#all(seedRuns);
+      if (aims && this.#hasLeasesOrWatches && this.#failed === undefined) await this.#all(await this.#aimedRuns());
     }
-    if (first.cause instanceof MisuseError) {
-      campaign.discard(first.run);
-      throw first.cause;
-    }
-    const shrinks = campaign.shrinkMs > 0 && settings.selected === undefined && first.faults.length > 0;
-    const failure = shrinks ? await shrink(campaign, first) : first;
-    return {
-      ...failure,
-      faultsBefore: first.faults.length,
-      shrinking: failure === first ? "off" : "done",
-      selection: selectionOf(settings, seed, failure === first ? undefined : failure.faults),
+    if (this.#failed === undefined) return undefined;
+    const { failure: first, aimed } = this.#failed;
+    const whole = unshrunk(first, aimed ?? selectionOf(plans, first.run.seed, undefined), aimed);
+    if (aimed !== undefined || shrinkMs === 0 || plans.selected !== undefined || first.faults.length === 0)
+      return whole;
+    const shrunk = await this.#shrink(first);
+    if (shrunk === first) return whole;
+    const selection = selectionOf(plans, first.run.seed, shrunk.faults);
+    return { ...shrunk, faultsBefore: first.faults.length, shrinking: "done", selection };
+  }
+
+  /** Waits for all runs that have begun, also after an error, so that no process is left. */
+  async #all(runs: readonly (() => Promise<void>)[]): Promise<void> {
+    const waiting = runs.values();
+    const errors: unknown[] = [];
+    const work = async (): Promise<void> => {
+      for (const run of waiting) {
+        if (this.#decided.signal.aborted) return;
+        await run().catch((error: unknown) => {
+          if (!this.#decided.signal.aborted) errors.push(error);
+          this.#decided.abort();
+        });
+      }
     };
+    await Promise.all(Array.from({ length: this.#options.jobs }, work));
+    if (errors.length > 0) throw errors[0];
   }
-  return undefined;
-}
 
-async function shrink(campaign: CommandCampaign, first: Failure): Promise<Failure> {
-  campaign.onShrinking(first);
-  const endMs = performance.now() + campaign.shrinkMs;
-  const { signal } = campaign.settings;
-  const failures = [first];
-  let smallest = first;
-  for (const attempt of shrinkFaults(new SmallestPlan(first.faults))) {
-    if (performance.now() >= endMs || signal?.aborted) break;
-    // After Ctrl-C, the failure that is known by then still gets its report.
-    const done = await runTrial(campaign, first.run.seed, attempt.plan).catch((error: unknown) => {
-      if (signal?.aborted !== true) throw error;
+  async #runSeed(seed: number): Promise<void> {
+    const trial = await this.#runTrial(seed, selectedFaultsOf(this.#options.plans, seed), { type: "seed" });
+    this.#hasLeasesOrWatches ||= trial.observation.hasLeasesOrWatches;
+    this.#finish(trial, undefined);
+  }
+
+  /** Makes the calm run, and returns the runs that follow from it. */
+  async #aimedRuns(only?: AimedRunName): Promise<readonly (() => Promise<void>)[]> {
+    const { plans, checks } = this.#options;
+    const calm = await this.#runTrial(aimedSeed, [], { type: "calm", kinds: plans.kinds });
+    this.#finish(calm, calmRun);
+    this.lessons = calm.failure === undefined ? calm.observation.lessons : undefined;
+    if (this.lessons === undefined) return [];
+    const reason = this.lessons.leftOut.find(({ situation }) => situation === only)?.reason;
+    if (reason !== undefined) throw new MisuseError(`the situation ${only} does not apply: ${reason}`);
+    return wantedAims(this.lessons, checks, only).map((aim) => async () => {
+      const run = (): Promise<Trial> => this.#runTrial(aimedSeed, [], { type: "situation", ...aim });
+      let trial = await run();
+      // Real timing can make a run miss its situation by chance.
+      if (trial.failure === undefined && trial.warnings.length === 0 && trial.run.verdict === "unknown") {
+        discardLogs(trial.run);
+        trial = await run();
+      }
+      const { situation = { situation: aim.situation, miss: "the program failed first" } } = trial.observation;
+      this.situations.push(
+        trial.failure && situation.miss ? { ...situation, miss: "the program failed first" } : situation,
+      );
+      this.#finish(trial, aim.situation);
     });
-    const again = done ? failureOf(done, describe) : undefined;
-    if (again !== undefined) failures.push(again);
-    if (!hasSameCause(first, again)) continue;
-    smallest = again;
-    attempt.plan = again.faults;
-    attempt.fails = true;
   }
-  for (const other of failures) if (other !== smallest) campaign.discard(other.run);
-  return smallest;
-}
 
-async function runTrial(
-  { settings, world, newTrial, discard }: CommandCampaign,
-  seed: number,
-  faults: readonly ProgramFault[],
-): Promise<TrialResult<undefined>> {
-  let done: Omit<TrialResult<undefined>, "run"> | undefined;
-  const plan = planOf(settings, seed, faults);
-  const run = await world(
-    plan,
-    plan.faults.map(({ fault }) => fault),
-    async (cluster) => {
-      done = await new CommandRun({ ...newTrial(), random: settings.randomOf(seed), faults }, cluster).run();
-      return "result" in done.outcome;
-    },
-  );
-  if (settings.signal?.aborted === true) discard(run);
-  settings.signal?.throwIfAborted();
-  assert(done !== undefined, "a world that returns a result has run the command");
-  return { ...done, run: { ...run, plan: planOf(settings, seed, done.faults) } };
+  #finish({ run, failure, warnings }: Trial, aimed: AimedRunName | undefined): void {
+    const { checks, plans, onRun } = this.#options;
+    const counts = aimed === undefined || checks.enforced.length > 0;
+    if (failure !== undefined && counts) {
+      if (failure.cause instanceof MisuseError || this.#failed !== undefined) discardLogs(run);
+      if (failure.cause instanceof MisuseError) throw failure.cause;
+      this.#failed ??= { failure, aimed };
+      this.#decided.abort();
+      return;
+    }
+    const selection = aimed ?? selectionOf(plans, run.seed, undefined);
+    const found = failure === undefined ? warnings : [failure];
+    onRun({ run, aimed, selection, counts, warnings: found.map((warning) => unshrunk(warning, selection, aimed)) });
+    discardLogs(run);
+  }
+
+  async #shrink(first: Failure): Promise<Failure> {
+    const { onShrinking, shrinkMs, signal } = this.#options;
+    onShrinking(first);
+    const endMs = performance.now() + shrinkMs;
+    let smallest = first;
+    for (const attempt of shrinkRealRun(new SmallestPlan(first.faults))) {
+      if (performance.now() >= endMs || signal.aborted) break;
+      // After Ctrl-C, the failure that is known by then still gets its report.
+      const trial = await this.#runTrial(first.run.seed, attempt.plan, { type: "seed" }, signal).catch(
+        (error: unknown) => {
+          if (!signal.aborted) throw error;
+        },
+      );
+      const again = trial?.failure;
+      if (hasSameCause(first, again)) {
+        discardLogs(smallest.run);
+        smallest = again;
+        attempt.plan = again.faults;
+        attempt.fails = true;
+      } else if (trial) discardLogs(trial.run);
+    }
+    return smallest;
+  }
+
+  async #runTrial(
+    seed: number,
+    faults: readonly ProgramFault[],
+    purpose: Purpose,
+    signal = AbortSignal.any([this.#options.signal, this.#decided.signal]),
+  ): Promise<Trial> {
+    const { job, plans, checks, observing, world, scratch } = this.#options;
+    const directory = mkdtempSync(join(scratch, "seed-"));
+    const awaitsRecovery = purpose.type === "situation" || checks.enforced.length > 0;
+    const trial = { job, purpose, observing, awaitsRecovery, faults, directory, signal, random: plans.randomOf(seed) };
+    const plan = planOf(plans, seed, faults);
+    let commandRun: CommandRun | undefined;
+    const memberFaults = plan.faults.map(({ fault }) => fault);
+    const run = await world(plan, memberFaults, async (cluster) => {
+      commandRun = new CommandRun(trial, cluster);
+      await commandRun.run();
+      return false;
+    });
+    assert(commandRun !== undefined, "a world that returns a result has run the command");
+    const done = commandRun.resultWith(run);
+    const error = "error" in done.outcome ? done.outcome.error : undefined;
+    // A failure of Faultline or of the machine says nothing about the program.
+    if (signal.aborted || error instanceof ClusterError) {
+      discardLogs(run);
+      throw signal.aborted ? signal.reason : error;
+    }
+    const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
+    return { ...judged, observation: done.observation };
+  }
 }
 
 function describe(error: unknown): ErrorDescription {

@@ -1,272 +1,279 @@
 /*
- * One seed of `faultline run`: instances of a command work against real members, each through a recording proxy.
+ * One run of `faultline run`: instances of a command work against real members, each through a recording proxy.
  *
- *     first call ─▶ faults ─▶ healing ─▶ the instances end ─▶ the command of --then
+ *     --setup ─▶ the instances are ready ─▶ faults ─▶ healing ─▶ the instances end or recover ─▶ --then
  *
- * The faults begin with the first call, so that they do not pass while a runtime starts. Instances that run until they
- * are stopped still run during the command of --then.
+ * Without --ready, the faults begin with the first call, so that they do not pass while a runtime starts. Instances that
+ * run until they are stopped still run during the command of --then.
  */
-
+import { randomUUID } from "node:crypto";
 import type { Random } from "../../core/index.ts";
-import type { ProgramEvent } from "../../scenarios/history/history.ts";
-import type { Later } from "../../scenarios/later.ts";
-import { ClientNetwork } from "../../scenarios/program/client-network.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
-import type { TargetProcess } from "../../scenarios/program/fault-targets.ts";
+import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
-import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import { operatorCaller } from "../../scenarios/program/program-failure.ts";
-import { recording } from "../../scenarios/program/recording.ts";
-import type { Transport } from "../../scenarios/program/transport.ts";
+import { type ObserverSettings, type Purpose, RunObserver } from "../../scenarios/program/run-observer.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
-import { CommandOutput } from "./processes/command-output.ts";
-
-/** A command behind its proxy. It does not run before the first `restart`. */
-export interface CommandProcess extends TargetProcess {
-  /** Whether the command or one of its descendants runs. */
-  readonly hasProcesses: boolean;
-  /** Ends the command with this signal, and closes its proxy. */
-  close(signal: "SIGTERM" | "SIGKILL"): Promise<void>;
-}
-
-export interface Launch {
-  readonly name: string;
-  /** Counted from 1; 0 for the command of --then. */
-  readonly instance: number;
-  readonly transport: Transport;
-  readonly members: readonly string[];
-  readonly isServer: boolean;
-  readonly onEvent: (kind: ProgramEvent["kind"], text: string) => void;
-  /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
-  readonly onExit: (failure: string | undefined) => void;
-  readonly onStartError: (error: Error) => void;
-  readonly onError: (error: unknown) => void;
-}
+import type { RunResult } from "../../scenarios/run.ts";
+import { ClusterError } from "../cluster/cluster-error.ts";
+import { requestsFor } from "../cluster/users.ts";
+import { Commands } from "./processes/commands.ts";
+import type { Instance } from "./processes/instance.ts";
+import type { Job } from "./processes/job.ts";
+import type { RealCluster } from "./real-world.ts";
+import { Waits } from "./waits.ts";
 
 export interface CommandTrial {
-  readonly random: Random;
-  readonly instances: number;
-  readonly hasThen: boolean;
+  readonly job: Job;
+  readonly purpose: Purpose;
+  readonly observing: ObserverSettings;
+  /** True: after the healing, the run waits until the instances keep the rules for programs, or have broken one. */
+  readonly awaitsRecovery: boolean;
   readonly faults: readonly ProgramFault[];
-  /** Time from the first call to the healing. */
-  readonly faultsMs: number;
-  /** True: the instances never end by themselves. */
-  readonly areServers: boolean;
-  /** The time for each wait: for the first call, for the end of the instances after healing, and for --then. */
-  readonly waitMs: number;
+  readonly random: Random;
+  /** An empty directory for the commands. */
+  readonly directory: string;
   readonly signal: AbortSignal;
-  readonly launch: (launch: Launch) => Promise<CommandProcess>;
 }
 
-/** An instance or the command of --then has failed. */
-export class CommandFailed extends Error {
-  /** The message without the number of the instance and without its output. */
-  readonly kind: string;
-
-  constructor(message: string, kind: string) {
-    super(message);
-    this.kind = kind;
-  }
-}
-
-/** The end of a descendant causes no event. */
-const pollMs = 200;
-const thenName = "then";
-/** A shell ends with these codes if it cannot find or execute a program. */
-const cannotRun = ["exit code 126", "exit code 127"];
+/** The pause before an instance or a repeated helper starts again. */
+const againMs = 1_000;
+const readyAgainMs = 200;
+/** A restarted instance counts as recovered when it has run for so long. */
+const steadyMs = 3_000;
 
 export class CommandRun {
   readonly #trial: CommandTrial;
-  readonly #cluster: ProgramCluster;
-  readonly #networks = new Map<string, ClientNetwork>();
-  readonly #processes = new Map<string, CommandProcess>();
-  readonly #output: CommandOutput;
-  readonly #timers = new Set<NodeJS.Timeout>();
-  readonly #moments: Moments;
+  readonly #job: Job;
+  readonly #cluster: RealCluster;
+  readonly #waits = new Waits();
+  readonly #commands: Commands;
   readonly #operator: Operator;
   readonly #faults: FaultDriver;
+  readonly #observer: RunObserver;
+  /** The instances that wait for their restart, and the last exit that caused one. */
+  readonly #restarting = new Set<string>();
+  #lastExit: { readonly name: string; readonly how: string; readonly atMs: number } | undefined;
   #hasCalled = false;
-  #isOver = false;
-  #error: { readonly error: unknown } | undefined;
-  /** Tells `#until` that its condition may have changed. */
-  #wake: () => void = () => {};
+  #hasBegun = false;
+  #endedMs = 0;
 
-  constructor(trial: CommandTrial, cluster: ProgramCluster) {
-    this.#trial = trial;
-    this.#cluster = cluster;
-    this.#output = new CommandOutput(cluster);
-    this.#moments = new Moments(cluster.nowMs);
-    this.#operator = new Operator(
-      this.#recorded(cluster.connect("operator"), operatorCaller),
+  constructor(trial: CommandTrial, cluster: RealCluster) {
+    const { job, directory, random, purpose, observing } = trial;
+    const waits = this.#waits;
+    const moments = new Moments(cluster.nowMs);
+    const commands = new Commands({ job, directory, cluster, moments, random, waits });
+    const operator = new Operator(
+      commands.recorded(cluster.connect("operator"), operatorCaller),
       cluster.members,
-      this.#later,
+      waits.later,
     );
-    this.#faults = new FaultDriver({
+    const targets: FaultTargets = {
       cluster,
-      moments: this.#moments,
-      later: this.#later,
-      networks: this.#networks,
-      spared: new Set(),
-      processes: this.#processes,
-      compact: () => this.#operator.compact(),
-      refuse: (problem) => this.#fail(new MisuseError(problem)),
-    });
+      moments,
+      later: waits.later,
+      networks: commands.networks,
+      spared: commands.spared,
+      processes: commands.instances,
+      compact: () => operator.compact(),
+      refuse: (problem) => waits.fail(new MisuseError(problem)),
+    };
+    this.#trial = trial;
+    this.#job = job;
+    this.#cluster = cluster;
+    this.#commands = commands;
+    this.#operator = operator;
+    this.#faults = new FaultDriver(targets);
+    this.#observer = new RunObserver({ purpose, settings: observing, targets, faults: this.#faults, operator });
   }
 
-  /** Resolves when no process is left. A wrong command gives an outcome with a `MisuseError`. */
-  async run(): Promise<Omit<TrialResult<undefined>, "run">> {
+  /** Resolves when no process is left. */
+  async run(): Promise<void> {
     const { signal } = this.#trial;
-    const abort = (): void => this.#fail(signal.reason);
+    const abort = (): void => this.#waits.fail(signal.reason);
     signal.addEventListener("abort", abort);
-    await this.#phases().catch(this.#fail);
-    const endedMs = this.#cluster.nowMs();
+    await this.#phases().catch(this.#waits.fail);
+    this.#endedMs = this.#cluster.nowMs();
     signal.removeEventListener("abort", abort);
+    this.#observer.end();
     this.#faults.stop();
-    for (const network of this.#networks.values()) network.heal();
-    const ending = this.#error === undefined ? "SIGTERM" : "SIGKILL";
-    await Promise.all([...this.#processes.values()].map((each) => each.close(ending)));
-    this.#output.flush();
-    // The cancellations of a paused instance wait in its network.
-    for (const network of this.#networks.values()) network.resume();
-    for (const timer of this.#timers) clearTimeout(timer);
-    this.#isOver = true;
-    const { begun, made } = this.#faults;
-    return { outcome: this.#error ?? { result: undefined }, faults: begun, made, endedMs };
+    this.#restarting.clear();
+    await this.#commands.close(this.#waits.failure === undefined ? "SIGTERM" : "SIGKILL");
+    this.#waits.close();
+  }
+
+  /** A wrong command gives an outcome with a `MisuseError`. */
+  resultWith(run: RunResult): TrialResult<undefined> {
+    const outcome = this.#waits.failure ?? { result: undefined };
+    return { outcome, run, endedMs: this.#endedMs, ...this.#observer.resultOf(run.history, this.#endedMs) };
   }
 
   async #phases(): Promise<void> {
-    const { faultsMs, waitMs, areServers, hasThen, signal } = this.#trial;
+    const { signal, awaitsRecovery } = this.#trial;
+    const { beside, during, then } = this.#job.helpers;
     signal.throwIfAborted();
-    for (let instance = 1; instance <= this.#trial.instances; instance++) {
-      await this.#launch(`instance ${instance}`, instance);
+    await this.#setUp();
+    await this.#startInstances();
+    const companions: Instance[] = [];
+    for (const [position, line] of beside.entries()) {
+      companions.push(await this.#commands.startHelper("beside", line, { number: position + 1 }));
     }
-    const instances = [...this.#processes];
-    for (const [, instance] of instances) instance.restart();
-    const firstRunning = (): string | undefined => instances.find(([, { state }]) => state !== "exited")?.[0];
-    const haveEnded = (): boolean => firstRunning() === undefined;
-
-    // A start script may end before the process that it has left in the background makes its first call.
-    const areGone = (): boolean => instances.every(([, { hasProcesses }]) => !hasProcesses);
-    await this.#until(() => this.#hasCalled || areGone(), waitMs);
-    if (!this.#hasCalled) {
-      const late = `made no call within ${waitMs / 1_000} s (--wait-s)`;
-      throw this.#notConnected(firstRunning() ?? "instance 1", areGone() ? "ended without a call" : late);
-    }
-    await this.#until(haveEnded, faultsMs);
+    await this.#untilReady();
+    const endChecks = during === undefined ? undefined : await this.#checkRepeatedly(during);
+    await this.#untilFaultsAreOver();
+    this.#observer.stop();
     this.#faults.heal();
-    if (!areServers && !(await this.#until(haveEnded, waitMs))) {
-      const remedy = "raise --wait-s, or give --server if it runs until it is stopped";
-      throw this.#failureOf(firstRunning() ?? "", `did not end within ${waitMs / 1_000} s after healing; ${remedy}`);
-    }
-    if (hasThen) await this.#runThen();
+    await this.#untilEndedOrSteady();
+    if (awaitsRecovery) await this.#waits.untilCalled((done) => this.#observer.untilRecovered(done));
+    await endChecks?.();
+    await Promise.all(companions.map((companion) => companion.close("SIGTERM")));
+    if (then === undefined) return;
+    const { waitMs } = this.#job;
+    const serves = (done: () => void): void => this.#operator.untilServing(this.#cluster.servesClients, done);
+    if (!(await this.#waits.untilCalled(serves, waitMs)))
+      throw new Error(`the healed cluster did not serve ${within(waitMs)}`);
+    await this.#untilExited("then", await this.#commands.startHelper("then", then));
   }
 
-  async #runThen(): Promise<void> {
-    const { waitMs } = this.#trial;
-    const within = `within ${waitMs / 1_000} s`;
-    let isServing = false;
-    this.#operator.untilServing(this.#cluster.servesClients, () => {
-      isServing = true;
-      this.#wake();
-    });
-    if (!(await this.#until(() => isServing, waitMs))) throw new Error(`the healed cluster did not serve ${within}`);
-    const then = await this.#launch(thenName, 0);
-    then.restart();
-    if (!(await this.#until(() => then.state === "exited", waitMs))) {
-      throw this.#failureOf(thenName, `did not end ${within}; raise --wait-s`);
+  async #setUp(): Promise<void> {
+    const { user, helpers, waitMs } = this.#job;
+    if (user !== undefined) {
+      const users = { root: { password: randomUUID() }, [user.name]: { password: user.password, readWrite: [""] } };
+      await this.#waits.untilCalled((done) =>
+        this.#operator.sendAll(requestsFor(users), (problem) =>
+          problem === undefined ? done() : this.#waits.fail(new ClusterError(`--user: ${problem}`)),
+        ),
+      );
+    }
+    if (helpers.setup === undefined) return;
+    const onExit = (failure: string | undefined): void => {
+      if (failure !== undefined) this.#waits.fail(this.#commands.misuseOf("setup", `ended with ${failure}`));
+    };
+    const setup = await this.#commands.startHelper("setup", helpers.setup, { onExit });
+    if (await this.#waits.until(() => setup.state === "exited", waitMs)) return;
+    throw this.#commands.misuseOf("setup", `did not end ${within(waitMs)}; raise --wait-s`);
+  }
+
+  async #startInstances(): Promise<void> {
+    const onCall = (): void => {
+      this.#hasCalled = true;
+      if (this.#job.helpers.ready === undefined) this.#beginFaults();
+    };
+    for (let instance = 1; instance <= this.#job.instances; instance++) {
+      const name = `instance ${instance}`;
+      await this.#commands.addInstance({ name, instance, onCall, onExit: (failure) => this.#exited(name, failure) });
+    }
+    for (const instance of this.#commands.instances.values()) instance.restart();
+  }
+
+  #exited(name: string, failure: string | undefined): void {
+    const { restarts, areServers } = this.#job;
+    const how = failure ?? "exit code 0";
+    if (restarts && (failure !== undefined || areServers)) {
+      this.#lastExit = { name, how, atMs: this.#cluster.nowMs() };
+      this.#restarting.add(name);
+      this.#waits.later(againMs, () => this.#restarting.delete(name) && this.#commands.instances.get(name)?.restart());
+    } else if (failure === undefined) this.#waits.wake();
+    else if (!this.#hasCalled) this.#waits.fail(this.#notConnected(name, `ended with ${how} before its first call`));
+    else {
+      const hint = areServers ? "; if a supervisor would start it again, give --restart" : "";
+      this.#waits.fail(this.#commands.failureOf(name, `ended with ${how}${hint}`));
     }
   }
 
-  async #launch(name: string, instance: number): Promise<CommandProcess> {
-    const network = new ClientNetwork({
-      members: this.#cluster.connect("program"),
-      later: this.#later,
-      observerOf: (path) => this.#moments.observerOf(name, path),
-    });
-    this.#networks.set(name, network);
-    const recorded = this.#recorded(network.open, name);
-    const launched = await this.#trial.launch({
-      name,
-      instance,
-      members: this.#cluster.members,
-      transport: (head, listener) => {
-        if (!this.#hasCalled) this.#beginFaults();
-        return recorded(head, listener);
-      },
-      onEvent: (kind, text) => this.#output.record(name, kind, text),
-      onExit: (failure) => (failure === undefined ? this.#wake() : this.#fail(this.#errorOfExit(name, failure))),
-      onStartError: this.#fail,
-      onError: this.#fail,
-      isServer: this.#trial.areServers && instance > 0,
-    });
-    this.#processes.set(name, launched);
-    return launched;
+  async #untilReady(): Promise<void> {
+    const { waitMs, helpers } = this.#job;
+    const { instances } = this.#commands;
+    // A start script may end before the process that it has left in the background makes its first call.
+    const areGone = (): boolean =>
+      this.#restarting.size === 0 && [...instances.values()].every((it) => !it.hasProcesses);
+    await this.#waits.until(() => this.#hasCalled || areGone(), waitMs);
+    if (!this.#hasCalled) {
+      const what = areGone() ? "ended without a call" : `made no call ${within(waitMs)} (--wait-s)`;
+      throw this.#notConnected(this.#firstRunning() ?? "instance 1", what);
+    }
+    if (helpers.ready === undefined) return;
+    for (let number = 1; number <= instances.size; number++) {
+      let isReady = false;
+      const onExit = (failure: string | undefined): void => {
+        isReady = failure === undefined;
+        if (!isReady) this.#waits.later(readyAgainMs, () => probe.state === "exited" && probe.restart());
+      };
+      const probe = await this.#commands.startHelper("ready", helpers.ready, { number, onExit });
+      if (await this.#waits.until(() => isReady, waitMs)) continue;
+      const quoted = this.#commands.quote(`ready ${number}`) + this.#commands.quote(`instance ${number}`);
+      throw new MisuseError(
+        `instance ${number} was not ready ${within(waitMs)}; raise --wait-s, or correct --ready${quoted}`,
+      );
+    }
+    this.#beginFaults();
   }
 
   #beginFaults(): void {
-    this.#hasCalled = true;
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
     this.#faults.arm(this.#trial.faults);
     this.#faults.start();
-    this.#wake();
+    this.#observer.start();
+    this.#waits.wake();
   }
 
-  #recorded(transport: Transport, caller: string): Transport {
-    const random = this.#trial.random.fork(`program/leases/${caller}`);
-    return recording(transport, { cluster: this.#cluster, caller, random });
+  /** Returns a function that waits for the last check. */
+  async #checkRepeatedly(line: string): Promise<() => Promise<void>> {
+    let goesOn = true;
+    const onExit = (failure: string | undefined): void => {
+      if (failure !== undefined) this.#waits.fail(this.#commands.failureOf("during", `ended with ${failure}`));
+      else this.#waits.later(againMs, () => goesOn && check.state === "exited" && check.restart());
+    };
+    const check = await this.#commands.startHelper("during", line, { onExit });
+    return () => {
+      goesOn = false;
+      return this.#untilExited("during", check);
+    };
   }
 
-  #errorOfExit(name: string, how: string): Error {
-    if (!this.#hasCalled) return this.#notConnected(name, `ended with ${how} before its first call`);
-    if (name !== thenName || !cannotRun.includes(how)) return this.#failureOf(name, `ended with ${how}`);
-    const remedy = "give a program in PATH, or the path of an executable file";
-    return new MisuseError(`the command of --then cannot be run (${how}); ${remedy}${this.#output.quote(name)}`);
+  async #untilFaultsAreOver(): Promise<void> {
+    const { faultsMs } = this.#job;
+    const { type } = this.#trial.purpose;
+    const haveEnded = (): boolean => this.#firstRunning() === undefined;
+    if (type === "seed") await this.#waits.until(haveEnded, faultsMs);
+    else if (type === "situation") await this.#waits.until(() => haveEnded() || !this.#observer.isMakingSituation);
+    else await this.#waits.until(() => haveEnded() || this.#observer.hasLearned(faultsMs));
   }
 
-  #failureOf(name: string, what: string): Error {
-    const subject = name === thenName ? "the command of --then" : name;
-    return new CommandFailed(
-      `${subject} ${what}${this.#output.quote(name)}`,
-      `${subject.replace(/ \d+$/, "")} ${what}`,
-    );
+  async #untilEndedOrSteady(): Promise<void> {
+    const { areServers, waitMs } = this.#job;
+    const late = `${within(waitMs)} after healing`;
+    if (!areServers) {
+      if (await this.#waits.until(() => this.#firstRunning() === undefined, waitMs)) return;
+      const remedy = "raise --wait-s, or give --server if it runs until it is stopped";
+      throw this.#commands.failureOf(this.#firstRunning() ?? "", `did not end ${late}; ${remedy}`);
+    }
+    const isSteady = (): boolean => !this.#lastExit || this.#cluster.nowMs() > this.#lastExit.atMs + againMs + steadyMs;
+    if ((await this.#waits.until(isSteady, waitMs + steadyMs)) || this.#lastExit === undefined) return;
+    throw this.#commands.failureOf(this.#lastExit.name, `did not stop ending with ${this.#lastExit.how} ${late}`);
+  }
+
+  async #untilExited(name: string, helper: Instance): Promise<void> {
+    const { waitMs } = this.#job;
+    if (await this.#waits.until(() => helper.state === "exited", waitMs)) return;
+    throw this.#commands.failureOf(name, `did not end ${within(waitMs)}; raise --wait-s`);
+  }
+
+  #firstRunning(): string | undefined {
+    return [...this.#commands.instances].find(
+      ([name, { state }]) => state !== "exited" || this.#restarting.has(name),
+    )?.[0];
   }
 
   #notConnected(name: string, what: string): Error {
     const remedy =
       "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments. A command has no standard input; to give it a file, write sh -c '… <file'";
-    return new MisuseError(`the command ${what}; ${remedy}${this.#output.quote(name)}`);
+    return new MisuseError(`the command ${what}; ${remedy}${this.#commands.quote(name)}`);
   }
-
-  /** Resolves to false when the time has passed. @throws the first error of the run */
-  async #until(isDone: () => boolean, timeoutMs: number): Promise<boolean> {
-    let isLate = false;
-    this.#later(timeoutMs, () => {
-      isLate = true;
-      this.#wake();
-    });
-    while (this.#error === undefined && !isDone() && !isLate) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        this.#later(pollMs, resolve);
-      });
-    }
-    if (this.#error !== undefined) throw this.#error.error;
-    return isDone();
-  }
-
-  readonly #fail = (error: unknown): void => {
-    this.#error ??= { error };
-    this.#wake();
-  };
-
-  readonly #later: Later = (delayMs, work) => {
-    if (this.#isOver) return;
-    const timer = setTimeout(() => {
-      this.#timers.delete(timer);
-      work();
-    }, delayMs);
-    this.#timers.add(timer);
-  };
 }
+
+const within = (ms: number): string => `within ${ms / 1_000} s`;

@@ -2,6 +2,7 @@
  * Provides real processes to a program under test. The run is a drill whose fault phase is the program, so it has the
  * faults, the observed roles, the final reads and the checks of any other drill.
  */
+
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { worstVerdict } from "../../scenarios/check/verdict.ts";
@@ -9,6 +10,7 @@ import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { ClusterError } from "../cluster/cluster-error.ts";
 import { parseTarget } from "../drill/targets/parse-target.ts";
 import { probeMachine } from "../drill/targets/target.ts";
 import { type DrillStage, runDrill } from "../drill/world/world.ts";
@@ -16,8 +18,22 @@ import { seededRandom } from "../member/random.ts";
 import { grpcTransport } from "./grpc-transport.ts";
 import { RootAccess } from "./root-access.ts";
 
-/** Runs the program. Resolves to false when it has failed. */
-type Body = (cluster: ProgramCluster) => Promise<boolean>;
+export interface RealCluster extends ProgramCluster {
+  readonly clientUrls: readonly string[];
+  isPaused(member: number): boolean;
+}
+
+/** Runs the program. Resolves to false if the logs of the members are needed even if all checks hold. */
+type Body = (cluster: RealCluster) => Promise<boolean>;
+
+/** Starts the members, calls `body`, heals the cluster, and checks the history. */
+export type RealWorld = (plan: Plan, faults: readonly Fault[], body: Body) => Promise<RunResult>;
+
+export function discardLogs({ memberLogs }: RunResult): void {
+  if (memberLogs !== undefined) rmSync(memberLogs, { recursive: true, force: true });
+}
+
+const listTimeoutMs = 30_000;
 
 interface RealOptions {
   readonly target: string;
@@ -30,9 +46,7 @@ interface RealOptions {
  *
  * @throws Error when the binary of the target is missing
  */
-export async function realWorld(
-  options: RealOptions,
-): Promise<(plan: Plan, faults: readonly Fault[], body: Body) => Promise<RunResult>> {
+export async function realWorld(options: RealOptions): Promise<RealWorld> {
   const target = parseTarget(options.target);
   if ("problem" in target) throw new Error(target.problem.replace(/^--target/, "options.target"));
   const machine = await probeMachine(target, "proxy");
@@ -54,7 +68,7 @@ export async function realWorld(
           hasReturned = await body(cluster);
         }),
     });
-    // A program can end after one skipped fault, for example a fault of a client before it has connected.
+    // A short program can skip all faults of one seed, so the verdict of all seeds counts the faults.
     const checks = run.checks.filter(({ name }) => name !== "faults");
     const verdict = worstVerdict(checks.map((check) => check.verdict));
     if (!hasReturned || verdict !== "holds") return { ...run, checks, verdict, memberLogs: logs };
@@ -64,11 +78,7 @@ export async function realWorld(
 }
 
 /** Returns the plan for the rest of the drill: healing, one write, and the final reads. */
-async function runOnStage(
-  stage: DrillStage,
-  plan: Plan,
-  body: (cluster: ProgramCluster) => Promise<void>,
-): Promise<Plan> {
+async function runOnStage(stage: DrillStage, plan: Plan, body: (cluster: RealCluster) => Promise<void>): Promise<Plan> {
   const { cluster, recorder, nowMs } = stage;
   const root = new RootAccess();
   const errors: unknown[] = [];
@@ -76,12 +86,17 @@ async function runOnStage(
   const makeFault = (fault: Fault): void => {
     faults = faults.then(() => stage.makeFault(fault)).catch((error: unknown) => void errors.push(error));
   };
-  const programCluster: ProgramCluster = {
+  const programCluster: RealCluster = {
+    clientUrls: await clientUrlsOf(cluster),
+    isPaused: (member) => cluster.stateOf(cluster.names[member] ?? "") === "paused",
     members: cluster.names,
     recorder,
     nowMs,
     servesClients: (member) => cluster.servesClients(member),
-    connect: () => root.observing(grpcTransport(cluster.clients)),
+    connect(caller) {
+      const transport = root.observing(grpcTransport(cluster.clients));
+      return caller === "operator" ? root.asRoot(transport, cluster.clients) : transport;
+    },
     makeFault,
   };
   recorder.record({ type: "phase", atMs: nowMs(), phase: "safety" });
@@ -92,4 +107,13 @@ async function runOnStage(
   await root.disableAuthentication(cluster.clients);
   const clients = [progressClient(programCluster, plan)];
   return { ...plan, faults: [], clients, phases: { ...plan.phases, safetyMs: 0 } };
+}
+
+/** @throws ClusterError */
+async function clientUrlsOf({ clients, names }: DrillStage["cluster"]): Promise<readonly string[]> {
+  const result = await clients[0]?.call({ type: "memberList", linearizable: false }, { timeoutMs: listTimeoutMs })
+    .result;
+  const answer = result?.type === "reply" ? result.reply.answer : undefined;
+  if (answer?.type !== "memberList") throw new ClusterError(`${names[0]} did not answer which members the cluster has`);
+  return names.map((name) => answer.members.find((member) => member.name === name)?.clientUrls[0] ?? "");
 }

@@ -1,11 +1,11 @@
 /*
- * Disables authentication after a program has enabled it, because the final reads of a drill have no user. The
- * password of root comes from the program's own requests to this temporary cluster, and stays in memory.
+ * Keeps Faultline's own calls working after authentication was enabled: the operator logs in as root, and authentication
+ * is disabled before the final reads. The password comes from the requests to this temporary cluster, and stays in memory.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
-import type { Transport } from "../../scenarios/program/transport.ts";
+import { type OpenCall, silentCall, type Transport } from "../../scenarios/program/transport.ts";
 import type { EtcdClient } from "../client/client.ts";
 
 const attemptsMax = 40;
@@ -30,6 +30,26 @@ export class RootAccess {
     };
   }
 
+  /** Logs in for each unary call, because a token does not outlast a restart of its member. */
+  asRoot(transport: Transport, clients: readonly EtcdClient[]): Transport {
+    return (head, listener) => {
+      const client = clients[head.member];
+      if (this.#passwords.size === 0 || client === undefined) return transport(head, listener);
+      let call: OpenCall | undefined;
+      const sendAsRoot = async (bytes: Uint8Array): Promise<void> => {
+        let token: string | undefined;
+        for (const password of this.#passwords) token ??= (await logIn(client, password)).token;
+        call ??= transport({ ...head, token }, listener);
+        call.send(bytes);
+      };
+      const cancel = (reason: string): void => {
+        call?.cancel(reason);
+        call = silentCall;
+      };
+      return { send: (bytes) => void sendAsRoot(bytes), halfClose: () => {}, cancel };
+    };
+  }
+
   /** If all attempts fail, the final reads report the refusal. */
   async disableAuthentication(clients: readonly EtcdClient[]): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax && this.#passwords.size > 0; attempt++) {
@@ -40,10 +60,19 @@ export class RootAccess {
   }
 }
 
-async function disable(client: EtcdClient, password: string): Promise<boolean> {
+async function logIn(
+  client: EtcdClient,
+  password: string,
+): Promise<{ readonly token?: string; readonly refusal?: string }> {
   const login = await client.call({ type: "authenticate", name: "root", password }, { timeoutMs }).result;
-  if (login.type === "status") return login.text === refusals.authNotEnabled.text;
-  if (login.type !== "reply" || login.reply.answer.type !== "authenticate") return false;
-  const { token } = login.reply.answer;
+  if (login.type === "status") return { refusal: login.text };
+  return login.type === "reply" && login.reply.answer.type === "authenticate"
+    ? { token: login.reply.answer.token }
+    : {};
+}
+
+async function disable(client: EtcdClient, password: string): Promise<boolean> {
+  const { token, refusal } = await logIn(client, password);
+  if (token === undefined) return refusal === refusals.authNotEnabled.text;
   return (await client.call({ type: "authDisable" }, { timeoutMs, token }).result).type === "reply";
 }

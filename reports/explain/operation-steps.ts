@@ -3,11 +3,13 @@
  * the program makes them. The selection prefers the events that clients of etcd most often handle wrongly: compacted
  * watches, expired leases, unknown outcomes and broken streams.
  */
+
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { CheckContext, defaultCheckOptions } from "../../scenarios/check/context.ts";
 import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
+import type { Concern } from "../../scenarios/program/rules/concern.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
 import { groupBy } from "./groups.ts";
@@ -31,6 +33,27 @@ export function operationSteps(run: RunResult, endedMs: number): StoryStep[] {
     ...firstOfEach(own.toReversed(), ({ call }) => call.caller).map(callStep),
   ];
   return firstOfEach(steps, ({ atMs, text }) => `${atMs} ${text}`);
+}
+
+/** The calls and watches that show how an instance breaks a rule, and the expiry of its lease. */
+export function concernSteps({ history }: RunResult, { calls, watches, expiry }: Concern): StoryStep[] {
+  const ofCalls = pairOperations(history).filter(({ call }) => calls.includes(call.id));
+  const ofWatches = history.flatMap((open): StoryStep[] => {
+    if (open.type !== "watchOpen" || !watches.includes(open.watch)) return [];
+    const { watch, caller } = open;
+    const opened = { atMs: open.atMs, kind: "watch", text: `${caller}: ${watchText(open)}`, watch } as const;
+    const end = history.find(
+      (event) =>
+        (event.type === "watchEnd" || (event.type === "watchReply" && event.canceled)) && event.watch === watch,
+    );
+    if (end?.type === "watchReply" && end.compactRevision > 0) {
+      return [{ ...opened, text: `${opened.text} → canceled: compacted at revision ${end.compactRevision}` }];
+    }
+    if (end?.type !== "watchEnd" || end.byProgram) return [opened];
+    return [opened, { ...opened, atMs: end.atMs, text: `${caller}: that watch ends: ${end.reason}` }];
+  });
+  const steps = [...ofCalls.map(callStep), ...ofWatches, ...(expiry ? [{ ...expiry, kind: "lease" } as const] : [])];
+  return steps.map((step) => ({ ...step, isEvidence: true }));
 }
 
 /**

@@ -99,13 +99,19 @@ export function jsonOfRun(
 }
 
 /** The verdict of a run, its origin and its size. */
-export function headlineOf(run: Omit<RunResult, "plan" | "history">): string {
+export function headlineOf(
+  run: Omit<RunResult, "plan" | "history">,
+  {
+    word = run.verdict,
+    origin = `seed ${run.seed}`,
+  }: { readonly word?: string; readonly origin?: string | undefined } = {},
+): string {
   const size = run.scope === undefined ? `operations, ${run.checks.length} checks` : "steps";
   const gap =
     run.unavailableMs === undefined
       ? ""
       : `, longest time without an acknowledged write ${durationText(run.unavailableMs)}`;
-  return `${run.verdict.padEnd(8)} ${run.scenario} seed ${run.seed}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${gap}`;
+  return `${word.padEnd(8)} ${run.scenario} ${origin}${run.varied ? ", varied," : ""} on ${run.target}: ${countText(run.operations)} ${size}, ${durationText(run.wallMs)}${gap}`;
 }
 
 /** The explanation of the first violation, and one line for each other violated check and each reason of `unknown`. */

@@ -4,10 +4,11 @@
  */
 
 import { createHash } from "node:crypto";
-import { cpSync, rmSync } from "node:fs";
+import { cpSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
+import { calmRun } from "../../scenarios/program/program-checks.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
@@ -16,7 +17,8 @@ import { currentTest } from "../explain/current-test.ts";
 import { eventSteps } from "../explain/event-steps.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
 import { faultSteps } from "../explain/fault-steps.ts";
-import { operationSteps } from "../explain/operation-steps.ts";
+import { concernSteps, operationSteps } from "../explain/operation-steps.ts";
+import { slowCallsText } from "../explain/slow-calls.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
 /** Events and operations fill the story up to this number of steps, before the error. Faults are never left out. */
@@ -25,55 +27,106 @@ const operationsMin = 3;
 /** The directories that this process has written. Two programs of one test can have the same repeat command. */
 const written = new Set<string>();
 
+/** What a report is about: its name, and the command that `FAULTLINE_SEED` precedes. */
+export interface TestName {
+  readonly name: string;
+  readonly command: string;
+}
+
 /** Writes the directory of the run below `out`. If that fails, the message gives the reason in place of the path. */
 export function explain(
   failure: ProgramFailure,
   out: string,
-  { name, command } = currentTest(),
+  test: TestName = currentTest(),
 ): { readonly message: string; readonly report: string | undefined } {
-  const repeat = `${assignments({ [seedVariable]: failure.selection, ...failure.run.tested?.environment })}${command}`;
+  const { run, selection, text } = failure;
   const story = storyOf(failure);
   const lines = [
-    failure.text,
+    text,
     "",
     headingOf(failure),
     ...linesOfSteps(story),
     "",
-    `tested  ${testedText(testedOf(failure.run))}`,
-    `repeat  ${repeat}`,
+    ...notesOf(failure).map((note) => `note    ${note}`),
+    `tested  ${testedText(testedOf(run))}`,
+    `repeat  ${repeatOf(run, selection, test)}`,
   ].join("\n");
-  // The hash separates tests of the same name in different files, and different plans of one seed.
-  const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
-  const first = resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${failure.run.seed}`));
-  let path = first;
-  for (let copy = 2; written.has(path); copy++) path = `${first}-${copy}`;
-  written.add(path);
   try {
-    writeRun(path, { ...failure.run, scenario: name, repeat, story });
+    const report = writeReport({ ...run, story }, { selection, out, test });
+    return { message: `${lines}\nreport  ${report}`, report };
   } catch (error) {
     const reason = messageOf(error instanceof UsageError ? (error.cause ?? error) : error);
     return { message: `${lines}\nreport  not written: ${reason}; set the option out`, report: undefined };
   }
-  const report = join(path, "report.html");
-  return { message: `${lines}\nreport  ${report}`, report };
 }
 
-function storyOf({ run, made, endedMs, text }: ProgramFailure): readonly StoryStep[] {
+/** Writes the directory of a run below `out`, and returns the path of its page. */
+export function writeReport(
+  run: RunResult,
+  {
+    selection,
+    out,
+    test = currentTest(),
+  }: { readonly selection: string; readonly out: string; readonly test?: TestName },
+): string {
+  const repeat = repeatOf(run, selection, test);
+  // The hash separates tests of the same name in different files, and different plans of one seed.
+  const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
+  const first = resolve(out, fileNameOf(`${test.name.slice(0, 60)} ${hash} ${selection.replace(/:.*/, "")}`));
+  let path = first;
+  for (let copy = 2; written.has(path); copy++) path = `${first}-${copy}`;
+  written.add(path);
+  writeRun(path, { ...run, scenario: test.name, repeat });
+  return join(path, "report.html");
+}
+
+const repeatOf = ({ tested }: RunResult, selection: string, { command }: TestName): string =>
+  `${assignments({ [seedVariable]: selection, ...tested?.environment })}${command}`;
+
+/** The concern of a failure is its own rule, or a likely cause of the program's error. */
+const breaksRule = ({ run, concern }: ProgramFailure): boolean =>
+  concern !== undefined && run.checks[0]?.violations[0]?.rule === concern.rule;
+
+function notesOf(failure: ProgramFailure): string[] {
+  const { run, concern } = failure;
+  const slow = run.world === "real" && !breaksRule(failure) ? slowCallsText(run.history) : undefined;
+  const likely = concern === undefined || breaksRule(failure) ? [] : [`${concern.text} (${concern.rule})`];
+  return [...likely, ...(slow === undefined ? [] : [slow])];
+}
+
+function storyOf(failure: ProgramFailure): readonly StoryStep[] {
+  const { run, made, endedMs, text, concern } = failure;
+  const evidence = concern === undefined ? [] : concernSteps(run, concern);
   const room = Math.max(operationsMin, stepsMax - made.length);
-  const events = eventSteps(run.history, text).slice(0, room >> 1);
-  const operations = operationSteps(run, endedMs).slice(0, room - events.length);
+  // With a concern, the calls and lines of other instances would only distract.
+  const told =
+    concern &&
+    run.history.filter(
+      (event) =>
+        event.type === "program" &&
+        event.caller === concern.instance &&
+        event.atMs <= endedMs &&
+        event.text.trim() !== "",
+    );
+  const events = eventSteps(told ?? run.history, text).slice(0, told ? 1 : room >> 1);
+  const operations = concern === undefined ? operationSteps(run, endedMs).slice(0, room - events.length) : evidence;
   const steps = [...events, ...faultSteps(made, run.history), ...operations];
-  if (run.checks[0]?.name === programCheck)
-    steps.push({ atMs: endedMs, kind: "error", text: text.replace(/\n.*/s, " …") });
+  if (run.checks[0]?.name === programCheck) {
+    const error = breaksRule(failure) ? concern?.text : undefined;
+    steps.push({ atMs: endedMs, kind: "error", text: error ?? text.replace(/\n.*/s, " …") });
+  }
   // The last digits of a lease id are enough to tell the leases of a few steps apart.
   return steps
     .map((step) => ({ ...step, text: step.text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…") }))
     .sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
 }
 
-function headingOf({ run, faults, made, faultsBefore, shrinking }: ProgramFailure): string {
-  const seed = `Seed ${run.seed}${run.world === "real" ? ` on real ${run.target} processes` : ""}`;
-  const count = faults.length === 1 ? "1 fault" : `${faults.length} faults`;
+function headingOf({ run, faults, made, faultsBefore, shrinking, aimed }: ProgramFailure): string {
+  const origin =
+    aimed === undefined ? `Seed ${run.seed}` : aimed === calmRun ? "The calm run" : `The situation ${aimed}`;
+  const seed = `${origin}${run.world === "real" ? ` on real ${run.target} processes` : ""}`;
+  const { length } = aimed === undefined ? faults : made;
+  const count = length === 1 ? "1 fault" : `${length} faults`;
   if (shrinking === "unrepeatable") {
     return `${seed} failed once with ${count}, but not again. The program keeps state between runs; create all state inside it.`;
   }
@@ -97,5 +150,4 @@ function writeRun(path: string, { memberLogs, ...run }: RunResult): void {
   directory.writeVerdict({ ...run, checks });
   if (memberLogs === undefined) return;
   cpSync(memberLogs, join(path, "members"), { recursive: true });
-  rmSync(memberLogs, { recursive: true });
 }

@@ -5,6 +5,8 @@
 import type { RunResult } from "../run.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
+import type { AimedRunName } from "./program-checks.ts";
+import type { Concern } from "./rules/concern.ts";
 
 /** The name of the check that fails when the program throws. */
 export const programCheck = "program";
@@ -34,4 +36,8 @@ export interface ProgramFailure {
   readonly shrinking: "done" | "off" | "unrepeatable";
   /** The value of {@link seedVariable} that repeats the run. */
   readonly selection: string;
+  /** Absent: the run has the faults of a seed. */
+  readonly aimed?: AimedRunName;
+  /** The rule for programs that is broken, or that may explain the error. */
+  readonly concern?: Concern;
 }

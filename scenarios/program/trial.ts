@@ -1,13 +1,15 @@
 /*
  * The result of one run of a program, and the decision whether and how it has failed.
  */
-
-import type { CheckResult, Violation } from "../check/verdict.ts";
+import { type CheckResult, unknownResult, type Violation, worstVerdict } from "../check/verdict.ts";
 import { causeOf } from "../findings/causes.ts";
 import type { RunResult } from "../run.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
-import { programCheck } from "./program-failure.ts";
+import { type AimedRunName, allSituations, type ProgramChecks } from "./program-checks.ts";
+import { type ProgramFailure, programCheck } from "./program-failure.ts";
+import { type Concern, programRules } from "./rules/concern.ts";
+import type { Observation } from "./run-observer.ts";
 
 export type ProgramOutcome<Result> = { readonly result: Result } | { readonly error: unknown };
 
@@ -18,36 +20,85 @@ export interface TrialResult<Result> {
   /** Those faults and the program's own, with the times at which they began. */
   readonly made: readonly MadeFault[];
   readonly endedMs: number;
+  readonly observation: Observation;
   readonly run: RunResult;
 }
 
-/** An error of a program. `kind` tells errors with different causes apart, and `rule` names it in reports. */
+/** An error of a program. `place` tells errors with different causes apart, and `rule` names it in reports. */
 export type ErrorDescription = Pick<Violation, "rule" | "text" | "place">;
 
-export interface Failure extends Omit<TrialResult<unknown>, "outcome"> {
+export interface Failure extends Omit<TrialResult<unknown>, "outcome" | "observation"> {
   readonly text: string;
   readonly cause: unknown;
+  /** The rule for programs that is broken. For an error of the program: one that may explain it. */
+  readonly concern?: Concern;
+}
+
+export interface JudgedTrial {
+  /** The run with its verdict. It is unknown if it missed its situation. */
+  readonly run: RunResult;
+  /** Undefined: the program returned, and all checks that count hold. */
+  readonly failure: Failure | undefined;
+  /** The findings that do not count: rules that the user has not asked for, and ignored checks of the store. */
+  readonly warnings: readonly Failure[];
 }
 
 export const hasSameCause = (first: Failure, other: Failure | undefined): other is Failure =>
   other !== undefined && causeOf(other.run) === causeOf(first.run);
 
-/** Returns undefined when the program returned and all checks hold. An error becomes the first check of the run. */
-export function failureOf(
-  { outcome, run, ...rest }: TrialResult<unknown>,
-  describe: (error: unknown) => ErrorDescription,
-): Failure | undefined {
-  if ("result" in outcome) {
-    const check = run.checks.find(({ verdict }) => verdict !== "holds" && verdict === run.verdict);
-    if (check === undefined) return undefined;
-    const text = `the check ${check.name} is ${check.verdict}: ${check.violations[0]?.text ?? check.detail}`;
-    return { text, cause: undefined, run, ...rest };
-  }
-  const described = describe(outcome.error);
-  const { text } = described;
-  const violations = [{ ...described, calls: [], watches: [] }];
-  const [detail = ""] = text.split("\n");
-  const own: CheckResult = { name: programCheck, verdict: "violated", detail, violations, judged: 1 };
-  const failed = { ...run, checks: [own, ...run.checks], verdict: "violated" } as const;
-  return { text, cause: outcome.error, run: failed, ...rest };
+/** A failure as a report takes it, with all its faults. */
+export function unshrunk(failure: Failure, selection: string, aimed: AimedRunName | undefined): ProgramFailure {
+  return { ...failure, faultsBefore: failure.faults.length, shrinking: "off", selection, ...(aimed && { aimed }) };
 }
+
+/** An error or a broken rule of the program becomes the first check of its failed run. */
+export function judgeTrial(
+  { outcome, observation, run: whole, ...rest }: TrialResult<unknown>,
+  { enforced, ignored }: ProgramChecks,
+  describe: (error: unknown) => ErrorDescription,
+): JudgedTrial {
+  const { findings, suspicions, situation } = observation;
+  const run = withChecks(
+    whole,
+    whole.checks.filter(({ name }) => !ignored.includes(name)),
+  );
+  const ofProgram = (described: ErrorDescription, cause: unknown, concern: Concern | undefined): Failure => {
+    const [detail = ""] = described.text.split("\n");
+    const violations = [{ ...described, calls: [], watches: [] }];
+    const own: CheckResult = { name: programCheck, verdict: "violated", detail, violations, judged: 1 };
+    const failed = withChecks(run, [own, ...run.checks]);
+    return { ...rest, text: described.text, cause, run: failed, ...(concern && { concern }) };
+  };
+  const ofRule = (concern: Concern): Failure => {
+    const { rule, text } = concern;
+    return ofProgram(
+      { rule, text: `${rule}: ${text}\nusual repair: ${programRules[rule].repair}` },
+      undefined,
+      concern,
+    );
+  };
+  const ofStore = (checked: RunResult): Failure | undefined => {
+    const check = checked.checks.find(({ verdict }) => verdict !== "holds" && verdict === checked.verdict);
+    const text = `the check ${check?.name} is ${check?.verdict}: ${check?.violations[0]?.text ?? check?.detail}`;
+    return check && { ...rest, text, cause: undefined, run: checked };
+  };
+  const broken = findings.find(({ rule }) => enforced.includes(rule));
+  const failure =
+    "error" in outcome
+      ? ofProgram(describe(outcome.error), outcome.error, findings[0] ?? suspicions.find(isTelling))
+      : (ofStore(run) ?? (broken && ofRule(broken)));
+  if (failure !== undefined) return { run: failure.run, failure, warnings: [] };
+  const warnings = [...findings.map(ofRule), ...[ofStore(whole) ?? []].flat()];
+  if (situation?.miss === undefined) return { run, failure, warnings };
+  const missed = unknownResult(allSituations, 0, `${situation.situation} was not reached: ${situation.miss}`);
+  return { run: withChecks(run, [...run.checks, missed]), failure, warnings };
+}
+
+const withChecks = (run: RunResult, checks: readonly CheckResult[]): RunResult => ({
+  ...run,
+  checks,
+  verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
+});
+
+/** A lease that only waits for its next renewal explains nothing. */
+const isTelling = ({ rule, expiry }: Concern): boolean => rule !== "leased-key-lost" || expiry !== undefined;

@@ -2,9 +2,12 @@
  * The options of `simulate`: their validation and their defaults.
  */
 
-import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { ignorableNames, type ProgramChecks } from "../../scenarios/program/program-checks.ts";
+import { type ProgramRule, programRuleNames } from "../../scenarios/program/rules/concern.ts";
+import type { ObserverSettings } from "../../scenarios/program/run-observer.ts";
+import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
 import { type PlanSettings, planOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import type { Users } from "../../scenarios/program/users.ts";
 import {
@@ -26,6 +29,7 @@ import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings }
 import { chooseSeeds, type Progress, progressPrinter, type SeedChoice, seedsMax } from "./seeds.ts";
 import type { Simulation } from "./simulation.ts";
 
+const outageMs = 15_000;
 const targets = ["sim", "faultline", "etcd"] as const;
 
 export interface SimulateOptions<Fixture = unknown> {
@@ -54,6 +58,15 @@ export interface SimulateOptions<Fixture = unknown> {
   readonly setup?: (simulation: Simulation) => Fixture | PromiseLike<Fixture>;
   /** Kinds of faults to generate, and faults with their times. Default: none. */
   readonly faults?: "all" | readonly (ProgramFaultKind | ProgramFault)[];
+  /**
+   * The rules for programs that fail a run. With this option, a calm run and one run for each situation that applies
+   * precede the seeds, and `heal()` waits for the program's recovery. Default: their findings are warnings.
+   */
+  readonly checks?: "all" | readonly ProgramRule[];
+  /** Names of rules, situations and checks of the store that do not count. "situations" stands for all of these. */
+  readonly ignore?: readonly string[];
+  /** The time in which a program must keep the rules again after the healing. Default: 30,000, or a longer TTL. */
+  readonly recoverMs?: number;
   /** Generated faults end within this time. Default: half of `limitMs`. */
   readonly faultsForMs?: number;
   /** A run that lasts longer, by the program's clock, has failed. Default: 600,000. */
@@ -64,11 +77,13 @@ export interface SimulateOptions<Fixture = unknown> {
   readonly shrink?: boolean;
   /** The directory for reports. Default: "reports/out". */
   readonly out?: string;
+  /** True: each run gets a report, also if it passes. Default: false. */
+  readonly reportAll?: boolean;
   /** Ends the simulation early, for example when the test times out. */
   readonly signal?: AbortSignal;
 }
 
-type Defaulted = "budgetMs" | "limitMs" | "shrink" | "out";
+type Defaulted = "budgetMs" | "limitMs" | "shrink" | "out" | "reportAll";
 
 export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, PlanSettings, SeedChoice {
   /**
@@ -76,6 +91,8 @@ export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, Pl
    * its faults, however many kinds `"all"` has. Further faults would change the timing, and mostly hide its bug.
    */
   readonly alsoRunsBasic: boolean;
+  readonly checks: ProgramChecks;
+  readonly observing: ObserverSettings;
   readonly progress: (progress: Progress) => void;
   readonly signal: AbortSignal | undefined;
 }
@@ -95,6 +112,10 @@ const optionsShape = objectOf(
     users: anyObject,
     setup: aFunction,
     faults: (value, place) => (value === "all" ? undefined : faultList(value, place)),
+    checks: (value, place) => (value === "all" ? undefined : listOf(oneOfTexts(programRuleNames))(value, place)),
+    ignore: listOf(oneOfTexts(ignorableNames)),
+    recoverMs: duration,
+    reportAll: trueOrFalse,
     faultsForMs: duration,
     limitMs: duration,
     target: oneOfTexts(targets),
@@ -119,7 +140,7 @@ export function settingsOf(options: SimulateOptions): Settings {
   if (issue !== undefined)
     throw new MisuseError(issueText({ ...issue, remedy: remedies[issue.place] ?? issue.remedy }));
   const { members = 3, limitMs = 600_000, target = "sim", shrink = true, out = "reports/out" } = options;
-  const { budgetMs, progress = true } = options;
+  const { budgetMs, progress = true, checks = [], ignore: ignored = [], recoverMs, reportAll = false } = options;
   const faults = options.faults === "all" ? programFaultKinds : (options.faults ?? []);
   const choice = chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax));
   const settings: Settings = {
@@ -130,6 +151,10 @@ export function settingsOf(options: SimulateOptions): Settings {
     target,
     shrink,
     out,
+    reportAll,
+    checks: { enforced: checks === "all" ? programRuleNames : checks, ignored },
+    // A lease must be able to expire twice within the time limit, and the program must recover.
+    observing: { ignored, recoverMs, ttlMsMax: Math.floor(limitMs / 4), outageMs },
     budgetMs: budgetMs ?? Number.POSITIVE_INFINITY,
     progress: progress === true ? progressPrinter() : progress || (() => {}),
     memberConfig: configOf(options.memberSettings ?? {}),

@@ -7,11 +7,13 @@ import { assert, type Request } from "../../core/index.ts";
 import type { Later } from "../../scenarios/later.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
+import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { PlanError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
+import { type ObserverSettings, type Purpose, RunObserver } from "../../scenarios/program/run-observer.ts";
 import type { Transport } from "../../scenarios/program/transport.ts";
 import type { ProgramOutcome, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -32,6 +34,10 @@ export interface Trial<Result> {
   /** The cluster and its checks. */
   readonly plan: Plan;
   readonly faults: readonly ProgramFault[];
+  readonly purpose: Purpose;
+  readonly observing: ObserverSettings;
+  /** True: `heal()` waits until the program keeps the rules for programs, or has broken one. */
+  readonly awaitsRecovery: boolean;
   readonly limitMs: number;
   readonly signal: AbortSignal | undefined;
   readonly withServices: (transport: Transport) => Transport;
@@ -52,6 +58,7 @@ export class ProgramRun<Result> {
   readonly #operator: Operator;
   readonly #processes: Processes;
   readonly #faults: FaultDriver;
+  readonly #observer: RunObserver;
   readonly #invariants: (() => void)[] = [];
   readonly #startMs: number;
   #endedMs = 0;
@@ -73,7 +80,7 @@ export class ProgramRun<Result> {
       fail: this.fail,
       record: (event) => cluster.recorder.record({ type: "program", atMs: cluster.nowMs(), ...event }),
     });
-    this.#faults = new FaultDriver({
+    const targets: FaultTargets = {
       cluster,
       moments,
       later,
@@ -82,7 +89,10 @@ export class ProgramRun<Result> {
       processes: this.#processes.all,
       compact: () => this.#operator.compact(),
       refuse: (problem) => this.fail(new PlanError(problem)),
-    });
+    };
+    this.#faults = new FaultDriver(targets);
+    const { purpose, observing: settings } = trial;
+    this.#observer = new RunObserver({ purpose, settings, targets, faults: this.#faults, operator: this.#operator });
     this.ended = new Promise((resolve) => {
       this.#resolve = resolve;
     });
@@ -98,8 +108,9 @@ export class ProgramRun<Result> {
 
   resultWith(run: RunResult): TrialResult<Result> {
     assert(this.#outcome !== undefined, "a run has a result only after its program has ended");
-    const made = this.#faults.made.map((fault) => ({ ...fault, atMs: fault.atMs - this.#startMs }));
-    return { outcome: this.#outcome, faults: this.#faults.begun, made, endedMs: this.#endedMs, run };
+    const observed = this.#observer.resultOf(run.history, this.#endedMs);
+    const made = observed.made.map((fault) => ({ ...fault, atMs: fault.atMs - this.#startMs }));
+    return { ...observed, outcome: this.#outcome, made, endedMs: this.#endedMs, run };
   }
 
   start(): void {
@@ -143,6 +154,7 @@ export class ProgramRun<Result> {
     if (this.isOver) return;
     this.#clients.endSetup();
     this.#faults.arm(faults);
+    this.#observer.start();
     const running = program();
     if (!this.isOver) this.#faults.start();
     const result = await running;
@@ -150,8 +162,20 @@ export class ProgramRun<Result> {
     this.#end({ result });
   }
 
+  #heal(mayRepair: boolean, done: () => void): void {
+    const observer = this.#observer;
+    observer.untilSituationIsOver(() => {
+      if (mayRepair && !this.isOver) {
+        observer.stop();
+        this.#faults.heal();
+      }
+      const recover = this.#trial.awaitsRecovery ? () => observer.untilRecovered(done) : done;
+      this.#operator.untilServing(this.#cluster.servesClients, recover);
+    });
+  }
+
   #simulation(): Simulation {
-    const { recorder, nowMs, servesClients } = this.#cluster;
+    const { recorder, nowMs } = this.#cluster;
     return simulationOf({
       ...this.#trial,
       clients: this.#clients,
@@ -159,7 +183,7 @@ export class ProgramRun<Result> {
       faults: this.#faults,
       invariants: this.#invariants,
       log: (caller, text) => recorder.record({ type: "program", atMs: nowMs(), caller, kind: "log", text }),
-      untilServing: () => new Promise((done) => this.#operator.untilServing(servesClients, done)),
+      heal: (mayRepair) => new Promise((done) => this.#heal(mayRepair, done)),
       isOver: () => this.isOver,
     });
   }
@@ -169,6 +193,7 @@ export class ProgramRun<Result> {
     if (this.#outcome !== undefined && "error" in this.#outcome) return;
     this.#outcome = outcome;
     this.#endedMs = this.#cluster.nowMs() - this.#startMs;
+    this.#observer.end();
     this.#faults.stop();
     outside(() => this.#clients.abandon());
     this.#resolve();

@@ -2,7 +2,9 @@
  * Chooses the seeds of a simulation from its options and the environment, and reports their progress.
  */
 
+import { isSituationName } from "../../scenarios/program/aim/situations.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { type AimedRunName, calmRun } from "../../scenarios/program/program-checks.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
 
 /** The environment variable that replaces a number of seeds: `1000`, or `501-1000`. */
@@ -28,6 +30,10 @@ export interface SeedChoice {
   readonly areNamed: boolean;
   /** Positions of the faults that the environment selects; undefined: all. */
   readonly selected: readonly number[] | undefined;
+  /** True: the environment names one run. */
+  readonly isRepeat?: true;
+  /** That run, if it is not a seed's. */
+  readonly aimed?: AimedRunName;
 }
 
 const range = (first: number, last: number): number[] =>
@@ -36,7 +42,7 @@ const range = (first: number, last: number): number[] =>
 /** A list of seeds is a regression test, so only `FAULTLINE_SEED` replaces it. @throws MisuseError */
 export function chooseSeeds(seeds: number | readonly number[]): SeedChoice {
   const one = process.env[seedVariable]?.trim() ?? "";
-  if (one !== "") return choiceOf(one);
+  if (one !== "") return { ...choiceOf(one), isRepeat: true };
   if (typeof seeds !== "number") {
     if (seeds.length === 0) throw new MisuseError("options.seeds: the list is empty; give at least one seed");
     return { seeds, areNamed: true, selected: undefined };
@@ -46,9 +52,12 @@ export function chooseSeeds(seeds: number | readonly number[]): SeedChoice {
 }
 
 function choiceOf(text: string): SeedChoice {
+  if (text === calmRun || isSituationName(text)) return { seeds: [], areNamed: true, selected: undefined, aimed: text };
   const [, seed, positions] = /^(\d{1,16})(?::(none|\d+(?:,\d+)*))?$/.exec(text) ?? [];
   if (seed === undefined) {
-    throw new MisuseError(`${seedVariable}=${text} is not a seed; write 17, or 17:2,5 as a failure prints it`);
+    throw new MisuseError(
+      `${seedVariable}=${text} is not a seed; write 17, 17:2,5 or the name of a situation, as a failure prints it`,
+    );
   }
   const selected = positions === "none" ? [] : positions?.split(",").map(Number);
   return { seeds: [Number(seed)], areNamed: true, selected };

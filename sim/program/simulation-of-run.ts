@@ -23,7 +23,8 @@ export interface RunParts {
   /** Each throws if its invariant does not hold. */
   readonly invariants: (() => void)[];
   readonly log: (caller: string, text: string) => void;
-  readonly untilServing: () => Promise<void>;
+  /** Repairs the faults if the caller may, and resolves when the members serve. */
+  readonly heal: (mayRepair: boolean) => Promise<void>;
   readonly isOver: () => boolean;
 }
 
@@ -61,8 +62,8 @@ export function simulationOf(parts: RunParts): Simulation {
       throw new MisuseError(`sleep(${ms}): give a number of milliseconds that is not negative`);
     },
     heal() {
-      if (!isEnded()) outside(() => faults.heal());
-      return outside(parts.untilServing);
+      const mayRepair = !isEnded();
+      return outside(() => parts.heal(mayRepair));
     },
     spawn(name, main, options = {}) {
       check(aName, name, "spawn(name)");

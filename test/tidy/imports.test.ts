@@ -52,7 +52,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
 };
 /** The folders and entry points that implement the command line, or write the files of its runs. */
 const cliPlaces = [
-  /^(?:sim|chaos\/(?:cluster|drill|runbook))\/commands\//,
+  /^(?:sim|chaos\/(?:cluster|drill|program|runbook))\/commands\//,
   /^sim\/campaign\/(?!search\/|bugs\/)/,
   /^chaos\/(?:ctl|drill\/(?:record|search))\//,
   /^chaos\/(?:etcd-command|member\/main)\.ts$/,

@@ -57,6 +57,7 @@ export class Instance implements TargetProcess {
   readonly #options: InstanceOptions;
   readonly #guard = new ExitGuard();
   #current: Incarnation | undefined;
+  #isClosed = false;
   /** The starts and the end of the instance happen one after the other. */
   #changes = Promise.resolve();
 
@@ -101,6 +102,8 @@ export class Instance implements TargetProcess {
 
   /** Ends all processes, and resolves when they are gone. The exit code is not reported. */
   async close(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.state = "killed";
     const tree = this.#end()?.tree;
     this.#change(async () => {

@@ -1,53 +1,78 @@
 /*
- * Prepares one process of `faultline run`: its proxy, its arguments and its environment.
+ * The arguments and the environment of one process of `faultline run`.
  */
-import { join } from "node:path";
-import type { Transport } from "../../../scenarios/program/transport.ts";
 import { fillArguments } from "../../cluster/placeholders.ts";
-import { openProxy } from "../proxy/proxy.ts";
-import { withServices } from "../proxy/services.ts";
-import { Instance, type InstanceOptions } from "./instance.ts";
+import type { InstanceOptions } from "./instance.ts";
+import type { Job } from "./job.ts";
 
-interface LaunchOptions extends Omit<InstanceOptions, "env" | "outputFile" | "onClose"> {
-  /** Counted from 1; 0 for the command of --then. */
+/** What a command is told. */
+export interface Surroundings extends Pick<Job, "certificates" | "user"> {
+  /** Counted from 1; 0 for a helper that belongs to no instance. */
   readonly instance: number;
-  readonly transport: Transport;
-  readonly members: readonly string[];
-  /** The directory that all processes of one seed share. */
+  /** The URLs of its proxy, in the order of the members. */
+  readonly urls: readonly string[];
+  /** The directory that all processes of one run share. */
   readonly directory: string;
+  /** By name, the free ports of all instances. */
+  readonly ports: ReadonlyMap<string, readonly number[]>;
 }
 
-/** Returns a process that does not run yet. */
-export async function launch({
-  instance,
-  transport,
-  members,
-  directory,
-  ...options
-}: LaunchOptions): Promise<Instance> {
-  const proxy = await openProxy(withServices(transport), members);
-  // Each instance lists another member first, because many clients use only the first endpoint.
-  const first = Math.max(0, instance - 1) % members.length;
-  const urls = [...proxy.urls.slice(first), ...proxy.urls.slice(0, first)];
-  const [endpoint = ""] = urls;
-  const { hostname: host, port } = new URL(endpoint);
-  const endpoints = urls.join(",");
-  const values = new Map(Object.entries({ endpoints, endpoint, host, port, instance: `${instance}`, dir: directory }));
-  const words = fillArguments(options.words, (name) => values.get(name));
-  const outputFile = join(directory, instance === 0 ? "then.out" : `instance-${instance}.out`);
-  // etcdctl refuses to start if it gets both the variable and the flag.
-  const hasFlag = /etcdctl\b.*\s--endpoints\b/s.test(words.join(" "));
+/** A value that a command gets as a placeholder, as a variable, or as both. */
+type Given = readonly [placeholder: string | undefined, variable: string | undefined, value: string];
+
+export function commandIn(
+  written: readonly string[],
+  surroundings: Surroundings,
+): Pick<InstanceOptions, "words" | "env"> {
+  const given = givenIn(surroundings);
+  const words = fillArguments(written, (name) => given.find(([placeholder]) => placeholder === name)?.[2]);
+  // etcdctl refuses to start if it gets both a variable and its flag.
+  const hasFlagOf = (variable: string): boolean =>
+    variable.startsWith("ETCDCTL_") &&
+    new RegExp(`etcdctl\\b.*\\s--${variable.slice("ETCDCTL_".length).toLowerCase()}\\b`, "s").test(words.join(" "));
+  const variables = given.flatMap(([, variable, value]) =>
+    variable === undefined ? [] : [[variable, hasFlagOf(variable) ? undefined : value] as const],
+  );
   const env = {
     // Python would otherwise keep its output until it ends, and lose it in a kill.
     PYTHONUNBUFFERED: "1",
     ...process.env,
-    ...withoutProxyFor(host, process.env),
-    ETCD_ENDPOINTS: endpoints,
-    ETCDCTL_ENDPOINTS: hasFlag ? undefined : endpoints,
-    FAULTLINE_INSTANCE: `${instance}`,
-    FAULTLINE_DIR: directory,
+    ...withoutProxyFor(new URL(surroundings.urls[0] ?? "").hostname, process.env),
+    ...Object.fromEntries(variables),
   };
-  return new Instance({ ...options, words, env, outputFile, onClose: proxy.close });
+  return { words, env };
+}
+
+function givenIn({ instance, urls, directory, ports, certificates, user }: Surroundings): readonly Given[] {
+  // Each instance lists another member first, because many clients use only the first endpoint.
+  const first = Math.max(0, instance - 1) % urls.length;
+  const endpoints = [...urls.slice(first), ...urls.slice(0, first)].join(",");
+  const endpoint = urls[first] ?? "";
+  const { hostname, port } = new URL(endpoint);
+  const given: Given[] = [
+    ["endpoints", "ETCD_ENDPOINTS", endpoints],
+    [undefined, "ETCDCTL_ENDPOINTS", endpoints],
+    ["endpoint", undefined, endpoint],
+    ["host", undefined, hostname],
+    ["port", undefined, port],
+    ["instance", "FAULTLINE_INSTANCE", `${instance}`],
+    ["dir", "FAULTLINE_DIR", directory],
+  ];
+  for (const [name, all] of ports) {
+    const variable = `FAULTLINE_${name.toUpperCase()}_PORT`;
+    given.push([`${name}-ports`, `${variable}S`, all.join(",")]);
+    if (instance > 0) given.push([`${name}-port`, variable, `${all[instance - 1]}`]);
+  }
+  if (certificates !== undefined) {
+    const { caFile, certFile, keyFile } = certificates;
+    given.push(
+      ["cacert", "ETCDCTL_CACERT", caFile],
+      ["cert", "ETCDCTL_CERT", certFile],
+      ["key", "ETCDCTL_KEY", keyFile],
+    );
+  }
+  if (user !== undefined) given.push([undefined, "ETCDCTL_USER", `${user.name}:${user.password}`]);
+  return given;
 }
 
 /** Keeps clients from sending their calls to a company's HTTP proxy. They differ in the variable that they prefer. */

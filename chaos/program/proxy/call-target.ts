@@ -9,7 +9,7 @@ interface TargetOptions {
   /** Returns the member and the metadata of a call. */
   readonly headOf: (options: CallOptions) => Omit<CallHead, "path">;
   /** What the history says about a call that its caller has left. */
-  readonly goneReason: string;
+  readonly goneReason: () => string;
 }
 
 export function callTargetOf(transport: Transport, { headOf, goneReason }: TargetOptions): CallTarget {
@@ -29,12 +29,12 @@ export function callTargetOf(transport: Transport, { headOf, goneReason }: Targe
       );
       call.send(bytes);
       call.halfClose();
-      return () => call.cancel(goneReason);
+      return () => call.cancel(goneReason());
     },
     open(path, options, to) {
       const end = (status: Status): void => to.end(status.code === okStatus.code ? undefined : status);
       const call = transport({ ...headOf(options), path }, { message: to.send, end });
-      return { message: call.send, halfClosed: call.halfClose, gone: () => call.cancel(goneReason) };
+      return { message: call.send, halfClosed: call.halfClose, gone: () => call.cancel(goneReason()) };
     },
   };
 }

@@ -5,14 +5,22 @@
  * A broken connection behind the proxy breaks the client's connection too. While the member cannot be reached, new
  * connections are reset, so that a client with several endpoints chooses another one.
  */
+
 import type { Socket } from "node:net";
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { droppedStatus, refusedStatus, type Status, type Transport } from "../../../scenarios/program/transport.ts";
+import type { Certificates } from "../../cluster/certificates.ts";
+import { tlsOptionsOf } from "../../member/flags/tls-flags.ts";
 import { GrpcTransport } from "../../member/grpc/transport.ts";
-import { Port } from "../../member/ports/port.ts";
+import { serveOverHttp2 } from "../../member/http/over-http2.ts";
+import { silentLog } from "../../member/log/log.ts";
+import { http2Preface, Port, type PortTls } from "../../member/ports/port.ts";
+import { TlsMaterial } from "../../member/ports/tls-material.ts";
 import { callTargetOf } from "./call-target.ts";
+import type { Forwarding } from "./forward-http.ts";
 import { proxyHttp } from "./proxy-http.ts";
+import { Silence } from "./silence.ts";
 
 const host = "127.0.0.1";
 const probeEveryMs = 50;
@@ -29,41 +37,64 @@ const limits = {
   certificateUsers: false,
 };
 
+interface EndpointOptions extends Omit<Forwarding, "whenReachable"> {
+  readonly transport: Transport;
+  /** The position of the member in the plan. */
+  readonly member: number;
+  readonly certificates: Certificates | undefined;
+  readonly isSilent: () => boolean;
+}
+
 export class ProxyEndpoint {
   readonly #transport: Transport;
   readonly #member: number;
+  readonly #isSecure: boolean;
   readonly #grpc: GrpcTransport;
   readonly #port: Port;
+  readonly #silence: Silence;
   readonly #sockets = new Set<Socket>();
+  /** The connections that the proxy has reset, until they have closed. */
+  readonly #broken = new Set<Socket>();
   #state: "serving" | "refusing" | "closed" = "serving";
 
-  /** @param member the position of the member in the plan */
-  constructor(transport: Transport, member: number) {
+  constructor({ transport, member, certificates, isSilent, ...forwarding }: EndpointOptions) {
     this.#transport = transport;
     this.#member = member;
+    this.#isSecure = certificates !== undefined;
+    this.#silence = new Silence(isSilent);
     const target = callTargetOf(this.#open, {
       headOf: ({ requireLeader, credential }) => ({
         member,
         requireLeader,
         token: credential?.type === "token" ? credential.token : undefined,
       }),
-      goneReason: "the client canceled the call or closed its connection",
+      goneReason: () =>
+        this.#broken.size > 0 ? droppedStatus.text : "the client canceled the call or closed its connection",
     });
+    const whenReachable = (work: () => void): void => this.#probe(this.#open, work);
+    const http = proxyHttp({ target, messageBytesMax: requestBytesMax }, { ...forwarding, whenReachable });
     this.#grpc = new GrpcTransport(target, limits);
+    const accept = (socket: Socket): void => {
+      this.#silence.add(socket);
+      this.#grpc.accept(socket, { calls: true, http: (request) => serveOverHttp2(http, request) });
+    };
     this.#port = new Port({
-      protocols: [this.#grpc],
-      http: proxyHttp({ target, messageBytesMax: requestBytesMax }),
+      protocols: [{ preface: http2Preface, accept }],
+      http,
+      secure: certificates && tlsOf(certificates),
       connectionLimit: { take: (socket) => this.#take(socket) },
     });
   }
 
   /** Listens on a free port, and returns the URL. */
   async listen(): Promise<string> {
-    return `http://${host}:${await this.#port.listen({ url: `http://${host}:0`, host, port: 0, secure: false })}`;
+    const origin = `${this.#isSecure ? "https" : "http"}://${host}`;
+    return `${origin}:${await this.#port.listen({ url: `${origin}:0`, host, port: 0, secure: this.#isSecure })}`;
   }
 
   close(): Promise<void> {
     this.#state = "closed";
+    this.#silence.close();
     this.#port.destroy();
     return this.#grpc.stop(0);
   }
@@ -71,7 +102,7 @@ export class ProxyEndpoint {
   readonly #open: Transport = (head, listener) => {
     const end = (status: Status): void => {
       if (status.text === refusedStatus.text) this.#refuse();
-      if (isBroken(status)) for (const socket of this.#sockets) socket.resetAndDestroy();
+      if (isBroken(status)) this.#reset();
       else listener.end(status);
     };
     const call = this.#transport(head, { message: listener.message, end });
@@ -97,23 +128,45 @@ export class ProxyEndpoint {
     return true;
   }
 
+  #reset(): void {
+    for (const socket of this.#sockets) {
+      this.#broken.add(socket);
+      // The calls of the connection end in its other listeners.
+      socket.once("close", () => setImmediate(() => this.#broken.delete(socket)));
+      socket.resetAndDestroy();
+    }
+    this.#sockets.clear();
+  }
+
   #refuse(): void {
     if (this.#state !== "serving") return;
     this.#state = "refusing";
-    this.#probe();
+    const untilReachable = (): void =>
+      this.#probe(this.#transport, (status) => {
+        if (this.#state !== "refusing") return;
+        if (isBroken(status)) setTimeout(untilReachable, probeEveryMs).unref();
+        else this.#state = "serving";
+      });
+    untilReachable();
   }
 
-  #probe(): void {
-    if (this.#state !== "refusing") return;
-    const end = (status: Status): void => {
-      if (isBroken(status)) setTimeout(() => this.#probe(), probeEveryMs).unref();
-      else if (this.#state === "refusing") this.#state = "serving";
-    };
+  #probe(transport: Transport, end: (status: Status) => void): void {
+    if (this.#state === "closed") return;
     const head = { member: this.#member, path: probePath, requireLeader: false, token: undefined };
-    const call = this.#transport(head, { message: (_bytes, taken) => taken(), end });
+    const call = transport(head, { message: (_bytes, taken) => taken(), end });
     call.send(new Uint8Array(0));
     call.halfClose();
   }
+}
+
+/** The proxy asks for no client certificate. */
+function tlsOf({ certFile, keyFile }: Certificates): PortTls {
+  const tls = tlsOptionsOf(new Map(), "client");
+  return {
+    tls,
+    material: new TlsMaterial({ certFile, keyFile, caFile: "", crlFile: "" }, tls, silentLog),
+    log: silentLog,
+  };
 }
 
 const isBroken = ({ text }: Status): boolean => text === refusedStatus.text || text === droppedStatus.text;

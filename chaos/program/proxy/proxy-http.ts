@@ -1,6 +1,8 @@
 /*
  * The HTTP/1.1 side of a proxy endpoint: the JSON gateway, and the two paths that client libraries ask before they use it.
+ * The member answers all other paths.
  */
+
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { fromBinary } from "@bufbuild/protobuf";
 import { unaryCalls } from "../../../core/wire/calls.ts";
@@ -11,14 +13,15 @@ import { type JsonGatewayOptions, serveJson } from "../../member/http/json/gatew
 import { takesStream } from "../../member/http/json/routes.ts";
 import { webSocketHandler } from "../../member/http/json/web-socket.ts";
 import { sendJsonLine, sendText } from "../../member/http/responses.ts";
+import { type Forwarding, forwardHttp } from "./forward-http.ts";
 
-export function proxyHttp(gateway: JsonGatewayOptions): Server {
+export function proxyHttp(gateway: JsonGatewayOptions, forwarding: Forwarding): Server {
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
     const path = pathOf(request);
     if (path.startsWith("/v3/")) serveJson(gateway, path, request, response);
     else if (path === "/version") answerFromStatus(gateway.target, response, versionsOf);
     else if (path === "/health") answerFromStatus(gateway.target, response, healthOf);
-    else sendText(response, 404, "the proxy of faultline run serves only gRPC, /v3/, /version and /health\n");
+    else forwardHttp(forwarding, request, response);
   };
   const serveWebSocket = webSocketHandler(gateway);
   return createHttpServer(serve, {

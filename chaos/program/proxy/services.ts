@@ -18,7 +18,7 @@ import { lockService } from "../../member/services/lock.ts";
 import { callTargetOf } from "./call-target.ts";
 
 const nothing = (): void => {};
-const goneReason = "the call of the service ended";
+const goneReason = (): string => "the call of the service ended";
 
 export function withServices(transport: Transport): Transport {
   return (head, listener) => {

@@ -7,8 +7,8 @@
  * of the seed, and a seed therefore has the same faults whichever seeds ran before it.
  */
 import type { Random } from "../../../core/index.ts";
-import { type MessageMoment, momentCalls, type ProgramFault } from "../faults.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
+import { type MessageMoment, momentCalls, type ProgramFault } from "../faults.ts";
 
 export type MomentAction = "disconnect" | "cutOff" | "killProcess" | "pauseProcess";
 

@@ -8,8 +8,8 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { Fault } from "../../plan/faults.ts";
-import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
 import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 
 /** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */

@@ -1,13 +1,14 @@
 /*
  * The plan of each seed of a program: its cluster, its faults, and the selection of some of them that repeats a failure.
  */
+
 import type { Random } from "../../../core/index.ts";
-import { generateProgramFaults, type ProgramFaultKind } from "./program-faults.ts";
-import { standardChecks } from "../../plan/checks.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../../plan/plan.ts";
 import { oneOf } from "../../random-values.ts";
 import { isMemberFault, type ProgramFault } from "../faults.ts";
+import { storeCheckNames } from "../program-checks.ts";
 import { programScenario } from "../program-cluster.ts";
+import { generateProgramFaults, type ProgramFaultKind } from "./program-faults.ts";
 
 /** The settings that decide the plan of a seed. */
 export interface PlanSettings {
@@ -17,6 +18,8 @@ export interface PlanSettings {
   readonly selected: readonly number[] | undefined;
   readonly members: number;
   readonly memberConfig: PlannedMember["config"];
+  /** Further flags of real members. */
+  readonly memberFlags?: readonly string[];
   readonly target: "sim" | "faultline" | "etcd";
   readonly kinds: readonly ProgramFaultKind[];
   readonly planned: readonly ProgramFault[];
@@ -66,18 +69,29 @@ function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]
   return positions.sort((a, b) => a - b);
 }
 
+/** Faultline's members keep the data of API v2 in keys. The history lacks these writes, which most checks need. */
+export const hidesWrites = ({ target, memberFlags = [] }: PlanSettings): boolean =>
+  target === "faultline" && memberFlags.some((flag) => /^--enable-v2(?:=true)?$/.test(flag));
+
 /** Links lose nothing, so only the listed faults can explain a failure. */
 export function planOf(settings: PlanSettings, seed: number, faults: readonly ProgramFault[]): Plan {
   const random = settings.randomOf(seed).fork("program/cluster");
   const isSimulated = settings.target === "sim";
   const [minDelayMs, maxDelayMs] = isSimulated ? [1, oneOf(random, [2, 5, 10, 20])] : [0, 0];
   const config = settings.memberConfig;
+  const flags = settings.memberFlags?.length ? { flags: settings.memberFlags } : undefined;
   return {
     format: planFormat,
     version: planVersion,
     scenario: programScenario,
     seed,
-    members: namesOf(settings).map((member) => ({ name: member, config, clockOffsetMs: 0, clockDriftPpm: 0 })),
+    members: namesOf(settings).map((member) => ({
+      name: member,
+      config,
+      clockOffsetMs: 0,
+      clockDriftPpm: 0,
+      ...flags,
+    })),
     link: { minDelayMs, maxDelayMs, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
     syncMs: { min: 0, max: isSimulated ? oneOf(random, [1, 3, 10, 20]) : 0 },
     faults: memberFaultsOf(faults),
@@ -85,7 +99,7 @@ export function planOf(settings: PlanSettings, seed: number, faults: readonly Pr
     watches: [],
     // The fault phase lasts until the program ends. Its watches end with it, so none needs time to catch up.
     phases: { safetyMs: dayMs, progressBoundMs: Math.max(20_000, 200 * Number(config["tickMs"] ?? 0)), settleMs: 0 },
-    checks: [...standardChecks, "locks"],
+    checks: hidesWrites(settings) ? ["replicas", "progress"] : storeCheckNames,
   };
 }
 

@@ -6,8 +6,8 @@ import fc from "fast-check";
 import seedrandom from "seedrandom";
 import type { Random } from "../../../core/index.ts";
 import { memberNames } from "../../../scenarios/generate/generate-plan.ts";
-import { basicFaultKinds, type ProgramFaultKind, tracks } from "../../../scenarios/program/seeds/program-faults.ts";
 import { mayHaveDuration, type ProgramFault } from "../../../scenarios/program/faults.ts";
+import { basicFaultKinds, type ProgramFaultKind, tracks } from "../../../scenarios/program/seeds/program-faults.ts";
 import { listOf, objectOf, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 
 /** Only `simulate` generates faults that wait for a message. */

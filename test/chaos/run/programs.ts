@@ -5,16 +5,62 @@
 const client = `
 const [endpoint] = process.env.ETCD_ENDPOINTS.split(",");
 const call = async (path, body) => {
-  const response = await fetch(endpoint + "/v3/kv/" + path, { method: "POST", body: JSON.stringify(body) });
+  const response = await fetch(endpoint + "/v3/" + path, { method: "POST", body: JSON.stringify(body) });
   if (!response.ok) throw new Error(await response.text());
   return response.json();
 };
 const key = btoa("n");
-const read = async () => Number(atob((await call("range", { key })).kvs?.[0].value ?? btoa("0")));
-const write = (number) => call("put", { key, value: btoa(number) });
+const read = async () => Number(atob((await call("kv/range", { key })).kvs?.[0].value ?? btoa("0")));
+const write = (number) => call("kv/put", { key, value: btoa(number) });
 `;
 
+/** Writes a leased key once, and renews the lease until it has expired. */
+const registration = `${client}
+  const { ID } = await call("lease/grant", { TTL: 3 });
+  await call("kv/put", { key: btoa("svc/" + process.env.FAULTLINE_INSTANCE), lease: ID });
+  setInterval(() => {}, 1000);
+  while ((await call("lease/keepalive", { ID }).catch(() => ({ result: { TTL: 1 } }))).result?.TTL !== undefined) {
+    await new Promise((resolve) => setTimeout(resolve, 200));
+  }`;
+
 export const programs = {
+  "register.mjs": registration,
+  /** Pings over HTTP/2, and notes when an answer takes longer than its lease lasts. */
+  "pings.mjs": `
+    import { writeFileSync } from "node:fs";
+    import { connect } from "node:http2";
+    const session = connect(process.env.ETCD_ENDPOINTS).on("error", () => {});
+    // A server refuses frequent pings on a connection without a stream.
+    const headers = { ":method": "POST", ":path": "/etcdserverpb.Watch/Watch", "content-type": "application/grpc" };
+    session.request(headers).on("error", () => {});
+    const ping = () =>
+      session.ping((error, tookMs) => {
+        if (tookMs > 3000) writeFileSync("silent", "");
+        if (!error) setTimeout(ping, 50);
+      });
+    session.once("connect", ping);
+    ${registration}`,
+  /** Needs the set-up, fails at its first start, and then serves HTTP. */
+  "fails-once.mjs": `${client}
+    import { existsSync, writeFileSync } from "node:fs";
+    import { createServer } from "node:http";
+    const { FAULTLINE_DIR: dir, FAULTLINE_INSTANCE: instance } = process.env;
+    if (!existsSync(dir + "/set-up")) process.exit(8);
+    await write(1);
+    if (!existsSync(dir + "/" + instance)) {
+      writeFileSync(dir + "/" + instance, "");
+      process.exit(9);
+    }
+    createServer((_request, response) => response.end()).listen(process.argv[2], "127.0.0.1");`,
+  "gives-up.mjs": `${client}
+    for (;;) await write(1).then(() => new Promise((resolve) => setTimeout(resolve, 20)), () => process.exit(5));`,
+  "other-paths.mjs": `
+    import { match, ok } from "node:assert";
+    const get = async (path, options) => (await fetch(process.argv[2] + path, options)).text();
+    match(await get("/readyz"), /^ok/);
+    match(await get("/metrics"), /etcd_server_has_leader 1/);
+    match(await get("/v2/keys/a", { method: "PUT", body: new URLSearchParams({ value: "b" }) }), /"value":"b"/);
+    ok((await get("/v2/members")).includes(process.argv[2]));`,
   /** Two instances read before either writes, so one addition is always lost. */
   "lose.mjs": `${client}
     import { readdirSync, writeFileSync } from "node:fs";

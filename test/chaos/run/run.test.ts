@@ -1,7 +1,6 @@
 /*
  * `faultline run` as a process, with small programs and a stock etcdctl.
  */
-import { execFile } from "node:child_process";
 import events from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -10,28 +9,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { builtProgram } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
-import { programs } from "./programs.ts";
+import { node, once, oneMember, oneSeed, start } from "./kit.ts";
 
-const node = process.execPath;
-
-function start(options: readonly string[], command: readonly string[], env: NodeJS.ProcessEnv = {}) {
-  const cwd = temporaryFolder(programs);
-  const args = [builtProgram, "run", "--out", "out", "--wait-s", "200", ...options, "--", ...command];
-  let finish: (ended: { code: unknown; stdout: string; stderr: string }) => void;
-  const ended = new Promise<Parameters<typeof finish>[0]>((resolve) => {
-    finish = resolve;
-  });
-  const child = execFile(node, args, { cwd, env: { ...process.env, ...env } }, (error, stdout, stderr) =>
-    finish({ code: error?.code ?? 0, stdout, stderr: stderr.replace(/^tested .*\n/m, "") }),
-  );
-  const pids = (): number[] =>
-    existsSync(join(cwd, "pids")) ? readFileSync(join(cwd, "pids"), "utf8").trim().split("\n").map(Number) : [];
-  return { cwd, child, ended, pids };
-}
-
-const oneMember = ["--members", "1", "--faults", "none"];
-const oneSeed = [...oneMember, "--seed", "1"];
-const once = `'${node}' once.mjs`;
 const isAlive = (pid: number): boolean =>
   existsSync(`/proc/${pid}`) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
 

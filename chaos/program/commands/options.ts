@@ -1,0 +1,178 @@
+/*
+ * The options of `faultline run`.
+ */
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { tableLines } from "../../../core/text.ts";
+import { repeated, wholeNumber } from "../../../reports/cli/command.ts";
+import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
+import { situations } from "../../../scenarios/program/aim/situations.ts";
+import { ignorableNames } from "../../../scenarios/program/program-checks.ts";
+import { type ProgramRule, programRuleNames, programRules } from "../../../scenarios/program/rules/concern.ts";
+import { type ProgramFaultKind, programFaultKinds } from "../../../scenarios/program/seeds/program-faults.ts";
+import type { Job } from "../processes/job.ts";
+
+export interface RunFlags {
+  readonly seeds: string;
+  readonly seed?: number;
+  readonly faults: readonly ProgramFaultKind[];
+  readonly checks?: readonly ProgramRule[];
+  readonly ignore?: readonly string[];
+  readonly instances: number;
+  readonly members: number;
+  readonly target: "faultline" | "etcd";
+  readonly memberFlag?: readonly string[];
+  readonly tls?: true;
+  readonly user?: Job["user"];
+  readonly server?: true;
+  readonly restart?: true;
+  readonly freePorts?: readonly string[];
+  readonly setup?: string;
+  readonly ready?: string;
+  readonly beside?: readonly string[];
+  readonly during?: string;
+  readonly then?: string;
+  readonly faultsS: number;
+  readonly waitS: number;
+  readonly recoverS?: number;
+  readonly shrinkS: number;
+  readonly jobs: number;
+  readonly out: string;
+  readonly reportAll?: true;
+  readonly json?: true;
+}
+
+/** The clock of an unmodified program cannot be moved. */
+const faultKinds = programFaultKinds.filter((kind) => kind !== "clockJumps");
+
+const meanings = (table: { readonly [name: string]: { readonly meaning: string } }): string =>
+  tableLines(Object.entries(table).map(([name, { meaning }]) => [`  ${name}`, meaning])).join("\n");
+
+const help = `
+Each instance finds its endpoints in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. In the
+arguments, {endpoints}, {endpoint}, {host}, {port}, {instance} and {dir} are replaced.
+{dir} (FAULTLINE_DIR) is empty at the start of each seed; it gets the standard output
+of each instance as instance-1.out, instance-2.out, and so on.
+
+A seed fails if a check does not hold, if an instance ends with another exit code
+than 0, or if the command of --beside, --during or --then does.
+
+Rules for --checks; without it, their findings are warnings:
+${meanings(programRules)}
+
+Situations, each in a run of its own if a calm run shows that it applies:
+${meanings(situations)}
+
+Examples:
+  faultline run --checks all --instances 2 --then "python verify.py" -- python worker.py {endpoint}
+  faultline run --checks all --server --instances 3 --jobs 4 -- ./api --etcd {endpoints}`;
+
+export function withRunOptions(program: Command): Command {
+  const seconds = (min: number) => wholeNumber({ min, max: 36_000 });
+  return program
+    .description(
+      "Runs a program in any language against real members, makes faults, and checks the history of its calls.",
+    )
+    .usage("[options] -- COMMAND...")
+    .argument("<COMMAND...>", "the program and its arguments")
+    .passThroughOptions()
+    .option("--checks <RULES>", "all, or a list of the rules below: fail for them, and require the situations", rulesOf)
+    .option(
+      "--ignore <NAMES>",
+      "a list of rules, situations (or: situations) and checks of the store that do not count",
+      ignoredOf,
+    )
+    .option("--seeds <N>", "run the seeds 1 to N, or a range like 100..199, until one fails", "5")
+    .addOption(
+      new Option("--seed <S>", "run only this seed, and no situation")
+        .argParser(wholeNumber({ min: 0, max: 2 ** 40 }))
+        .conflicts("seeds"),
+    )
+    .addOption(
+      new Option("--faults <KINDS>", `all, none, or a list of: ${faultKinds.join(", ")}`)
+        .argParser(kindsOf)
+        .default(faultKinds, "all"),
+    )
+    .option("--instances <N>", "copies of the command that run at once", wholeNumber({ min: 1, max: 64 }), 1)
+    .option("--server", "the command runs until it gets SIGTERM, after healing and --then")
+    .option("--restart", "start an instance again after it has failed, as a supervisor does")
+    .option(
+      "--free-ports <NAMES>",
+      "a list such as http,sql: each instance gets {http-port} and {sql-port}",
+      portNamesOf,
+    )
+    .option("--setup <COMMAND>", "a shell command that runs before the instances")
+    .option("--ready <COMMAND>", "a shell command that succeeds when {instance} is ready; the faults wait for all")
+    .option(
+      "--beside <COMMAND>",
+      "a shell command that runs beside the instances, such as a writer (repeatable)",
+      repeated,
+    )
+    .option("--during <COMMAND>", "a shell command that judges the instances once a second during the faults")
+    .option("--then <COMMAND>", "a shell command that runs after healing, and judges the result")
+    .option("--members <N>", "size of the cluster", wholeNumber({ min: 1, max: 9 }), 3)
+    .addOption(
+      new Option("--target <NAME>", "the members; FAULTLINE_ETCD names a stock etcd")
+        .choices(["faultline", "etcd"])
+        .default("faultline"),
+    )
+    .option(
+      "--member-flag <FLAG>",
+      "give each member this flag, such as --member-flag=--enable-v2 (repeatable)",
+      memberFlagsOf,
+    )
+    .option("--tls", "the endpoints use TLS; commands get {cacert}, {cert} and {key}")
+    .option("--user <NAME:PASSWORD>", "enable authentication, with this user for all keys", userOf)
+    .option("--faults-s <S>", "seconds from the start of a seed's faults to the healing", seconds(1), 10)
+    .option(
+      "--wait-s <S>",
+      "time for the first call, for the end after healing, and for each shell command",
+      seconds(1),
+      20,
+    )
+    .option("--recover-s <S>", "time to keep the rules again after healing (default: 30, or a longer TTL)", seconds(1))
+    .option("--shrink-s <S>", "time for repeating a failed seed with fewer faults; 0: none", seconds(0), 120)
+    .option("--jobs <N>", "runs at a time; they must share no port or file", wholeNumber({ min: 1, max: 64 }), 1)
+    .option("--out <DIR>", "directory for reports", "reports/out")
+    .option("--report-all", "write a report of each run, also if it passes")
+    .option("--json", "print one JSON object for each run that counts")
+    .addHelpText("after", help);
+}
+
+function listOf<Name extends string>(text: string, known: readonly Name[], remedy: string): Name[] {
+  return text.split(",").map((item) => {
+    const name = known.find((each) => each === item.trim());
+    if (name !== undefined) return name;
+    const problem = item === "clockJumps" ? "exists only in simulate" : "is unknown";
+    throw new InvalidArgumentError(`"${item}" ${problem}; ${remedy}: ${known.join(", ")}`);
+  });
+}
+
+function kindsOf(text: string): readonly ProgramFaultKind[] {
+  if (text === "all" || text === "none") return text === "all" ? faultKinds : [];
+  return listOf(text, faultKinds, "give all, none, or a list of");
+}
+
+const rulesOf = (text: string): readonly ProgramRule[] =>
+  text === "all" ? programRuleNames : listOf(text, programRuleNames, "give all, or a list of");
+
+const ignoredOf = (text: string, earlier: readonly string[] = []): readonly string[] => [
+  ...earlier,
+  ...listOf(text, ignorableNames, "give a list of"),
+];
+
+function portNamesOf(text: string): readonly string[] {
+  if (/^[a-z]+(?:,[a-z]+)*$/.test(text)) return [...new Set(text.split(","))];
+  throw new InvalidArgumentError("give names of small letters, separated by commas, such as http,sql");
+}
+
+function userOf(text: string): Job["user"] {
+  const [, name, password] = /^([^:]+):(.+)$/s.exec(text) ?? [];
+  if (name === undefined || password === undefined) throw new InvalidArgumentError("write NAME:PASSWORD");
+  return { name, password };
+}
+
+function memberFlagsOf(flag: string, earlier: readonly string[] = []): readonly string[] {
+  const issue = memberFlag(flag, "--member-flag");
+  if (issue !== undefined) throw new InvalidArgumentError(`${issue.problem}; ${issue.remedy}`);
+  return [...earlier, flag];
+}

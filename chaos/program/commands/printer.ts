@@ -1,0 +1,123 @@
+/*
+ * Prints the runs of `faultline run`, writes their reports, and gives the exit code. Standard output has the runs that
+ * count. With --json it has nothing else.
+ */
+
+import { dirname } from "node:path";
+import { exitCodes } from "../../../reports/exit-code.ts";
+import {
+  exitCodeOfJudgement,
+  faultRows,
+  headlineOf,
+  jsonOfRun,
+  linesOfProblems,
+} from "../../../reports/explain/verdict.ts";
+import { explain, type TestName, writeReport } from "../../../reports/files/program-failure.ts";
+import { causeOf } from "../../../scenarios/findings/causes.ts";
+import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
+import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
+import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
+import { type AimedRunName, calmRun } from "../../../scenarios/program/program-checks.ts";
+import type { ProgramFailure } from "../../../scenarios/program/program-failure.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import type { FinishedRun } from "../campaign.ts";
+import { discardLogs } from "../real-world.ts";
+import type { RunFlags } from "./options.ts";
+
+const note = (text: string): void => void process.stderr.write(`${text}\n`);
+
+export class RunPrinter {
+  readonly #flags: RunFlags;
+  readonly #test: TestName;
+  readonly #judged: JudgedRun[] = [];
+  /** The causes of the warnings so far. Each is explained once. */
+  readonly #warned = new Set<string | undefined>();
+  #faultsMade = 0;
+  #hasNamedTarget = false;
+
+  constructor(flags: RunFlags, test: TestName) {
+    this.#flags = flags;
+    this.#test = test;
+  }
+
+  readonly printRun = ({ run, aimed, selection, counts, warnings }: FinishedRun): void => {
+    const { out, reportAll, json } = this.#flags;
+    if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
+    this.#hasNamedTarget = true;
+    const report = reportAll ? writeReport(run, { selection, out, test: this.#test }) : undefined;
+    const texts = warnings.map(({ text }) => text);
+    const word = warnings.length > 0 && !counts ? "warning" : run.verdict;
+    if (counts || !json) this.#print(run, { aimed, word, report, warnings: texts });
+    if (counts) this.#count(run);
+    if (report !== undefined && !json) this.#say(`  report ${report}`);
+    for (const warning of warnings) {
+      const cause = causeOf(warning.run);
+      if (this.#warned.has(cause)) note(`warning: ${warning.text.replace(/\n.*/s, "")}`);
+      else note(`\nwarning: ${explain(warning, out, this.#test).message}\n`);
+      this.#warned.add(cause);
+    }
+  };
+
+  /** @returns the exit code */
+  printEnd(failure: ProgramFailure | undefined, situations: readonly string[], asksForFaults: boolean): number {
+    const explained = failure && explain(failure, this.#flags.out, this.#test);
+    if (failure !== undefined) {
+      discardLogs(failure.run);
+      this.#count(failure.run);
+      this.#print(failure.run, {
+        aimed: failure.aimed,
+        word: failure.run.verdict,
+        report: explained?.report,
+        warnings: [],
+      });
+    }
+    const faultsMade = this.#faultsMade;
+    const judgement = judge({ runs: this.#judged, ...(asksForFaults && !failure ? { faultsMade } : undefined) });
+    // The repeat of a warning has no run that counts.
+    const isJudged = this.#judged.length > 0;
+    for (const line of [...situations, ...(isJudged ? linesOfProblems(judgement) : [])]) this.#say(line);
+    if (explained !== undefined) {
+      note(
+        `\n${explained.message}\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.`,
+      );
+    } else if (judgement.failed.length > 0) {
+      this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
+    }
+    if (this.#warned.size > 0) {
+      const remedy =
+        this.#flags.checks === undefined ? "; with --checks all, findings about the program fail the command" : "";
+      this.#say(
+        `warning  ${this.#warned.size} ${this.#warned.size === 1 ? "finding does" : "findings do"} not count${remedy}`,
+      );
+    }
+    return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
+  }
+
+  #count({ checks, verdict, history }: RunResult): void {
+    this.#judged.push({ scenario: this.#test.name, checks, verdict });
+    this.#faultsMade += faultTallyOf(history).made;
+  }
+
+  #print(run: RunResult, { aimed, word, report, warnings }: Line): void {
+    const named = { ...run, scenario: this.#test.name };
+    if (this.#flags.json) {
+      const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
+      process.stdout.write(`${JSON.stringify({ ...jsonOfRun(named, report && dirname(report)), ...more })}\n`);
+      return;
+    }
+    const made = faultRows(run.history).filter(({ result, fault }) => result === "done" && fault !== "healAll");
+    const origin = aimed === undefined ? undefined : aimed === calmRun ? "calm run" : `situation ${aimed}`;
+    this.#say(`${headlineOf(named, { word, origin })}, ${made.length} faults and repairs`);
+  }
+
+  #say(line: string): void {
+    (this.#flags.json ? process.stderr : process.stdout).write(`${line}\n`);
+  }
+}
+
+interface Line {
+  readonly aimed: AimedRunName | undefined;
+  readonly word: string;
+  readonly report: string | undefined;
+  readonly warnings: readonly string[];
+}

@@ -1,0 +1,182 @@
+/*
+ * The processes of one run: the instances and their helpers. Each has a network, a recording proxy and a file for its
+ * output. Faults of clients and processes spare the helpers.
+ */
+import { basename, join } from "node:path";
+import type { Random } from "../../../core/index.ts";
+import { messageOf, shellWord } from "../../../core/text.ts";
+import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
+import { MisuseError } from "../../../scenarios/program/misuse.ts";
+import type { Moments } from "../../../scenarios/program/moments.ts";
+import { recording } from "../../../scenarios/program/recording.ts";
+import type { Transport } from "../../../scenarios/program/transport.ts";
+import { freePorts } from "../../cluster/link/free-ports.ts";
+import { openProxy } from "../proxy/proxy.ts";
+import { withServices } from "../proxy/services.ts";
+import type { RealCluster } from "../real-world.ts";
+import type { Waits } from "../waits.ts";
+import { CommandOutput } from "./command-output.ts";
+import { Instance } from "./instance.ts";
+import { CommandFailed, type Helpers, type Job } from "./job.ts";
+import { commandIn } from "./launch.ts";
+
+interface CommandsOptions {
+  readonly job: Job;
+  readonly directory: string;
+  readonly cluster: RealCluster;
+  readonly moments: Moments;
+  readonly random: Random;
+  readonly waits: Waits;
+}
+
+interface Launch {
+  readonly name: string;
+  readonly words: readonly string[];
+  readonly instance: number;
+  /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
+  readonly onExit: (failure: string | undefined) => void;
+  /** Called before each of its calls. */
+  readonly onCall?: () => void;
+}
+
+/** A shell ends with these codes if it cannot find or execute a program. */
+const cannotRun = ["exit code 126", "exit code 127"];
+const pathRemedy = "give a program in PATH, or the path of an executable file";
+
+export class Commands {
+  readonly networks = new Map<string, ClientNetwork>();
+  readonly instances = new Map<string, Instance>();
+  /** The names of the helpers. */
+  readonly spared = new Set<string>();
+  readonly #options: CommandsOptions;
+  readonly #output: CommandOutput;
+  readonly #all: Instance[] = [];
+  #ports: ReadonlyMap<string, readonly number[]> | undefined;
+
+  constructor(options: CommandsOptions) {
+    this.#options = options;
+    this.#output = new CommandOutput(options.cluster);
+  }
+
+  /** Returns an instance that does not run before its first `restart`. */
+  async addInstance(launch: Omit<Launch, "words">): Promise<Instance> {
+    const instance = await this.#launch({ ...launch, words: this.#options.job.words });
+    this.instances.set(launch.name, instance);
+    return instance;
+  }
+
+  /**
+   * Starts a helper. Its name is its flag, and its number if there are several.
+   *
+   * @param options.onExit default: the run fails unless the exit code is 0
+   */
+  async startHelper(
+    flag: keyof Helpers,
+    line: string,
+    { number, onExit }: { readonly number?: number; readonly onExit?: Launch["onExit"] } = {},
+  ): Promise<Instance> {
+    const { fail, wake } = this.#options.waits;
+    const name = number === undefined ? flag : `${flag} ${number}`;
+    this.spared.add(name);
+    const helper = await this.#launch({
+      name,
+      words: ["/bin/sh", "-c", line],
+      instance: flag === "ready" ? (number ?? 0) : 0,
+      onExit: (failure) => {
+        if (cannotRun.includes(failure ?? "")) fail(this.misuseOf(name, `cannot be run (${failure}); ${pathRemedy}`));
+        else if (onExit !== undefined) onExit(failure);
+        else if (failure !== undefined) fail(this.failureOf(name, `ended with ${failure}`));
+        wake();
+      },
+    });
+    helper.restart();
+    return helper;
+  }
+
+  /** An error that fails the run, with the last lines of the command. */
+  failureOf(name: string, what: string): CommandFailed {
+    const subject = this.#subjectOf(name);
+    return new CommandFailed(`${subject} ${what}${this.quote(name)}`, `${subject.replace(/ \d+$/, "")} ${what}`);
+  }
+
+  /** An error that no seed can avoid. */
+  misuseOf(name: string, what: string): MisuseError {
+    return new MisuseError(`${this.#subjectOf(name)} ${what}${this.quote(name)}`);
+  }
+
+  quote(name: string): string {
+    return this.#output.quote(name);
+  }
+
+  recorded(transport: Transport, caller: string): Transport {
+    const { cluster, random } = this.#options;
+    return recording(transport, { cluster, caller, random: random.fork(`program/leases/${caller}`) });
+  }
+
+  /** Resolves when no process is left. */
+  async close(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    for (const network of this.networks.values()) network.heal();
+    await Promise.all(this.#all.map((each) => each.close(signal)));
+    this.#output.flush();
+    // The cancellations of a paused instance wait in its network.
+    for (const network of this.networks.values()) network.resume();
+  }
+
+  #subjectOf(name: string): string {
+    return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
+  }
+
+  async #launch({ name, words, instance, onExit, onCall }: Launch): Promise<Instance> {
+    const { job, directory, cluster, moments, waits } = this.#options;
+    const isHelper = this.spared.has(name);
+    const network = new ClientNetwork({
+      members: cluster.connect("program"),
+      later: waits.later,
+      observerOf: (path) => moments.observerOf(name, path),
+    });
+    this.networks.set(name, network);
+    const recorded = this.recorded(network.open, name);
+    this.#ports ??= await portsOf(job);
+    const proxy = await openProxy({
+      transport: withServices((head, listener) => {
+        onCall?.();
+        return recorded(head, listener);
+      }),
+      members: cluster.members,
+      memberUrls: cluster.clientUrls,
+      certificates: job.certificates,
+      isSilent: (member) => network.isCutOff || cluster.isPaused(member),
+    });
+    const launched = new Instance({
+      ...commandIn(words, { ...job, instance, directory, urls: proxy.urls, ports: this.#ports }),
+      name,
+      outputFile: join(directory, `${name.replace(" ", "-")}.out`),
+      isServer: job.areServers && !isHelper,
+      onEvent: (kind, text) => {
+        // These helpers run again and again.
+        if (kind === "output" || !/^(?:ready|during)/.test(name)) this.#output.record(name, kind, text);
+      },
+      onExit,
+      onStartError: (error) => waits.fail(cannotStart(words, error)),
+      onError: waits.fail,
+      onClose: proxy.close,
+    });
+    this.#all.push(launched);
+    return launched;
+  }
+}
+
+async function portsOf({ portNames, instances }: Job): Promise<ReadonlyMap<string, readonly number[]>> {
+  const ports = await freePorts(portNames.length * instances);
+  return new Map(portNames.map((name) => [name, ports.splice(0, instances)]));
+}
+
+function cannotStart([program = ""]: readonly string[], error: Error): MisuseError {
+  const remedy = /\s/.test(program) ? "write its arguments as separate words, or put sh -c before it" : pathRemedy;
+  return new MisuseError(`${shellWord(program)} cannot be run (${messageOf(error)}); ${remedy}`);
+}
+
+/** The name of the runs in reports, for example "python worker.py". */
+export function nameOf([program = "", next]: readonly string[]): string {
+  return next === undefined || /^-|\{/.test(next) ? basename(program) : `${basename(program)} ${basename(next)}`;
+}

@@ -1,0 +1,60 @@
+/*
+ * The timers of one run, and the waits between its phases. The first error ends every wait.
+ */
+import type { Later } from "../../scenarios/later.ts";
+
+/** Some conditions change without an event, such as the end of a descendant. */
+const pollMs = 100;
+
+export class Waits {
+  /** The first error of the run. */
+  failure: { readonly error: unknown } | undefined;
+  readonly #timers = new Set<NodeJS.Timeout>();
+  #isClosed = false;
+  #wake: () => void = () => {};
+
+  readonly later: Later = (delayMs, work) => {
+    if (this.#isClosed) return;
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      work();
+    }, delayMs);
+    this.#timers.add(timer);
+  };
+
+  readonly fail = (error: unknown): void => {
+    this.failure ??= { error };
+    this.#wake();
+  };
+
+  /** Makes the current wait look at its condition. */
+  readonly wake = (): void => this.#wake();
+
+  /** Resolves to false when the time has passed. @throws the first error of the run */
+  async until(isDone: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const endMs = performance.now() + timeoutMs;
+    while (this.failure === undefined && !isDone() && performance.now() < endMs) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+        this.later(Math.min(pollMs, endMs - performance.now()), resolve);
+      });
+    }
+    if (this.failure !== undefined) throw this.failure.error;
+    return isDone();
+  }
+
+  /** Waits for work that reports its end through a callback. */
+  untilCalled(begin: (done: () => void) => void, timeoutMs?: number): Promise<boolean> {
+    let isDone = false;
+    begin(() => {
+      isDone = true;
+      this.#wake();
+    });
+    return this.until(() => isDone, timeoutMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) clearTimeout(timer);
+  }
+}

@@ -1,0 +1,65 @@
+/*
+ * What a user can ask of the rules and situations for programs, in `faultline run` and in `simulate`.
+ */
+import { standardChecks } from "../plan/checks.ts";
+import type { Aim, Lessons } from "./aim/lessons.ts";
+import type { SituationResult } from "./aim/situation-maker.ts";
+import { type SituationName, situationNames } from "./aim/situations.ts";
+import { type ProgramRule, programRuleNames } from "./rules/concern.ts";
+
+export interface ProgramChecks {
+  /** The rules that fail a run. With any of them, the verdict also needs the situations. Other findings are warnings. */
+  readonly enforced: readonly ProgramRule[];
+  readonly ignored: readonly string[];
+}
+
+/** The name of the run without faults, from which the aimed ones learn. */
+export const calmRun = "calm";
+export type AimedRunName = SituationName | typeof calmRun;
+/** The calm run and the aimed ones have the cluster of this seed. */
+export const aimedSeed = 1;
+/** In the list of ignored names: no calm run and no situation. */
+export const allSituations = "situations";
+
+/** The checks of the store that a program's history gets. */
+export const storeCheckNames: readonly string[] = [...standardChecks, "locks"];
+export const ignorableNames: readonly string[] = [
+  ...programRuleNames,
+  ...situationNames,
+  allSituations,
+  ...storeCheckNames,
+];
+
+/** @param only the run that `FAULTLINE_SEED` names */
+export const wantedAims = ({ aims }: Lessons, { ignored }: ProgramChecks, only: AimedRunName | undefined): Aim[] =>
+  aims.filter(({ situation }) => (only === undefined ? !ignored.includes(situation) : situation === only));
+
+/** One line for each situation: whether it was reached, or why it does not apply. */
+export function linesOfSituations(
+  { aims, leftOut }: Lessons,
+  results: readonly SituationResult[],
+  { ignored }: ProgramChecks,
+): string[] {
+  const line = (word: string, text: string): string => `${word.padEnd(12)} ${text}`;
+  const names = (word: string, some: readonly { readonly situation: string }[]): string[] =>
+    some.length === 0 ? [] : [line(word, some.map(({ situation }) => situation).join(", "))];
+  const untried = aims.filter((aim) => !results.some(({ situation }) => situation === aim.situation));
+  return [
+    ...names(
+      "reached",
+      results.filter(({ miss }) => miss === undefined),
+    ),
+    ...results.flatMap(({ situation, miss }) =>
+      miss === undefined ? [] : line("not reached", `${situation}: ${miss}`),
+    ),
+    ...names(
+      "not tried",
+      untried.filter(({ situation }) => !ignored.includes(situation)),
+    ),
+    ...names(
+      "ignored",
+      untried.filter(({ situation }) => ignored.includes(situation)),
+    ),
+    ...leftOut.map(({ situation, reason }) => line("left out", `${situation}: ${reason}`)),
+  ];
+}

@@ -1,0 +1,124 @@
+/*
+ * The rules for programs, and the situations that aim at them.
+ */
+import { existsSync } from "node:fs";
+import { Etcd3 } from "etcd3";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { type Program, type ProgramFault, simulate } from "../../../sim.ts";
+import { failureOf, temporaryOut } from "./kit.ts";
+import { candidate, follower, leader, registration, running, writer } from "./services.ts";
+
+const checked = { checks: "all", progress: false } as const;
+const twice = <Item>(item: Item): [Item, Item] => [item, item];
+
+test.each([
+  ["leased-key-lost", "holder-cut-off", running(registration("stops"))],
+  ["leased-key-lost", "waiter-cut-off", running(...twice(candidate({ isRepaired: false })))],
+  ["expired-lease-renewed", "holder-cut-off", running(registration("renews"))],
+  ["endless-retry", "holder-cut-off", running(registration("reuses"))],
+  ["watch-lost", "members-down", running(follower("stops"))],
+  ["watch-skips-changes", "(?:members-down|watcher-away)", running(follower("continuesFromNow"), writer)],
+  ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
+  ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false })))],
+])("%s is found in the situation %s, with evidence of the instance that it names", async (rule, situation, program) => {
+  const { message, faults } = await failureOf(checked, program);
+  const [, instance] = new RegExp(`^${rule}: (p\\d) .*\nusual repair: `).exec(message) ?? [];
+  expect(message).toMatch(new RegExp(`^ +[\\d.]+ s >(?:call|watch) +${instance}: `, "m"));
+  expect(message).toMatch(new RegExp(`FAULTLINE_SEED=${situation} `));
+  expect(faults.length).toBeLessThanOrEqual(3);
+});
+
+const ofLeases = ["holder-cut-off", "members-down", "reply-lost", "holder-paused", "cut-off-with-member"];
+
+test.each([
+  ["a registration", running(registration("registers")), ofLeases],
+  ["an election", running(...twice(candidate({ isRepaired: true }))), ["waiter-cut-off", ...ofLeases]],
+  ["a fenced leader", running(...twice(leader({ isFenced: true }))), ofLeases],
+  [
+    "a cache",
+    running(follower("lists"), writer),
+    ["members-down", "watcher-away", "reply-lost", "cut-off-with-member"],
+  ],
+])("%s without a bug reaches its situations, and passes them and mixed faults", async (_name, program, reached) => {
+  const runs = await simulate({ ...checked, seeds: 2, faults: "all" }, program);
+  expect(runs.map(({ situation }) => situation)).toEqual(["calm", ...reached, undefined, undefined]);
+  expect((runs[0]?.leftOut?.length ?? 0) + reached.length).toBe(7);
+  expect(runs.flatMap(({ warnings }) => warnings)).toEqual([]);
+});
+
+test("a lease that the program never renews may expire, and a watch that it closes is not missed", async () => {
+  const program = running(async (etcd, _name, sleep) => {
+    await etcd.lease(30, { autoKeepAlive: false }).put("event").value("").exec();
+    await (await etcd.watch().prefix("once/").create()).cancel();
+    await sleep(600_000);
+  });
+  const runs = await simulate({ ...checked, ignore: ["reply-lost"] }, program);
+  expect(runs.map(({ situation }) => situation)).toContain("holder-cut-off");
+});
+
+test("the name of a situation repeats its failure, and so do the faults of the error", async () => {
+  const program = running(registration("stops"));
+  const first = await failureOf(checked, program);
+  const { seed, faults } = first;
+  const longer: Program = (simulation) =>
+    Promise.all([
+      program({ ...simulation, heal: async () => {} }, undefined),
+      simulation.sleep(70_000).then(simulation.heal),
+    ]);
+  const planned = await failureOf({ ...checked, ignore: ["situations"], seeds: [seed], faults }, longer);
+  expect(planned.message).toMatch(/^leased-key-lost: p1 /);
+  vi.stubEnv("FAULTLINE_SEED", "holder-cut-off");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const withoutPath = ({ message }: Error): string => message.replace(/^report .*/m, "");
+  expect(withoutPath(await failureOf(checked, program))).toBe(withoutPath(first));
+});
+
+const longCut: ProgramFault[] = [{ atMs: 5_000, fault: { fault: "cutOff", client: "p1" }, forMs: 70_000 }];
+const afterLongCut =
+  (end: () => void): Program =>
+  async ({ connect, spawn, sleep, heal }) => {
+    for (const name of ["p1", "p2"]) spawn(name, () => registration("stops")(new Etcd3(connect()), name, sleep));
+    await sleep(80_000);
+    await heal();
+    await sleep(65_000);
+    end();
+  };
+
+test("without the option checks, a finding is a warning, and a rule that is ignored gives none", async () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const program = afterLongCut(() => {});
+  const runs = await simulate({ faults: longCut, progress: false }, program);
+  expect(runs).toMatchObject([{ verdict: "holds", warnings: [expect.stringMatching(/^leased-key-lost: p1 /)] }]);
+  expect(await simulate({ faults: longCut, progress: false, ignore: ["leased-key-lost"] }, program)).toMatchObject([
+    { warnings: [] },
+  ]);
+  expect(write.mock.calls).toEqual([
+    [expect.stringMatching(/^simulate: warning with FAULTLINE_SEED=1: leased-key-lost/)],
+  ]);
+});
+
+test("the explanation of the program's own error marks the instance that has lost its lease", async () => {
+  const { message } = await failureOf(
+    { faults: longCut, shrink: false },
+    afterLongCut(() => expect.fail("a key is missing")),
+  );
+  expect(message).toMatch(/>lease +lease …\d+ of p1 has expired, which deleted "svc\/p1"/);
+  expect(message).toMatch(/^note +p1 lost "svc\/p1"/m);
+  expect(message).not.toContain("p2");
+});
+
+test("a program that ends before its situation has no verdict, and the error lists all situations", async () => {
+  const short: Program = (simulation) =>
+    running(registration("registers"))({ ...simulation, heal: async () => {} }, undefined);
+  await expect(simulate(checked, short)).rejects.toThrow(
+    /^the verdict is unknown.*\nnot reached +holder-cut-off: the program ended too early.*\nleft out +waiter-cut-off: no instance waits/s,
+  );
+});
+
+test("a run that passes has a report on request", async () => {
+  const [run] = await simulate({ reportAll: true, out: temporaryOut() }, ({ connect }) =>
+    new Etcd3(connect()).get("a").exec(),
+  );
+  expect(existsSync(run?.report ?? "")).toBe(true);
+});
