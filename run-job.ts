@@ -14,13 +14,13 @@ import { nameOf } from "./chaos/program/processes/commands.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
 import { runVerb } from "./reports/cli/command.ts";
+import { parseSeeds } from "./reports/cli/seeds.ts";
 import { faultlineLine } from "./reports/command-line.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
 import { MisuseError } from "./scenarios/program/misuse.ts";
 import { allSituations, linesOfSituations } from "./scenarios/program/program-checks.ts";
 import { asksForFaults, hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
-import { parseSeeds } from "./sim/campaign/selection.ts";
 import { settingsOf } from "./sim/program/options.ts";
 import { seedsMax } from "./sim/program/seeds.ts";
 

@@ -65,6 +65,7 @@ function programFaultText(fault: MadeFault["fault"], event: FaultEvent): string 
     case "partition":
       return `the members are partitioned into ${fault.groups.map((group) => group.join(" ")).join(" | ")}`;
     default:
+      // All other faults are those of members, which have their phrases in the table of faults.
       return faultText(event, fault);
   }
 }

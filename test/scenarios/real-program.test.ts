@@ -1,8 +1,9 @@
 /*
- * What only a program in real time needs: shrinking with few repeats, and a note on a machine that is too slow.
+ * What only a program in real time needs: shrinking with few repeats, and notes that blame the right side.
  */
 import { expect, test } from "vitest";
 import { slowCallsText } from "../../reports/explain/slow-calls.ts";
+import { findingOf } from "../../reports/explain/verdict.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
@@ -50,4 +51,13 @@ test("a slow call is noted only if no fault explains it", () => {
   expect(slowCallsText(withCall(2_900, 12_000))).toBeUndefined();
   expect(slowCallsText(withCall(0, 2_000))).toMatch(/^a call took 2(?:\.0+)? s while no fault was active/);
   expect(slowCallsText(withCall(20_000, 22_000))).toMatch(/The machine may be overloaded/);
+});
+
+test("the failure of a program is no finding about etcd", () => {
+  const findingFor = (name: string): string | undefined => {
+    const checks = [{ name, verdict: "violated", detail: "", violations: [], judged: 1 }] as const;
+    return findingOf({ verdict: "violated", world: "real", target: "etcd", checks });
+  };
+  expect(findingFor("program")).toBeUndefined();
+  expect(findingFor("watch")).toMatch(/how etcd itself behaves/);
 });

@@ -100,15 +100,23 @@ export function withRunOptions(program: Command): Command {
       "a list such as http,sql: each instance gets {http-port} and {sql-port}",
       portNamesOf,
     )
-    .option("--setup <COMMAND>", "a shell command that runs before the instances")
-    .option("--ready <COMMAND>", "a shell command that succeeds when {instance} is ready; the faults wait for all")
+    .option("--setup <COMMAND>", "a shell command that runs before the instances", shellCommandOf)
+    .option(
+      "--ready <COMMAND>",
+      "a shell command that succeeds when {instance} is ready; the faults wait for all",
+      shellCommandOf,
+    )
     .option(
       "--beside <COMMAND>",
       "a shell command that runs beside the instances, such as a writer (repeatable)",
-      repeated,
+      shellCommandsOf,
     )
-    .option("--during <COMMAND>", "a shell command that judges the instances once a second during the faults")
-    .option("--then <COMMAND>", "a shell command that runs after healing, and judges the result")
+    .option(
+      "--during <COMMAND>",
+      "a shell command that judges the instances once a second during the faults",
+      shellCommandOf,
+    )
+    .option("--then <COMMAND>", "a shell command that runs after healing, and judges the result", shellCommandOf)
     .option("--members <N>", "size of the cluster", wholeNumber({ min: 1, max: 9 }), 3)
     .addOption(
       new Option("--target <NAME>", "the members; FAULTLINE_ETCD names a stock etcd")
@@ -159,6 +167,16 @@ const ignoredOf = (text: string, earlier: readonly string[] = []): readonly stri
   ...earlier,
   ...listOf(text, ignorableNames, "give a list of"),
 ];
+
+/** An unset variable of a CI script gives an empty command, and a second command would replace the first. */
+function shellCommandOf(line: string, earlier?: string): string {
+  if (line.trim() === "") throw new InvalidArgumentError("the command is empty; give one, or leave out the option");
+  if (earlier !== undefined) throw new InvalidArgumentError("the option is given twice; join its commands with &&");
+  return line;
+}
+
+const shellCommandsOf = (line: string, earlier?: readonly string[]): readonly string[] =>
+  repeated(shellCommandOf(line), earlier);
 
 function portNamesOf(text: string): readonly string[] {
   if (/^[a-z]+(?:,[a-z]+)*$/.test(text)) return [...new Set(text.split(","))];

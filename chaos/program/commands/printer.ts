@@ -107,7 +107,9 @@ export class RunPrinter {
     }
     const made = faultRows(run.history).filter(({ result, fault }) => result === "done" && fault !== "healAll");
     const origin = aimed === undefined ? undefined : aimed === calmRun ? "calm run" : `situation ${aimed}`;
-    this.#say(`${headlineOf(named, { word, origin })}, ${made.length} faults and repairs`);
+    this.#say(
+      `${headlineOf(named, { word, origin })}, ${made.length === 1 ? "1 fault" : `${made.length} faults and repairs`}`,
+    );
   }
 
   #say(line: string): void {

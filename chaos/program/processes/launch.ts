@@ -36,7 +36,7 @@ export function commandIn(
   const env = {
     // Python would otherwise keep its output until it ends, and lose it in a kill.
     PYTHONUNBUFFERED: "1",
-    ...process.env,
+    ...withoutOtherCluster(process.env),
     ...withoutProxyFor(new URL(surroundings.urls[0] ?? "").hostname, process.env),
     ...Object.fromEntries(variables),
   };
@@ -73,6 +73,15 @@ function givenIn({ instance, urls, directory, ports, certificates, user }: Surro
   }
   if (user !== undefined) given.push([undefined, "ETCDCTL_USER", `${user.name}:${user.password}`]);
   return given;
+}
+
+/** An operator's shell may point etcdctl to another cluster. A user without a password would make it wait for input. */
+function withoutOtherCluster(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const hasPassword = env["ETCDCTL_PASSWORD"] !== undefined || env["ETCDCTL_USER"]?.includes(":") === true;
+  const isOfOtherCluster = (name: string): boolean =>
+    /^ETCDCTL_(?:CACERT|CERT|KEY|DISCOVERY_SRV|INSECURE_TRANSPORT)$/.test(name) ||
+    (name === "ETCDCTL_USER" && !hasPassword);
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !isOfOtherCluster(name)));
 }
 
 /** Keeps clients from sending their calls to a company's HTTP proxy. They differ in the variable that they prefer. */

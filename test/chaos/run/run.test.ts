@@ -62,9 +62,10 @@ test("gRPC calls pass the proxy, and the member list names the proxy", async () 
   expect(stdout).toMatch(/^holds .* seed 1 on faultline/);
 });
 
-test("etcdctl can take its endpoints from the flag, which it refuses together with the variable", async () => {
+test("etcdctl can take its endpoints from the flag, and gets no variables of the operator's own cluster", async () => {
   const command = [node, builtProgram, "etcdctl", "--endpoints", "{endpoints}", "put", "key", "value"];
-  expect(await start([...oneMember, "--seed", "1"], command).ended).toMatchObject({ code: 0, stderr: "" });
+  const env = { ETCDCTL_CACERT: "/no/such/file", ETCDCTL_USER: "operator" };
+  expect(await start(oneSeed, command, env).ended).toMatchObject({ code: 0, stderr: "" });
 });
 
 test("--then finds the output of the instances in a directory whose path has a blank", async () => {
@@ -154,6 +155,8 @@ test.each([
   ["expects standard input", [], ["sh", "-c", "read line"], 2, /has no standard input; .* sh -c '… <file'/],
   ["is one quoted word", [], ["python worker.py"], 2, /write its arguments as separate words/],
   ["has a --then that does not exist", ["--then", "no-such-program"], [node, "once.mjs"], 2, /--then cannot be run/],
+  ["has an empty --then", ["--then", ""], ["true"], 2, /the command is empty/],
+  ["has two of --then", ["--then", "false", "--then", "true"], ["true"], 2, /given twice; join its commands with &&/],
   ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is unknown; give all, none, or a list of/],
 ])("a command that %s is refused with the remedy", async (_name, options, command, code, text) => {
   expect(await start([...oneMember, ...options], command).ended).toMatchObject({
