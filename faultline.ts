@@ -136,7 +136,8 @@ function usage(): string {
     ...tableLines(examples).map((line) => `  ${line}`),
     "",
     "faultline COMMAND --help shows the options of a command, and faultline --version the version.",
-    "Exit codes: 0 passed, 1 a check failed, 2 wrong usage, 3 internal error.",
+    "Exit codes: 0 passed, 1 a check failed or is undecided, 2 wrong usage, 3 no verdict: the machine was too",
+    "busy, the members did not start, a search on real processes is undecided, or Faultline itself failed.",
     "",
   ].join("\n");
 }

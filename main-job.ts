@@ -1,16 +1,17 @@
 /*
  * faultline all, which `npm start` runs: simulates every scenario, runs three drills on real processes, and writes one
- * report. It is in the top folder because no other file imports both the simulator and the drills.
+ * report. It is in the top folder because it needs both the simulator and the drills, which never import each other.
  */
 
-import { join } from "node:path";
 import { Interruption } from "./chaos/cluster/interruption.ts";
 import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/record/drill-plans.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { probeMachine } from "./chaos/drill/targets/target.ts";
 import { tableLines } from "./core/text.ts";
-import { Progress, runVerb, wholeNumber } from "./reports/cli/command.ts";
-import { chooseRuns } from "./reports/cli/seeds.ts";
+import { Progress, runVerb } from "./reports/cli/command.ts";
+import { defaultOut, flag } from "./reports/cli/flags.ts";
+import { chooseRuns, countOf, rangeText, requireAtMost, type SeedRange } from "./reports/cli/seeds.ts";
+import { UsageError } from "./reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "./reports/explain/campaign.ts";
 import type { ListedRun } from "./reports/explain/causes.ts";
 import { ToldCauses } from "./reports/explain/causes.ts";
@@ -33,12 +34,15 @@ import { defaultMode } from "./sim/scope.ts";
 import { scenarioScope } from "./sim/scopes.ts";
 
 interface Flags {
-  readonly seeds: number;
-  readonly seed: number;
+  readonly seeds: SeedRange;
+  readonly seed?: number;
   readonly out: string;
   readonly shrinkS?: number;
   readonly shrink: boolean;
 }
+
+const seedsDefault: SeedRange = { from: 1, to: 154 };
+const seedsMax = 1_000_000;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
@@ -48,36 +52,39 @@ export function run(argv: readonly string[]): Promise<number> {
         "Simulates every scenario, then runs three drills on real processes: a killed leader, a leader that is " +
           "cut off, and a member that starts from an old copy of its disk. Writes one report.",
       )
-      .option(
-        "--seeds <N>",
-        "number of simulated runs, spread over the scenarios",
-        wholeNumber({ min: 1, max: 1_000_000 }),
-        154,
+      .addOption(
+        flag("--seeds", "they are simulated, spread over the scenarios").default(seedsDefault, rangeText(seedsDefault)),
       )
-      .option(
-        "--seed <S>",
-        "first seed of the simulator, and seed of the drills",
-        wholeNumber({ min: 0, max: 2 ** 40 }),
-        1,
+      .addOption(
+        flag("--seed", "the drills use it, and a count of --seeds begins with it (default: the first of --seeds)"),
       )
-      .option(
-        "--shrink-s <N>",
-        `seconds for shrinking each cause of failure (default: ${shrinkSDefault})`,
-        wholeNumber({ min: 0, max: 86_400 }),
-      )
-      .option("--no-shrink", "explain failed runs as they are")
-      .option("--out <DIR>", "directory for the report and for runs", join("reports", "out"))
+      .addOption(flag("--shrink-s", `for each cause (default: ${shrinkSDefault})`))
+      .addOption(flag("--no-shrink"))
+      .addOption(flag("--out").default(defaultOut))
       .action(async (flags: Flags) => setExit(await mainJob(flags)));
   });
 }
 
-async function mainJob(flags: Flags): Promise<number> {
+/** @throws UsageError */
+function simulatedSeeds({ seed, seeds }: Flags): SeedRange {
+  requireAtMost(seeds, seedsMax, "use faultline sim");
+  if (seed === undefined) return seeds;
+  if (seeds.from !== 1) throw new UsageError("give --seed or a range of --seeds, not both");
+  const to = seed + (seeds.to - 1);
+  if (!Number.isSafeInteger(to))
+    throw new UsageError(`--seed ${seed} is too large for ${seeds.to} seeds; give a smaller one`);
+  return { from: seed, to };
+}
+
+async function mainJob(given: Flags): Promise<number> {
+  const seeds = simulatedSeeds(given);
+  const flags = { ...given, seeds, seed: seeds.from };
   requireWritableDirectory("--out", flags.out);
   const limits = shrinkLimitsOf(flags);
   const interruption = new Interruption();
   const { signal } = interruption;
   const rows: ListedRun[] = [];
-  const planned = flags.seeds + tourScenarios.length;
+  const planned = countOf(seeds) + tourScenarios.length;
   const counter = new CoverageCounter([]);
   let errorCode: number | undefined;
   let campaign: JudgedCampaign;
@@ -104,8 +111,7 @@ async function simulate(
   rows: ListedRun[],
 ): Promise<void> {
   const total = simulatedScenarios.length;
-  const seeds = { from: flags.seed, to: flags.seed + flags.seeds - 1 };
-  const tasks = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined }).map(
+  const tasks = chooseRuns({ scenarios: simulatedScenarios, seeds: flags.seeds, shard: undefined }).map(
     ({ scenario, seed }): RunTask => ({ scope: scenarioScope, scenario: scenario.name, seed, variations: [] }),
   );
   const different = Math.min(tasks.length, total);
@@ -133,7 +139,7 @@ async function simulate(
   }
 }
 
-async function drill(flags: Flags, signal: AbortSignal, rows: ListedRun[]): Promise<void> {
+async function drill(flags: Flags & { readonly seed: number }, signal: AbortSignal, rows: ListedRun[]): Promise<void> {
   const target = parseTarget("faultline");
   if ("problem" in target) throw new Error(target.problem);
   const chosen = tourScenarios.map((scenario) => generateDrill(scenario, flags.seed));

@@ -4,7 +4,7 @@
 import { stackOf } from "../core/text.ts";
 import { nativeLibraryProblem } from "./native-library.ts";
 
-/** `failed`: a check does not hold. `broken`: Faultline itself failed. `interrupted`: by Ctrl-C, as in shells. */
+/** `failed`: a check does not hold. `broken`: no verdict, as on a busy machine. `interrupted`: by Ctrl-C. */
 export const exitCodes = { passed: 0, failed: 1, usage: 2, broken: 3, interrupted: 130 } as const;
 
 /** Wrong input from the user. The message names the input, its place and the remedy. */

@@ -82,7 +82,7 @@ export interface RunCause {
   /** Its violation is at this position of that check. */
   readonly check: string;
   readonly position: number;
-  /** Its directory below `--known`. Absent: the cause is new. */
+  /** Its directory below `--excuse`. Absent: the cause is new. */
   readonly known?: string;
 }
 

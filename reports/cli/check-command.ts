@@ -15,6 +15,7 @@ import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } fr
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { replaceTextFile, requireOutputFile } from "../files/output.ts";
 import { runVerb, wholeNumber } from "./command.ts";
+import { flag } from "./flags.ts";
 
 /**
  * Budgets count steps, not time, so that a history has the same verdict on every machine. Users give seconds: one
@@ -66,7 +67,7 @@ export async function runCheck(argv: readonly string[]): Promise<number> {
         wholeNumber({ min: 1, max: 1_000_000 }),
       )
       .option("--report <FILE>", "also write a page with the picture and the timeline of the history")
-      .option("--json", "print one JSON object")
+      .addOption(flag("--json"))
       .addHelpText("after", examples)
       .action(async (path: string, options: Options) => {
         if (path === "-" && process.stdin.isTTY)

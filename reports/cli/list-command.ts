@@ -11,6 +11,7 @@ import { allChecks } from "../../scenarios/check/all.ts";
 import { drilledOn, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import { UsageError } from "../exit-code.ts";
 import { runVerb } from "./command.ts";
+import { flag } from "./flags.ts";
 
 interface Row {
   readonly name: string;
@@ -73,7 +74,7 @@ export function runList(argv: readonly string[]): Promise<number> {
     program
       .description("Lists scenarios, faults, checks or planted bugs.")
       .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
-      .option("--json", "print one JSON object a line")
+      .addOption(flag("--json", "one object a line"))
       .addHelpText("after", "\nExample:\n  faultline list scenarios\n")
       .action((kind: string | undefined, flags: { readonly json?: boolean }) => {
         if (kind !== undefined && !Object.hasOwn(kinds, kind)) {

@@ -14,14 +14,16 @@ import { exitCodeOfJudgement, linesOfProblems, linesOfTested } from "../explain/
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
-import { KnownFailures, lineOfFailure } from "../files/known-failures.ts";
+import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/output.ts";
 import { amountText } from "../html.ts";
 import { runVerb } from "./command.ts";
+import { flag } from "./flags.ts";
 
 interface Flags {
   readonly out: string;
   readonly known?: string;
+  readonly excuse?: string;
   readonly json?: true;
 }
 
@@ -39,9 +41,10 @@ export function runMerge(argv: readonly string[]): Promise<number> {
     program
       .description("Merges the results of all shards of a campaign into one report and one exit code.")
       .argument("<PATH...>", "result files of faultline sim or drill with --shard, or directories that contain them")
-      .option("--out <DIR>", "directory for overview.html and junit.xml", "reports/out/merged")
-      .option("--known <DIR>", "directory of known failures that the shards used; keeps the smallest plan of each")
-      .option("--json", "print one JSON object")
+      .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
+      .addOption(flag("--known", "as given to the shards"))
+      .addOption(flag("--excuse", "as given to the shards").conflicts("known"))
+      .addOption(flag("--json"))
       .addHelpText("after", help)
       .action((paths: string[], flags: Flags) => setExit(merge(paths, flags)));
   });
@@ -50,7 +53,7 @@ export function runMerge(argv: readonly string[]): Promise<number> {
 function merge(paths: readonly string[], flags: Flags): number {
   requireWritableDirectory("--out", flags.out);
   // This comes first, so that failures are kept even if all shards were killed.
-  const known = flags.known === undefined ? [] : new KnownFailures(flags.known).settle();
+  const known = openKnownFailures(flags)?.settle() ?? [];
   // A file counts once, also if two of the paths lead to it.
   const files = [...new Map(paths.flatMap(shardFilesOf).map((file) => [resolve(file), file])).values()];
   if (files.length === 0) {

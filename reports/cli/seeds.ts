@@ -6,6 +6,7 @@
  */
 
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import { UsageError } from "../exit-code.ts";
 import type { Shard } from "./shard.ts";
 
 /** Includes both ends. */
@@ -13,6 +14,7 @@ export interface SeedRange {
   readonly from: number;
   readonly to: number;
 }
+export type Seeds = SeedRange | { readonly seed: number };
 export interface ChosenRun {
   readonly scenario: Scenario;
   readonly seed: number;
@@ -29,10 +31,28 @@ export function parseSeeds(text: string): SeedRange | undefined {
   return from <= to && to <= seedMax ? { from, to } : undefined;
 }
 
+/** The shortest text that `parseSeeds` reads as this range. */
+export const rangeText = ({ from, to }: SeedRange): string => (from === 1 ? `${to}` : `${from}..${to}`);
+
+export const countOf = ({ from, to }: SeedRange): number => to - from + 1;
+
+/** The seeds of `--seed` or `--seeds`. @throws UsageError if both are given */
+export function seedsOf({ seed, seeds }: { readonly seed?: number; readonly seeds?: SeedRange }, usual = 1): Seeds {
+  if (seeds === undefined) return { seed: seed ?? usual };
+  if (seed !== undefined) throw new UsageError("give --seed or --seeds, not both");
+  return seeds;
+}
+
+/** @throws UsageError if the range has more seeds than the command can run */
+export function requireAtMost(seeds: SeedRange, countMax: number, remedy = "give fewer"): void {
+  if (countOf(seeds) <= countMax) return;
+  throw new UsageError(`--seeds ${rangeText(seeds)}: this command runs at most ${countMax} seeds; ${remedy}`);
+}
+
 /** Pairs the seeds of this shard with their scenarios. */
 export function chooseRuns(wish: {
   readonly scenarios: readonly Scenario[];
-  readonly seeds: SeedRange | { readonly seed: number };
+  readonly seeds: Seeds;
   readonly shard: Shard | undefined;
 }): readonly ChosenRun[] {
   const { scenarios, seeds, shard } = wish;
@@ -44,4 +64,11 @@ export function chooseRuns(wish: {
     if (scenario !== undefined && mine(seed)) runs.push({ scenario, seed });
   }
   return runs;
+}
+
+/** Prints those of the scenarios on the command line that no seed runs. */
+export function tellScenariosWithoutRun(named: readonly Scenario[], runs: readonly ChosenRun[]): void {
+  const withRun = new Set(runs.map(({ scenario }) => scenario.name));
+  const left = named.map(({ name }) => name).filter((name) => !withRun.has(name));
+  if (left.length > 0) process.stderr.write(`without a run, because each seed runs one scenario: ${left.join(", ")}\n`);
 }

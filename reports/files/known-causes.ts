@@ -1,5 +1,5 @@
 /*
- * The causes that a search excuses (`--known`). Each has a directory of known-failures.ts with one more file, cause.json.
+ * The causes that a search excuses (`--excuse`). Each has a directory of known-failures.ts with one more file, cause.json.
  * A finding is known only if it has exactly the recorded cause: the same rule, with the same evidence.
  */
 import { createHash } from "node:crypto";
@@ -46,7 +46,7 @@ export class KnownCauses {
   offer({ cause, violation }: Finding, plan: AnyPlan): void {
     // The hash keeps causes apart whose names are equal, and gives all shards the same name.
     const name = `${fileNameOf(cause).slice(0, nameLengthMax)}-${createHash("sha256").update(cause).digest("hex").slice(0, 6)}`;
-    requireWritableDirectory("--known", this.#failures.directoryOf(name));
+    requireWritableDirectory(this.#failures.flag, this.#failures.directoryOf(name));
     // It comes before the plan, because a directory with only a plan is of version 1.
     const record = { format, version, cause, example: violation.text };
     replaceTextFile(this.#fileOf(name), `${JSON.stringify(record, undefined, 2)}\n`, { sync: true });
@@ -65,7 +65,7 @@ function readCause(file: string): string {
   const problem =
     isCause && record["version"] !== version ? `has version ${record["version"]}` : "is not a known cause";
   throw new UsageError(
-    `${file} ${problem}; this program reads version ${version}. Restore the file, or move its directory out of --known`,
+    `${file} ${problem}; this program reads version ${version}. Restore the file, or move its directory elsewhere`,
   );
 }
 

@@ -1,5 +1,5 @@
 /*
- * The directory of known failures (`--known`): one subdirectory for each failure, whose plan.json is its smallest plan.
+ * The directory of known failures (`--known`, `--excuse`): one subdirectory for each failure, whose plan.json is its smallest plan.
  *
  * Shards only add files, found-HASH.json, which are named after their contents. So they can share the directory without
  * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
@@ -23,18 +23,21 @@ export interface SettledFailure {
 
 export class KnownFailures {
   readonly #path: string;
+  /** The flag that named the directory, for errors. */
+  readonly flag: string;
 
   /** Creates the directory if necessary. @throws UsageError when it cannot be written, or has runs or damaged plans */
-  constructor(path: string) {
+  constructor(path: string, flag = "--known") {
+    this.flag = flag;
     this.#path = path;
-    requireWritableDirectory("--known", path);
+    requireWritableDirectory(flag, path);
     // `settle` would replace the plan of a run by its shrunk.json.
     const run = this.names().find((name) =>
       ["history.jsonl", "explanation.json"].some((file) => existsSync(join(path, name, file))),
     );
     if (run !== undefined) {
       throw new UsageError(
-        `--known ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
+        `${flag} ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
       );
     }
     for (const { file } of this.names().flatMap((name) => this.#filesOf(name))) requirePlan(file);
@@ -61,7 +64,7 @@ export class KnownFailures {
 
   /** Stores the plan, unless the failure already has one that is at least as small. */
   offer(name: string, plan: AnyPlan): void {
-    requireWritableDirectory("--known", this.directoryOf(name));
+    requireWritableDirectory(this.flag, this.directoryOf(name));
     const text = serialisePlan(plan);
     if (this.#filesOf(name).some(({ bytes }) => bytes <= Buffer.byteLength(text))) return;
     const hash = createHash("sha256").update(text).digest("hex").slice(0, 16);
@@ -90,6 +93,15 @@ export class KnownFailures {
       .map((file) => ({ file, bytes: statSync(file).size }))
       .sort((a, b) => a.bytes - b.bytes);
   }
+}
+
+/** The directory of whichever flag is given. @throws UsageError */
+export function openKnownFailures(flags: {
+  readonly known?: string;
+  readonly excuse?: string;
+}): KnownFailures | undefined {
+  if (flags.excuse !== undefined) return new KnownFailures(flags.excuse, "--excuse");
+  return flags.known === undefined ? undefined : new KnownFailures(flags.known);
 }
 
 function requirePlan(file: string): void {

@@ -8,17 +8,12 @@ import { buildEtcd } from "../guest/build/build-etcd.ts";
 import { etcdSourceOf } from "../guest/build/etcd-source.ts";
 import { type Build, isEtcdPlan, withBuilds } from "../guest/etcd/target.ts";
 
-export const targetHelp =
-  "the members: faultline, or a stock etcd such as etcd@3.7.5, etcd@3.5.17,3.6.0 or etcd@PATH of a checkout";
-
 /** Returns undefined for Faultline's own core. @throws UsageError */
 export async function buildsOfTarget(target = "faultline"): Promise<readonly Build[] | undefined> {
   if (target === "faultline") return undefined;
   const sources = /^etcd@(.+)$/s.exec(target)?.[1]?.split(/,(?:etcd@)?/);
   if (sources === undefined || sources.includes("")) {
-    throw new UsageError(
-      `--target ${target}: the simulator runs faultline, etcd@RELEASE such as etcd@3.7.5, or etcd@PATH of a checkout; for real processes, use faultline drill`,
-    );
+    throw new UsageError(`--target ${target}: give etcd@RELEASE such as etcd@3.7.5, or etcd@PATH of a checkout`);
   }
   return buildAll(sources);
 }

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
+import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -56,19 +57,10 @@ export function run(argv: readonly string[]): Promise<number> {
         "also limit the CPU seconds of random seeds for each bug, and count --shrink-s in CPU seconds, for comparable results on a busy machine",
         wholeNumber({ min: 1, max: 86_400 }),
       )
-      .option(
-        "--jobs <n>",
-        "bugs to search for at the same time (default: one for each core)",
-        wholeNumber({ min: 1, max: 1_024 }),
-      )
-      .option(
-        "--shrink-s <n>",
-        "time limit for shrinking each failure, in seconds",
-        wholeNumber({ min: 0, max: 86_400 }),
-        3,
-      )
+      .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
+      .addOption(flag("--shrink-s", "for each bug").default(3))
       .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
-      .option("--seed <n>", "first seed of the search", wholeNumber({ min: 0, max: 2 ** 40 }), 1)
+      .addOption(flag("--seed", "the search begins with it").default(1))
       .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
       .addOption(
         new Option(
@@ -76,13 +68,10 @@ export function run(argv: readonly string[]): Promise<number> {
           "one kind of search (default: seeds and exhaustive); drills: the bugs of the real member",
         ).choices(["seeds", "exhaustive", "drills"]),
       )
-      .option(
-        "--without-invariants",
-        "check only what clients observe and whether members crash, not the members' internal state; implies --by seeds",
-      )
-      .option("--out <dir>", "write the results to <dir>/bugs.md")
+      .addOption(flag("--without-invariants", "implies --by seeds"))
+      .addOption(flag("--out", "it gets bugs.md"))
       .option("--report <dir>", "write the page of each failure below <dir>/<name>; its replay has the bug")
-      .option("--json", "print one JSON object for each bug")
+      .addOption(flag("--json", "one object for each bug"))
       .addHelpText(
         "after",
         "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n  faultline bugs --by drills --budget-s 300\n",

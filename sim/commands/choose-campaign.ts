@@ -4,7 +4,8 @@
 
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { type ChosenRun, chooseRuns, parseSeeds, type SeedRange } from "../../reports/cli/seeds.ts";
+import { defaultOut } from "../../reports/cli/flags.ts";
+import { chooseRuns, rangeText, type SeedRange, seedsOf, tellScenariosWithoutRun } from "../../reports/cli/seeds.ts";
 import { type Shard, shardOfFlag } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
@@ -29,7 +30,7 @@ import { type Build, etcdPlanOf } from "../guest/etcd/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { ShrinkLimits } from "./failed-runs.ts";
-import { defaultOut, shrinkSDefault } from "./write-run-command.ts";
+import { shrinkSDefault } from "./write-run-command.ts";
 
 export interface CampaignFlags {
   readonly scope?: ScopeName;
@@ -42,7 +43,7 @@ export interface CampaignFlags {
   /** False with --no-shrink. */
   readonly shrink?: boolean;
   readonly seed?: number;
-  readonly seeds?: string;
+  readonly seeds?: SeedRange;
   readonly jobs?: number;
   readonly shard?: string;
   readonly blob?: string;
@@ -108,7 +109,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const search = chooseSearch(selection, flags);
   if (seeds.count === 0 && search === undefined && flags.shard === undefined) {
     throw new UsageError(
-      `no seed of --seeds ${flags.seeds} belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here`,
+      "no seed of --seeds belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here",
     );
   }
   const threads = flags.jobs ?? defaultJobs();
@@ -169,7 +170,7 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
     const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks);
     return { scope, count: tasks.length, batches };
   }
-  const given = seedsOf(flags.seed === undefined ? { seeds: `${smallSeedsDefault}`, ...flags } : flags);
+  const given = seedsOf(flags.seed === undefined ? { seeds: { from: 1, to: smallSeedsDefault }, ...flags } : flags);
   const seeds = seedsOfShard("seed" in given ? { from: given.seed, to: given.seed } : given, selection.shard);
   return {
     scope,
@@ -180,10 +181,7 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
 
 function clusterTasks({ named, scenarios, files, builds, shard }: Selection, flags: CampaignFlags): readonly RunTask[] {
   const runs = chooseRuns({ scenarios, seeds: seedsOf(flags), shard });
-  const left = scenariosWithoutRun(named, runs);
-  if (left.length > 0 && shard === undefined) {
-    process.stderr.write(`without a run, because each seed runs one scenario: ${left.join(", ")}\n`);
-  }
+  if (shard === undefined) tellScenariosWithoutRun(named, runs);
   const generate: typeof planOf =
     builds === undefined ? planOf : (scenario, seed) => etcdPlanOf(scenario, seed, builds);
   // Reports most mistakes in a file before any thread starts.
@@ -219,7 +217,7 @@ function configOf({ scenarios, files, builds = [] }: Selection, flags: CampaignF
     ...scenarios.map(({ name }) => name),
     ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
     ...builds.map(({ version, hash }) => `--target etcd@${version} (build ${hash})`),
-    `--seeds ${flags.seeds ?? flags.seed ?? 1}`,
+    `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(flags.seeds)}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
     ...(flags.verify ? ["--verify"] : []),
@@ -229,12 +227,6 @@ function configOf({ scenarios, files, builds = [] }: Selection, flags: CampaignF
 
 const blobPathOf = ({ blob, out }: CampaignFlags, { index, count }: Shard): string =>
   blob ?? join(out ?? defaultOut, `shard-${index}-of-${count}.json`);
-
-/** The scenarios on the command line that no seed runs. */
-function scenariosWithoutRun(named: readonly Scenario[], runs: readonly ChosenRun[]): readonly string[] {
-  const withRun = new Set(runs.map(({ scenario }) => scenario.name));
-  return named.map(({ name }) => name).filter((name) => !withRun.has(name));
-}
 
 function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
   if (worlds.includes("sim")) return;
@@ -246,15 +238,6 @@ const isEtcdTarget = ({ target = "faultline" }: CampaignFlags): boolean => targe
 function requireRunsOnEtcd(scenario: Scenario): void {
   const reason = whyNotOnEtcd(scenario);
   if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on etcd: ${reason}`);
-}
-
-function seedsOf(flags: CampaignFlags): SeedRange | { readonly seed: number } {
-  if (flags.seeds === undefined) return { seed: flags.seed ?? 1 };
-  if (flags.seed !== undefined) throw new UsageError("give --seed or --seeds, not both");
-  const range = parseSeeds(flags.seeds);
-  if (range === undefined)
-    throw new UsageError(`--seeds ${flags.seeds}: give a count like 2000 or a range like 100..199`);
-  return range;
 }
 
 function shardOf({ shard, seeds, searchS }: CampaignFlags): Shard | undefined {

@@ -4,18 +4,19 @@
 
 import { join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin } from "../../reports/files/output.ts";
 import { runNameOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
-import { targetHelp, withPresentBuilds } from "../campaign/etcd-builds.ts";
+import { withPresentBuilds } from "../campaign/etcd-builds.ts";
 import { readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isEtcdPlan } from "../guest/etcd/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
-import { defaultOut, explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";
+import { explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags {
   readonly target?: string;
@@ -38,24 +39,20 @@ export function run(argv: readonly string[]): Promise<number> {
     program
       .description("Runs a plan again. Exits with 1 when a check is violated or, with --verify, when two runs differ.")
       .argument("<path>", "a plan file, or the directory of a run")
-      .option("--verify", "run the plan twice side by side and show the first event that differs")
+      .addOption(flag("--verify"))
       .option(
         "--until-ms <n>",
         "stop at this simulated time, and print the last events and the state of each member",
         wholeNumber({ min: 0, max: 2 ** 40 }),
       )
       .option("--goroutines <member>", "with --until-ms: also print the stacks of this etcd member")
-      .option("--target <target>", `${targetHelp} (default: those of the plan)`)
+      .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
       .option("--trace", "print every event instead of a report")
-      .option("--without-invariants", "check only what clients observe and whether members crash")
-      .option(
-        "--shrink-s <n>",
-        `seconds for shrinking a plan that fails (default: ${shrinkSDefault} in a small scope, 0 for a cluster)`,
-        wholeNumber({ min: 0, max: 86_400 }),
-      )
-      .option("--no-shrink", "explain the plan as it is")
-      .option("--out <dir>", "write the report of a failed run below this directory", defaultOut)
-      .option("--json", "print one JSON object")
+      .addOption(flag("--without-invariants"))
+      .addOption(flag("--shrink-s", `(default: ${shrinkSDefault} in a small scope, 0 for a cluster)`))
+      .addOption(flag("--no-shrink"))
+      .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
+      .addOption(flag("--json"))
       .action(async (path: string, flags: Flags) => setExit(await replay(path, flags)));
   });
 }

@@ -5,6 +5,7 @@
 
 import { join } from "node:path";
 import { commitOf } from "../../reports/cli/commit.ts";
+import { defaultOut } from "../../reports/cli/flags.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign.ts";
 import { type Coverage, linesOfCoverage, rarestFirst } from "../../reports/explain/coverage.ts";
@@ -31,7 +32,7 @@ import { SimRandom } from "../random.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { Campaign } from "./choose-campaign.ts";
 import { Tally } from "./tally.ts";
-import { defaultOut, replayLine } from "./write-run-command.ts";
+import { replayLine } from "./write-run-command.ts";
 
 /** @returns the exit code */
 export async function runCampaign(campaign: Campaign): Promise<number> {

@@ -6,6 +6,7 @@
 import { statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
@@ -33,8 +34,8 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .argument("<path>", "the directory of a failed run, or a plan file")
       .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
-      .option("--without-invariants", "check only what clients observe and whether members crash")
-      .option("--json", "print one JSON object")
+      .addOption(flag("--without-invariants"))
+      .addOption(flag("--json"))
       .action(async (path: string, flags: Flags) => setExit(await shrink(path, flags)));
   });
 }

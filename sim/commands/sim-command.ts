@@ -3,11 +3,11 @@
  */
 
 import { Option } from "commander";
-import { repeated, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { targetHelp } from "../campaign/etcd-builds.ts";
 import {
   type CampaignFlags,
   chooseCampaign,
@@ -17,7 +17,7 @@ import {
 } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { runCampaign } from "./run-campaign.ts";
-import { defaultOut, shrinkSDefault } from "./write-run-command.ts";
+import { shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
   readonly exhaustive?: true;
@@ -40,50 +40,32 @@ export function run(argv: readonly string[]): Promise<number> {
           `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
         ).choices(scopeNames),
       )
-      .option(
-        "--search-s <n>",
-        "search for a failure for this many seconds, guided by coverage; starts at --seed, or follows the runs of --seeds",
-        wholeNumber({ min: 1, max: 1_000_000 }),
-      )
-      .option("--target <target>", `${targetHelp} (default: faultline)`)
+      .addOption(flag("--search-s", "it is guided by coverage, and follows the runs of --seeds"))
+      .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
       .option("--points", "list all coverage points, with the number of runs that reached each")
-      .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
-      .option(
-        "--seed <n>",
-        "run every chosen scenario with this seed (default: 1)",
-        wholeNumber({ min: 0, max: 2 ** 48 }),
-      )
-      .option("--seeds <range>", "run a range of seeds: 2000 means 1..2000; 100..199")
-      .option(
-        "--jobs <n>",
-        "number of threads (default: one for each core, within a container's limits)",
-        wholeNumber({ min: 1, max: 1_024 }),
-      )
-      .option("--shard <i/n>", "run only the seeds of shard i of n (default: from the variables of the CI runner)")
+      .addOption(flag("--from"))
+      .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
+      .addOption(flag("--seeds"))
+      .addOption(flag("--jobs", "(default: one for each core, within a container's limits)"))
+      .addOption(flag("--shard"))
       .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
-      .option(
-        "--known <dir>",
-        "directory of known failures: run them first, and add new ones with their smallest plans",
+      .addOption(flag("--known", "they run first, and new ones are added"))
+      .addOption(
+        flag(
+          "--shrink-s",
+          `for each cause (default: ${shrinkSDefault}, on etcd ${etcdShrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
+        ),
       )
-      .option(
-        "--shrink-s <n>",
-        `seconds for shrinking each cause of failure (default: ${shrinkSDefault}, on etcd ${etcdShrinkSDefault}); with --known, for all (default: ${knownShrinkSDefault})`,
-        wholeNumber({ min: 0, max: 86_400 }),
+      .addOption(flag("--no-shrink"))
+      .addOption(flag("--verify", "also encode and decode every message"))
+      .addOption(flag("--without-invariants"))
+      .addOption(
+        flag(
+          "--out",
+          `it gets the first failed runs of each cause, and a single run in any case (default: ${defaultOut})`,
+        ),
       )
-      .option("--no-shrink", "explain failed runs as they are")
-      .option(
-        "--verify",
-        "run each plan twice side by side and fail when the runs differ; encode and decode every message",
-      )
-      .option(
-        "--without-invariants",
-        "check only what clients observe and whether members crash, not the members' internal state",
-      )
-      .option(
-        "--out <dir>",
-        `write the first failed runs of each cause here, and a single run in any case (default: ${defaultOut})`,
-      )
-      .option("--json", "print one JSON object for each seed, and for each other run that fails")
+      .addOption(flag("--json", "one object for each seed, and for each other run that fails"))
       .option("--exhaustive", "explore all interleavings of small scenarios (listed below) instead of random seeds")
       .option(
         "--depth <n>",

@@ -18,7 +18,6 @@ import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 
-export const defaultOut = join("reports", "out");
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
 

@@ -59,7 +59,7 @@ test("a known cause excuses its own bug, and neither another one of the same rul
   writeFileSync(join(cwd, "two-bugs.ts"), scenario);
   const [bug] = readBugs();
   if (bug === undefined) throw new Error("the checkout has no planted bugs");
-  const flags = "drill --search-s 1 --jobs 1 --from two-bugs.ts --seed 1 --shrink-s 0 --known known --json".split(" ");
+  const flags = "drill --search-s 1 --jobs 1 --from two-bugs.ts --seed 1 --shrink-s 0 --excuse known --json".split(" ");
   const search = (...replacements: readonly Replacement[]) =>
     PlantedCopy.using({ ...bug, change: { about: "", replacements } }, "chaos/etcd.ts", async ({ main }) => {
       const env = { ...process.env, FAULTLINE_MEMBER: main };

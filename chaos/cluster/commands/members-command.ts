@@ -2,9 +2,10 @@
  * `faultline etcd --members N`: runs a temporary cluster until Ctrl-C. Standard output has one line, the endpoints, so
  * that a script in any language can wait for that line and use it.
  */
+
 import { once } from "node:events";
-import { Option } from "commander";
 import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import type { Cluster, ClusterMember } from "../cluster.ts";
 import { ClusterError, OptionError } from "../cluster-error.ts";
@@ -27,10 +28,8 @@ export function run(argv: readonly string[]): Promise<number> {
       .description("run a temporary cluster on free ports and print its endpoints; Ctrl-C ends it and deletes its data")
       .argument("[flags...]", "flags of etcd, for every member")
       .requiredOption("--members <n>", "number of members", wholeNumber({ min: 1, max: 9 }))
-      .addOption(
-        new Option("--target <name>", "program of the members").choices(["faultline", "etcd"]).default("faultline"),
-      )
-      .option("--tls", "use TLS on every port, with certificates created for this cluster")
+      .addOption(targetFlag(localTargets).default("faultline"))
+      .addOption(flag("--tls"))
       .option("--root-password <password>", "enable authentication, with this password for the user root")
       .allowUnknownOption()
       .action(async (memberFlags: string[], flags: Flags) => setExit(await serve(flags, memberFlags)));

@@ -6,8 +6,18 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
+import { Option } from "commander";
 import { shellWord } from "../../../core/text.ts";
-import { repeated, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { repeated, runVerb } from "../../../reports/cli/command.ts";
+import { defaultOut, drilledTargets, flag, targetFlag } from "../../../reports/cli/flags.ts";
+import {
+  chooseRuns,
+  requireAtMost,
+  type SeedRange,
+  type Seeds,
+  seedsOf,
+  tellScenariosWithoutRun,
+} from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { ToldCauses } from "../../../reports/explain/causes.ts";
 import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
@@ -22,6 +32,7 @@ import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { Interruption } from "../../cluster/interruption.ts";
 import { seededRandom } from "../../member/random.ts";
@@ -45,6 +56,7 @@ import { runSearch } from "./search-command.ts";
 interface DrillFlags extends SearchFlags, TargetOptions {
   readonly target: string;
   readonly seed?: number;
+  readonly seeds?: SeedRange;
   readonly probe?: boolean;
   readonly out: string;
   readonly json?: boolean;
@@ -62,46 +74,24 @@ export function run(argv: readonly string[]): Promise<number> {
         "[scenario...]",
         "scenario names (default: all that run on real processes; see faultline list scenarios)",
       )
-      .option(
-        "--target <target>",
-        "faultline, etcd (a stock binary), command:TEMPLATE (another server), nodes:FILE (your own nodes), or host:port,host:port of a running cluster",
-        "faultline",
-      )
-      .option(
-        "--seed <n>",
-        "seed of the plans (default: derived from the current time)",
-        wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
-      )
-      .option("--from <file>", "run the scenario that this .ts or .js file exports; may be repeated", repeated)
-      .option(
-        "--search-s <n>",
-        "search for this many seconds: generate run after run from --seed on, and group the findings by cause",
-        wholeNumber({ min: 1, max: 1_000_000 }),
-      )
-      .option("--known <dir>", "search: fail only for causes that are not in this directory, and add those")
-      .option(
-        "--shrink-s <n>",
-        `search: further seconds for repeating and reducing new findings (default: ${shrinkSDefault})`,
-        wholeNumber({ min: 0, max: 86_400 }),
-      )
-      .option("--shard <i/n>", "search: run only the seeds of shard i of n (default: from the CI runner's variables)")
-      .option(
-        "--jobs <n>",
-        "search: clusters that run at the same time (default: 2, or 1 on one core or with netns)",
-        wholeNumber({ min: 1, max: 16 }),
-      )
+      .addOption(targetFlag(drilledTargets).default("faultline"))
+      .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
+      .addOption(flag("--seeds", "seed s runs scenario s mod count").conflicts("plan"))
+      .addOption(flag("--from"))
+      .addOption(flag("--search-s", "the findings are grouped by cause"))
+      .addOption(flag("--excuse", "a new cause fails it, and is added"))
+      .addOption(new Option("--known <dir>", "the earlier name of --excuse").conflicts("excuse"))
+      .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
+      .addOption(flag("--shard", "with --search-s"))
+      .addOption(flag("--jobs", "with --search-s (default: 2, or 1 on one core or with netns)"))
       .option("--plan <file>", "run this plan.json instead of a scenario")
       .option(
         "--network <kind>",
         "proxy (a TCP proxy per member), netns (a network namespace per member), or auto (netns if possible)",
         "proxy",
       )
-      .option("--tls", "use TLS on every port, with certificates created for this drill")
-      .option(
-        "--member-flag <flag>",
-        "pass this flag to every member, as --member-flag=--name=value; may be repeated",
-        repeated,
-      )
+      .addOption(flag("--tls"))
+      .addOption(flag("--member-flag"))
       .option(
         "--release <binary>",
         "another etcd, to which members are upgraded or downgraded; may be repeated",
@@ -109,8 +99,8 @@ export function run(argv: readonly string[]): Promise<number> {
       )
       .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
       .option("--probe", "list the faults this machine supports, then exit")
-      .option("--out <dir>", "parent directory of the run directories", "reports/out")
-      .option("--json", "print one JSON object per run to standard output")
+      .addOption(flag("--out").default(defaultOut))
+      .addOption(flag("--json", "one object for each run, or one for a whole search"))
       .addHelpText("after", help)
       .action(async (names: string[], flags: DrillFlags) => setExit(await drill(names, flags)));
   });
@@ -127,8 +117,9 @@ Search:
   rare situation. chaos/drill/search/README.md lists them.
 
 Examples:
-  faultline drill --search-s 600 --target etcd --known known-failures
+  faultline drill --search-s 600 --target etcd --excuse known-causes
   faultline drill leader-killed --target etcd --seed 7
+  faultline drill leader-killed paused-leader --seeds 10
   faultline drill leader-cut-off --network netns
   faultline drill leader-cut-off --tls
   faultline drill --probe --network netns --target etcd
@@ -143,7 +134,8 @@ type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
 async function drill(names: readonly string[], flags: DrillFlags): Promise<number> {
   const target = parseTarget(flags.target, flags);
   if ("problem" in target) throw new UsageError(target.problem);
-  const seed = flags.seed ?? Math.floor(Date.now() / 1_000) % 1_000_000;
+  const seeds = seedsOf(flags, Math.floor(Date.now() / 1_000) % 1_000_000);
+  const seed = "seed" in seeds ? seeds.seed : seeds.from;
   const { from = [], network } = flags;
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
@@ -157,17 +149,9 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   const json = flags.json === true;
   let work: Work;
   if (search === undefined) {
-    const plans =
-      flags.plan === undefined
-        ? await plansOf({ names: names.filter((name) => name !== combined.name), from, runsAll }, target, seed)
-        : [readPlan(flags.plan, [...names, ...from])];
-    work = (options) => {
-      // As in a search, this plan depends on what the probe of the machine has found.
-      const ofSearch = names.includes(combined.name)
-        ? [generatePlan(combined, { seed, random: seededRandom(String(seed)), world: profileOf(options) })]
-        : [];
-      return reportDrills(fittedPlans([...plans, ...ofSearch], options.target, runsAll), options, json);
-    };
+    const given = flags.plan === undefined ? undefined : readPlan(flags.plan, [...names, ...from]);
+    const plansFor = given === undefined ? await plansOf({ names, from, runsAll }, target, seeds) : () => [given];
+    work = (options) => reportDrills(fittedPlans(plansFor(profileOf(options)), options.target, runsAll), options, json);
   } else {
     const how = { json, flags: flagsOfShards(flags), memberFlags: flags.memberFlag ?? [] };
     work = (options) => {
@@ -194,6 +178,9 @@ function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network
   ];
 }
 
+/** All plans are generated before the first run, and each run takes ten seconds or more. */
+const seedsMax = 1_000;
+
 async function plansOf(
   {
     names,
@@ -201,22 +188,31 @@ async function plansOf(
     runsAll,
   }: { readonly names: readonly string[]; readonly from: readonly string[]; readonly runsAll: boolean },
   target: Target,
-  seed: number,
-): Promise<readonly Plan[]> {
+  seeds: Seeds,
+): Promise<(profile: WorldProfile) => readonly Plan[]> {
+  if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
   const files = await loadScenarioFiles(from, names);
   const builtIn = runsAll
     ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
     : names.map(builtInScenario);
-  for (const scenario of [...builtIn, ...files.map((file) => file.scenario)]) {
+  const chosen = [...builtIn, ...files.map((file) => file.scenario)];
+  for (const scenario of chosen) {
     const why = whyNotDrilled(scenario, target);
     if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
   }
-  return [
-    ...builtIn
-      .map((scenario) => generateDrill(scenario, seed))
-      .filter((plan) => !runsAll || target.facilities.includes("ownMember") || isPromised(plan)),
-    ...files.map(({ compiled }) => verifiedPlanOfFile(compiled, seed, generateDrill)),
-  ];
+  const runs = chooseRuns({ scenarios: chosen, seeds, shard: undefined });
+  if (!runsAll) tellScenariosWithoutRun(chosen, runs);
+  // A mistake in a file shows here, before the machine is probed.
+  const makers = runs.map(({ scenario, seed }): ((profile: WorldProfile) => Plan | []) => {
+    // As in a search, this plan depends on what the probe has found.
+    if (scenario === combined) {
+      return (world) => generatePlan(combined, { seed, random: seededRandom(String(seed)), world });
+    }
+    const file = files.find((one) => one.scenario === scenario)?.compiled;
+    const plan = file === undefined ? generateDrill(scenario, seed) : verifiedPlanOfFile(file, seed, generateDrill);
+    return () => (!runsAll || target.facilities.includes("ownMember") || isPromised(plan) ? plan : []);
+  });
+  return (profile) => makers.flatMap((make) => make(profile));
 }
 
 /** @param maySkip the user named no scenario, so one that does not fit is left out */

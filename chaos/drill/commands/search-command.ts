@@ -46,7 +46,7 @@ export async function runSearch(
   const { out, signal } = options;
   requireWritableDirectory("--out", out);
   if (chosen.known !== undefined && isSameFile(chosen.known.directoryOf("."), out)) {
-    throw new UsageError(`--known ${out} is also the directory of --out: give another one`);
+    throw new UsageError(`${chosen.known.flag} ${out} is also the directory of --out: give another one`);
   }
   const known = chosen.known && new KnownCauses(chosen.known);
   const isKnown = ({ first }: CauseGroup): boolean => known?.nameOf(first) !== undefined;

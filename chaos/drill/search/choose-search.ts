@@ -4,7 +4,7 @@
 import { availableParallelism } from "node:os";
 import { type Shard, shardOfFlag } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
-import { KnownFailures } from "../../../reports/files/known-failures.ts";
+import { type KnownFailures, openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
@@ -20,7 +20,10 @@ import { generateDrill } from "../record/drill-plans.ts";
 
 export interface SearchFlags {
   readonly searchS?: number;
+  readonly excuse?: string;
+  /** The earlier name of `excuse`. */
   readonly known?: string;
+  readonly seeds?: unknown;
   readonly shrinkS?: number;
   readonly shard?: string;
   readonly jobs?: number;
@@ -50,6 +53,7 @@ export type ChosenSearch = (profile: WorldProfile) => Search;
 export const shrinkSDefault = 120;
 /** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
 const jobsDefaultMax = 2;
+const jobsMax = 16;
 
 /**
  * @param whyNotDrilled why the target cannot run a scenario
@@ -63,12 +67,24 @@ export async function chooseSearch(
 ): Promise<ChosenSearch | undefined> {
   const { searchS, known, shrinkS, jobs } = flags;
   if (searchS === undefined) {
-    const ofSearch = { "--known": known, "--shrink-s": shrinkS, "--shard": flags.shard, "--jobs": jobs };
+    const ofSearch = {
+      "--excuse": flags.excuse,
+      "--known": known,
+      "--shrink-s": shrinkS,
+      "--shard": flags.shard,
+      "--jobs": jobs,
+    };
     const given = Object.entries(ofSearch).find(([, value]) => value !== undefined)?.[0];
     if (given !== undefined) throw new UsageError(`${given} needs --search-s: add it, or leave ${given} out`);
     return undefined;
   }
   if (flags.plan !== undefined) throw new UsageError("--search-s generates its own plans; leave --plan out");
+  if (flags.seeds !== undefined)
+    throw new UsageError(
+      "--search-s runs seeds until its time is over; leave --seeds out, or give the first with --seed",
+    );
+  if ((jobs ?? 1) > jobsMax)
+    throw new UsageError(`--jobs ${jobs}: a search drives at most ${jobsMax} clusters; use --shard for more`);
   if ((jobs ?? 1) > 1 && flags.network !== "proxy") {
     throw new UsageError(`--network ${flags.network} has room for one cluster; leave --jobs out`);
   }
@@ -82,7 +98,7 @@ export async function chooseSearch(
   const shard = shardOfFlag(flags.shard);
   const { index, count } = shard ?? { index: 1, count: 1 };
   const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
-  const knownFailures = known === undefined ? undefined : new KnownFailures(known);
+  const knownFailures = openKnownFailures(flags);
   const planOf = (run: number, guided: PlanSearch): Plan => {
     const seed = firstSeed + run * count;
     // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.

@@ -12,7 +12,7 @@ import type { SearchedRun } from "./search.ts";
 
 export interface CauseReport {
   readonly cause: string;
-  /** It was in the directory of `--known` when the search began. */
+  /** It was in the directory of `--excuse` when the search began. */
   readonly isKnown: boolean;
   /** The first violation. */
   readonly check: string;

@@ -9,6 +9,7 @@ import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
 import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../../reports/files/output.ts";
 import { runbookNamed, runbooks } from "../../../scenarios/runbooks/index.ts";
@@ -54,10 +55,8 @@ function addOptions(program: Command): void {
   program
     .description("run an operator's procedure on local members under load, or print it as a page")
     .argument("[runbook]", "without a name, list all runbooks")
-    .addOption(
-      new Option("--target <program>", "program of the members (default: faultline)").choices(["faultline", "etcd"]),
-    )
-    .option("--tls", "use TLS on every port")
+    .addOption(targetFlag(localTargets, "(default: faultline)"))
+    .addOption(flag("--tls"))
     .optionsGroup("Page:")
     .addOption(new Option("--print", "print the steps as Markdown, and run nothing").conflicts(ofRun))
     .option("--members <list>", "your members as NAME=HOST[:CLIENT_PORT:PEER_PORT],…")
@@ -65,14 +64,10 @@ function addOptions(program: Command): void {
     .option("--service <name>", "their systemd service and user (default: the name of the program)")
     .optionsGroup("Run:")
     .option("--etcdctl <path>", "etcdctl for the steps (default: that of the target)")
-    .option(
-      "--seed <n>",
-      "seed of the load (default: derived from the current time)",
-      wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
-    )
+    .addOption(flag("--seed", "(default: derived from the current time)"))
     .option("--step-timeout <seconds>", "time limit of one step", wholeNumber({ min: 1, max: 3_600 }), stepSDefault)
-    .option("--out <dir>", "parent directory of the report", "reports/out")
-    .option("--json", "print the result, or the list, as JSON")
+    .addOption(flag("--out").default(defaultOut))
+    .addOption(flag("--json", "the result, or the list"))
     .optionsGroup("After an unexpected answer:")
     .option(
       "--keep <minutes>",

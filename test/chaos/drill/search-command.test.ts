@@ -49,7 +49,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   "a new cause fails a search and is repeated; once it is known the search passes, and the first run is kept",
   async () => {
     writeScenario();
-    const first = await faultline(`${search} --target etcd --known known --shrink-s 2`);
+    const first = await faultline(`${search} --target etcd --excuse known --shrink-s 2`);
     expect(first.stdout).toContain("new      watch: watch-progress-early");
     expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times/);
     expect(first.code).toBe(1);
@@ -58,6 +58,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
 
+    // `--known` is the earlier name of the flag.
     const second = await faultline(`${search} --target etcd --known known --json`);
     const { causes }: SearchSummary = JSON.parse(second.stdout);
     expect(causes).toMatchObject([{ isKnown: true, rule: "watch-progress-early", run: "out/future-1-etcd-2" }]);

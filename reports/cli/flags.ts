@@ -1,0 +1,135 @@
+/*
+ * The flags that several commands have. Each is defined here once, so that it has the same meaning and takes the same
+ * values in all of them. A command adds a note with its default, or with what the flag does there in particular.
+ */
+import { join } from "node:path";
+import { Option } from "commander";
+import { UsageError } from "../exit-code.ts";
+import { repeated, wholeNumber } from "./command.ts";
+import { parseSeeds, type SeedRange } from "./seeds.ts";
+
+export const defaultOut = join("reports", "out");
+
+interface SharedFlag {
+  /** The name of its value in the help. Absent: it takes none. */
+  readonly value?: string;
+  readonly meaning: string;
+  /** Commander passes the result for the previous occurrence too. Absent: the value stays a text. */
+  parse?(text: string, earlier: unknown): unknown;
+}
+
+const rows = {
+  "--seed": {
+    value: "n",
+    meaning: "the seed from which a run is generated",
+    parse: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+  },
+  "--seeds": {
+    value: "count|range",
+    meaning: "one run for each seed: 20 means 1..20, or give a range like 100..199",
+    parse: rangeOf,
+  },
+  "--search-s": {
+    value: "n",
+    meaning: "search for failures for this many seconds, from --seed on",
+    parse: wholeNumber({ min: 1, max: 1_000_000 }),
+  },
+  "--from": {
+    value: "file",
+    meaning: "run the scenario that this .ts or .js file exports; may be repeated",
+    parse: repeated,
+  },
+  "--jobs": { value: "n", meaning: "number of runs at the same time", parse: wholeNumber({ min: 1, max: 1_024 }) },
+  "--shard": {
+    value: "i/n",
+    meaning: "run only the seeds of shard i of n (default: from the variables of the CI runner)",
+  },
+  "--known": { value: "dir", meaning: "directory of failures that must be repaired, each with its smallest plan" },
+  "--excuse": { value: "dir", meaning: "directory of causes that do not fail a search, each with its smallest plan" },
+  "--shrink-s": {
+    value: "n",
+    meaning: "seconds for shrinking failed runs; 0: none",
+    parse: wholeNumber({ min: 0, max: 86_400 }),
+  },
+  "--no-shrink": { meaning: "explain failed runs as they are" },
+  "--verify": { meaning: "run each plan twice side by side, and fail at the first event that differs" },
+  "--without-invariants": {
+    meaning: "check only what clients observe and whether members crash, not the members' internal state",
+  },
+  "--tls": { meaning: "use TLS on every port, with new certificates" },
+  "--member-flag": {
+    value: "flag",
+    meaning: "give each member this flag, as --member-flag=--name=value; may be repeated",
+    parse: repeated,
+  },
+  "--out": { value: "dir", meaning: "directory for reports" },
+  "--json": { meaning: "print JSON to standard output" },
+} satisfies { readonly [flag: string]: SharedFlag };
+
+export const sharedFlags: { readonly [Name in keyof typeof rows]: SharedFlag } = rows;
+
+/** @param note follows the meaning in the help */
+export function flag(name: keyof typeof rows, note?: string): Option {
+  const { value, meaning, parse } = sharedFlags[name];
+  const option = new Option(value === undefined ? name : `${name} <${value}>`, withNote(meaning, note));
+  return parse === undefined ? option : option.argParser(parse);
+}
+
+const withNote = (text: string, note: string | undefined): string =>
+  note === undefined ? text : `${text}${note.startsWith("(") ? "" : ";"} ${note}`;
+
+function rangeOf(text: string): SeedRange {
+  const range = parseSeeds(text);
+  if (range === undefined) throw new UsageError(`--seeds ${text}: give a count like 2000 or a range like 100..199`);
+  return range;
+}
+
+/** The forms of `--target`. A text has the first form whose pattern it matches. */
+const targetForms = [
+  { name: "faultline", pattern: /^faultline$/, help: "faultline" },
+  {
+    name: "binary",
+    pattern: /^etcd$/,
+    help: "etcd (the binary in FAULTLINE_ETCD or PATH)",
+    elsewhere: "An installed etcd runs as real processes, in faultline drill",
+  },
+  {
+    name: "build",
+    pattern: /^etcd@/,
+    help: "etcd@RELEASE (a stock etcd such as etcd@3.7.5, etcd@3.5.17,3.6.0 or etcd@PATH of a checkout)",
+    elsewhere:
+      "Only faultline sim and replay compile etcd; for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd",
+  },
+  {
+    name: "command",
+    pattern: /^command:/,
+    help: "command:TEMPLATE (another server)",
+    elsewhere: "Only faultline drill starts other servers",
+  },
+  {
+    name: "nodes",
+    pattern: /^nodes:/,
+    help: "nodes:FILE (your own nodes)",
+    elsewhere: "Only faultline drill works on your own nodes",
+  },
+  { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
+] as const;
+
+type TargetForm = (typeof targetForms)[number]["name"];
+
+/** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
+export const simulatedTargets: readonly TargetForm[] = ["faultline", "build"];
+export const localTargets: readonly TargetForm[] = ["faultline", "binary"];
+export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "endpoints"];
+
+/** `--target`. It refuses the other forms, and names the command that takes them. */
+export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {
+  const helps = targetForms.filter(({ name }) => accepted.includes(name)).map(({ help }) => help);
+  const forms = `${helps.slice(0, -1).join(", ")} or ${helps.at(-1)}`;
+  return new Option("--target <target>", withNote(`the members: ${forms}`, note)).argParser((text) => {
+    const form = targetForms.find(({ pattern }) => pattern.test(text));
+    if (form === undefined || accepted.includes(form.name)) return text;
+    const elsewhere = "elsewhere" in form ? `. ${form.elsewhere}` : "";
+    throw new UsageError(`--target ${text}: this command takes ${forms}${elsewhere}`);
+  });
+}

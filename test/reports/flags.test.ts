@@ -1,0 +1,92 @@
+/*
+ * A flag has the same meaning and takes the same values in every command that has it.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { run as members } from "../../chaos/cluster/commands/members-command.ts";
+import { run as drill } from "../../chaos/drill/commands/drill-command.ts";
+import { run as runbook } from "../../chaos/runbook/commands/runbook-command.ts";
+import { run as all } from "../../main-job.ts";
+import { sharedFlags } from "../../reports/cli/flags.ts";
+import { merge } from "../../reports/cli/index.ts";
+import { bugs, replay, sim } from "../../sim/commands/index.ts";
+import { printedBy } from "../kit/printed.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { productFolders, root, sourceFiles } from "../tidy/sources.ts";
+
+const commands = { all, sim, replay, bugs, drill, runbook, merge, etcd: members };
+
+function printedFor(line: string) {
+  const [name, ...argv] = line.split(" ");
+  const command = Object.entries(commands).find(([known]) => known === name)?.[1];
+  if (command === undefined) throw new Error(`this test lacks the command ${name}`);
+  return printedBy(() => command(argv));
+}
+
+async function expectRefusal(line: string, remedy: string): Promise<void> {
+  expect(await printedFor(line)).toMatchObject({ code: 2, stderr: expect.stringContaining(remedy) });
+}
+
+test("no command defines a shared flag again, except for the earlier name of --excuse", () => {
+  const top = readdirSync(root)
+    .filter((path) => path.endsWith(".ts"))
+    .map((path) => ({ path, text: readFileSync(join(root, path), "utf8") }));
+  const shared = [...Object.keys(sharedFlags), "--target"];
+  const definitions = [...top, ...sourceFiles(productFolders)]
+    // The flags of etcdctl and etcdutl are etcd's.
+    .filter(({ path }) => !path.startsWith("chaos/ctl/") && path !== "run-job.ts")
+    .flatMap(({ path, text }) =>
+      [...text.matchAll(/[oO]ption\(\s*"(--[a-z-]+)/g)].flatMap(([, name = ""]) =>
+        shared.includes(name) ? `${path} ${name}` : [],
+      ),
+    );
+  expect(definitions.sort()).toEqual([
+    "chaos/drill/commands/drill-command.ts --known",
+    "reports/cli/flags.ts --target",
+  ]);
+});
+
+test.each(["all", "sim", "drill"])("%s refuses a wrong range of seeds in the same words", async (name) => {
+  await expectRefusal(`${name} --seeds 9..7`, "--seeds 9..7: give a count like 2000 or a range like 100..199");
+  await expectRefusal(`${name} --seeds 7..9 --seed 3`, "not both");
+});
+
+test.each(["drill", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
+  await expectRefusal(`${name} --target etcd@3.7.5`, "set FAULTLINE_ETCD to its binary, and give --target etcd");
+});
+
+test.each([
+  ["sim --target etcd", "runs as real processes, in faultline drill"],
+  ["replay plan.json --target nodes:staging.yaml", "Only faultline drill works on your own nodes"],
+  ["runbook --target raft", "takes faultline or etcd"],
+  ["drill --excuse known", "--excuse needs --search-s"],
+  ["drill --search-s 5 --excuse a --known b", "cannot be used with"],
+  ["drill --search-s 5 --seeds 3", "leave --seeds out"],
+  ["drill --search-s 5 --jobs 17", "at most 16 clusters"],
+  ["drill --seeds 3 --plan plan.json", "cannot be used with"],
+  ["drill steady --seeds 1001", "at most 1000 seeds; use --search-s"],
+  [`all --seed ${Number.MAX_SAFE_INTEGER} --seeds 5`, "give a smaller one"],
+])("%s is refused with the remedy", expectRefusal);
+
+test("an error about the directory of excused causes names the flag that the user gave", async () => {
+  const file = join(temporaryFolder({ file: "" }), "file");
+  await expectRefusal(`drill --search-s 5 --excuse ${file}`, `--excuse ${file}`);
+  await expectRefusal(`drill --search-s 5 --known ${file}`, `--known ${file}`);
+});
+
+test("a drill pairs a range of seeds with its scenarios as the simulator does", async () => {
+  const scenario = (name: string) => `import { workload } from "faultline";
+    export default { name: "${name}", why: "Short.", cluster: { voters: 1 }, durationMs: 300,
+      workload: workload({ operations: { put: 1 } }), faults: [] };`;
+  const folder = temporaryFolder({ "even.ts": scenario("even"), "odd.ts": scenario("odd") });
+  const flags = `--from ${folder}/even.ts --from ${folder}/odd.ts --seeds 7..8 --json --out ${folder}/out`;
+  for (const name of ["sim --jobs 1", "drill"]) {
+    const { stdout, stderr } = await printedFor(`${name} ${flags}`);
+    const runs = stdout.split("\n").flatMap((line) => (line === "" ? [] : JSON.parse(line)));
+    expect(
+      runs.map(({ scenario, seed }) => `${scenario} ${seed}`),
+      stderr,
+    ).toEqual(["odd 7", "even 8"]);
+  }
+});
