@@ -8,9 +8,9 @@ import { expect, test } from "vitest";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 
 const folder = join(import.meta.dirname, "plans");
-const page = readFileSync(join(import.meta.dirname, "../../chaos/drill/README.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "README.md"), "utf8");
 
-test.each(readdirSync(folder))("%s is a valid plan, and the page on drills describes it", (file) => {
+test.each(readdirSync(folder))("%s is a valid plan, and the README describes it", (file) => {
   expect(parsePlan(readFileSync(join(folder, file), "utf8"))).toMatchObject({ ok: true });
   expect(page).toContain(`\`${file.replace(".json", "")}\``);
 });

@@ -1,5 +1,5 @@
 /*
- * Searches each given etcd binary, and writes the table of real bugs into the page on drills. A binary whose result is
+ * Searches each given etcd binary, and writes the table of real bugs into README.md. A binary whose result is
  * already below `--out` is not searched again.
  *
  *     npm run build && node --import tsx test/real-bugs/table.ts [--search-s 600] [--out DIR] BINARY...
@@ -68,7 +68,7 @@ const text = [
   ...otherRows,
 ].join("\n");
 
-const page = join(import.meta.dirname, "../../chaos/drill/README.md");
+const page = join(import.meta.dirname, "README.md");
 const table = /(?<=<!-- real bugs -->\n)[\s\S]*(?=<!-- end of real bugs -->)/;
 const before = readFileSync(page, "utf8");
 if (!table.test(before)) throw new Error(`${page} lacks the comments between which the table stands`);
