@@ -121,9 +121,10 @@ const mainRows: readonly Benchmark[] = [
   only(/caught up, ms/, versusEtcd("catch-up.ts", "--rounds", "1")),
 ];
 
+// Each leaves out what the main rows measure, so that a figure stands once.
 const benchmarks: { readonly [name: string]: Benchmark } = {
   "load on one member": load(1),
-  "load on three members": load(3),
+  "load on three members": only(/^(?!put.* 1 clients|.* 64 clients, calls\/s)/, load(3)),
   watchers: versusEtcd("watchers.ts"),
   "late watches": versusEtcd("late-watch.ts", "--revisions", "50000", "--rounds", "1"),
   "million keys": versusEtcd("large.ts", "--keys", "1000000", "--restarts", "1"),
@@ -131,7 +132,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "cluster start": versusEtcd("start.ts"),
   commands: versusEtcd("commands.ts"),
   recovery: versusEtcd("recovery.ts"),
-  "catch-up": versusEtcd("catch-up.ts"),
+  "catch-up": only(/longest pause/, versusEtcd("catch-up.ts")),
   "slow link": versusEtcd("slow-link.ts"),
   "API v2": versusEtcd("api-v2.ts"),
   failover: versusEtcd("failover.ts", "--freezes", "0"),

@@ -29,7 +29,7 @@ const intro = `# Figures
 
 Written by \`npm run bench\`; [README.md](README.md) describes the method. A ratio of 1 or more means that Faultline is not
 worse than the reference. Compare ratios, not figures of different runs.
-[Where members are behind](README.md#where-members-are-behind) gives the causes of the ratios below 1.
+[Where members are behind](README.md#where-members-are-behind) says what is known about the ratios below 1 beside etcd.
 `;
 
 /** The section that the page starts with. The others follow by name. */
