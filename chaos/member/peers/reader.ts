@@ -64,6 +64,9 @@ export class PeerReader {
   #joined = Buffer.alloc(0);
   /** Bytes needed for the next step. */
   #wanted = greetingBytesMin;
+  /** The length of the current frame, and of its messages that are not delivered yet. */
+  #frameBytes = 0;
+  #frameBytesLeft = 0;
   #from: MemberId | undefined;
   #ended = false;
   #reportedMs = Number.NEGATIVE_INFINITY;
@@ -149,26 +152,41 @@ export class PeerReader {
       this.#wanted = 4;
       return bytes.subarray(read.end);
     }
-    const length = bytes.readUInt32LE(0);
-    if (length > frameBytesMax) {
-      this.#rejectFrame(`a frame of ${length} bytes is too long`);
-      return bytes;
-    }
-    if (bytes.length < 4 + length) {
-      this.#wanted = 4 + length;
-      return bytes;
-    }
-    if (length === 0) this.#socket.write(Buffer.from([probeAnswer]));
-    else {
-      const problem = this.#deliver(bytes.subarray(4, 4 + length));
-      this.#traffic.noteReceived(this.#from, 4 + length);
-      if (problem !== undefined) {
-        this.#traffic.noteMalformed(this.#from);
-        this.#rejectFrame(problem);
-      }
-    }
     this.#wanted = 4;
-    return bytes.subarray(4 + length);
+    return this.#frameBytesLeft === 0 ? this.#beginFrame(bytes) : this.#consumeMessage(bytes, this.#from);
+  }
+
+  #beginFrame(bytes: Buffer): Buffer {
+    const length = bytes.readUInt32LE(0);
+    if (length > frameBytesMax) this.#rejectFrame(`a frame of ${length} bytes is too long`);
+    else if (length === 0) this.#socket.write(Buffer.from([probeAnswer]));
+    this.#frameBytes = length;
+    this.#frameBytesLeft = length;
+    return bytes.subarray(4);
+  }
+
+  /**
+   * Delivers a message before the rest of its frame arrives. A flipped bit can add megabytes to the length of a frame.
+   * A reader that waited for them would deliver nothing and still report progress, so the sender would never reconnect.
+   */
+  #consumeMessage(bytes: Buffer, from: MemberId): Buffer {
+    const end = 4 + bytes.readUInt32LE(0);
+    const fits = end <= this.#frameBytesLeft;
+    if (fits && bytes.length < end) {
+      this.#wanted = end;
+      return bytes;
+    }
+    const problem = fits
+      ? this.#deliver(new Uint8Array(bytes.buffer, bytes.byteOffset + 4, end - 4), from)
+      : "a message exceeds its frame";
+    if (problem !== undefined) {
+      this.#traffic.noteMalformed(from);
+      this.#rejectFrame(problem);
+      return bytes;
+    }
+    this.#frameBytesLeft -= end;
+    if (this.#frameBytesLeft === 0) this.#traffic.noteReceived(from, 4 + this.#frameBytes);
+    return bytes.subarray(end);
   }
 
   #checkGreeting({ clusterId: theirCluster, from, to, release, peerUrls }: Greeting): void {
@@ -209,28 +227,18 @@ export class PeerReader {
     this.#from = from;
   }
 
-  /**
-   * Delivers the messages of a frame.
-   *
-   * @returns the problem with the first invalid message; the messages before it were delivered
-   */
-  #deliver(frame: Buffer): string | undefined {
-    if (this.#from !== undefined && this.#options.isRemoved?.(this.#from) === true) return removedText;
-    for (let position = 0; position < frame.length; ) {
-      const length = position + 4 <= frame.length ? frame.readUInt32LE(position) : Number.POSITIVE_INFINITY;
-      if (position + 4 + length > frame.length) return "a message exceeds its frame";
-      const start = frame.byteOffset + position + 4;
-      const message = this.#options.decode(new Uint8Array(frame.buffer, start, length));
-      position += 4 + length;
-      if ("malformed" in message) return `a message is malformed: ${message.malformed}`;
-      if (message.from !== this.#from || message.to !== this.#options.memberId) {
-        return "a message has another sender or receiver than its connection";
-      }
-      const problem = this.#options.problemOf?.(message);
-      if (problem !== undefined) return problem;
-      if (message.type === "append") this.#traffic.receivedAppends.note(length);
-      this.#options.onMessage(message);
+  /** @returns the problem with the message, if it is invalid */
+  #deliver(bytes: Uint8Array, from: MemberId): string | undefined {
+    if (this.#options.isRemoved?.(from) === true) return removedText;
+    const message = this.#options.decode(bytes);
+    if ("malformed" in message) return `a message is malformed: ${message.malformed}`;
+    if (message.from !== from || message.to !== this.#options.memberId) {
+      return "a message has another sender or receiver than its connection";
     }
+    const problem = this.#options.problemOf?.(message);
+    if (problem !== undefined) return problem;
+    if (message.type === "append") this.#traffic.receivedAppends.note(bytes.length);
+    this.#options.onMessage(message);
     return undefined;
   }
 

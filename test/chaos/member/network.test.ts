@@ -99,23 +99,21 @@ describe("links", () => {
       sent.add(textOf(message));
       sender.send(message);
     };
-    for (let number = 1; number <= 120; number++) {
-      send(number);
-      await sleep(15);
-    }
-    expect(target.received.length).toBeGreaterThan(5);
+    let number = 0;
+    const sendUntil = (holds: () => boolean, what: string) =>
+      waitUntil(() => {
+        send(++number);
+        return holds();
+      }, what);
+    await sendUntil(() => flipped.length >= 10 && target.received.length > 5, "flipped bits and messages");
     // After the last flipped bit, messages arrive again.
     isNoisy = false;
-    const arrivedBefore = target.received.length;
-    for (let number = 200; target.received.length === arrivedBefore && number < 700; number++) {
-      send(number);
-      await sleep(20);
-    }
-    expect(target.received.length).toBeGreaterThan(arrivedBefore);
+    const lastNoisy = number;
+    const isLater = (message: PeerMessage) => message.type === "heartbeat" && message.commitIndex > lastNoisy;
+    await sendUntil(() => target.received.some(isLater), "a later message");
     await sender.stop();
     await target.stop();
     hop.close();
-    expect(flipped.length).toBeGreaterThan(2);
     expect(target.received.filter((message) => !sent.has(textOf(message)))).toEqual([]);
   });
 
@@ -166,6 +164,14 @@ describe("links", () => {
     one.send(heartbeat(4));
     await waitUntil(() => two.received.length > 0, "message");
     expect(two.received).toEqual([heartbeat(4)]);
+  });
+
+  test("a frame whose length has a flipped bit closes the connection at the next probe", async () => {
+    const [, two] = await pair();
+    const frame = frameOf(encodePeerMessage(heartbeat(1)));
+    frame.writeUInt32LE(frame.readUInt32LE(0) ^ (1 << 24));
+    const bytes = Buffer.concat([greetingOf({ cluster: 77n, from: 1n, to: 2n }), frame, uint32(0)]);
+    expect(await answerTo(two.number, bytes)).toContain("a message is malformed");
   });
 
   test("a member that starts late or restarts is connected again", async () => {
