@@ -1,6 +1,6 @@
 /*
  * Runs the commands that the project's README prints, as a user types them. Environment variables move the member to free
- * ports, and `npx faultline` is the built program.
+ * ports, `npx faultline` is the built program, and a search gets one second and one job, without shrinking.
  */
 import { spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { freePorts } from "../chaos/cluster/link/free-ports.ts";
+import { saysBusy } from "./chaos/drill/drill-plan.ts";
 import { builtProgram } from "./kit/build.ts";
 import { whyNoEtcdctl } from "./kit/real-members.ts";
 import { root } from "./tidy/sources.ts";
@@ -58,7 +59,9 @@ async function environment(): Promise<NodeJS.ProcessEnv> {
 /** Runs the commands in one shell. After one that runs in the background, waits until a member answers. */
 async function run(commands: readonly Command[]): Promise<{ readonly code: number | null; readonly output: string }> {
   const ready = "until npx faultline etcdctl endpoint health 2>/dev/null; do sleep 0.1; done";
-  const lines = commands.flatMap(({ text }) => (text.endsWith("&") ? [text, ready] : [text]));
+  const lines = commands.flatMap(({ text }) =>
+    text.endsWith("&") ? [text, ready] : text.replace(/--search-s \d+/, "--search-s 1 --jobs 1 --shrink-s 0"),
+  );
   const script = ["set -e", "trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT", ...lines].join("\n");
   const shell = spawn("bash", ["-c", script], { cwd: folder, env: await environment() });
   let output = "";
@@ -78,27 +81,43 @@ function showsEarlyProgressOfEtcd(output: string): boolean {
   );
 }
 
+function exitCodesOf(command: string, output: string): readonly number[] {
+  // A drill is undecided on a machine that cannot keep its time limits, and says so.
+  if (saysBusy(output) && !/^ *(?:\d+ s +)?violated /m.test(output)) return [0, 3];
+  // A search may find any of etcd's released bugs.
+  if (/--search-s .*--target etcd/.test(command)) return [0, 1];
+  return [showsEarlyProgressOfEtcd(output) ? 1 : 0];
+}
+
+/** Each command gets its own shell, except those that follow a command in the background. */
+function shellsOf(commands: readonly Command[]): (readonly Command[])[] {
+  const background = commands.findIndex(({ text }) => text.endsWith("&"));
+  if (background === -1) return commands.map((command) => [command]);
+  return [...shellsOf(commands.slice(0, background)), commands.slice(background)];
+}
+
 test("the README shows commands", () => {
   expect(blocks.length).toBeGreaterThanOrEqual(4);
 });
 
 describe("a command of the README works as typed", () => {
-  for (const commands of blocks) {
-    const installs = commands.filter(({ text }) => text.startsWith("npm install"));
-    for (const { text } of installs) {
-      // Running them here would start this test again; CI runs them on a clean clone.
-      test(text, () => {
-        const script = /^npm install && npm (?:run )?([\w:]+)$/.exec(text)?.[1] ?? "";
-        expect(Object.keys(scripts)).toContain(script);
-      });
-    }
-    if (installs.length > 0) continue;
+  for (const commands of blocks.flatMap(shellsOf)) {
     const name = commands.map(({ text }) => text).join("; ");
-    const isSkipped = name.includes("--target etcd") && noEtcd !== undefined;
-    test.skipIf(isSkipped)(isSkipped ? `${name}: ${noEtcd}` : name, async () => {
+    if (name.startsWith("npm ")) {
+      // Running them here would start this test again; CI runs them on a clean clone.
+      test(name, () => {
+        const known = ["install", ...Object.keys(scripts)];
+        for (const part of name.split(" && ")) expect(known).toContain(part.replace(/^npm (?:run )?/, ""));
+      });
+      continue;
+    }
+    const whySkipped = name.includes("--target etcd@")
+      ? "it downloads and compiles etcd"
+      : name.includes("--target etcd") && noEtcd;
+    test.skipIf(whySkipped)(whySkipped ? `${name}: ${whySkipped}` : name, async () => {
       const { code, output } = await run(commands);
       expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));
-      expect(code, output).toBe(showsEarlyProgressOfEtcd(output) ? 1 : 0);
+      expect(exitCodesOf(name, output), output).toContain(code);
     });
   }
 });

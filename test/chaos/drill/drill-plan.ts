@@ -2,6 +2,7 @@
  * Short plans for drills: the standard workload with fast elections and the faults of one test.
  */
 
+import { ClusterError } from "../../../chaos/cluster/cluster-error.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
@@ -66,17 +67,25 @@ export async function atMachineSpeed<Run extends Drilled>(
   hasArisen: (run: Run) => boolean = () => true,
 ): Promise<Run> {
   for (const factor of [1, 3]) {
-    const run = await drill(slowed(plan, factor));
-    const isViolated = failedChecks(run).some(({ verdict }) => verdict === "violated");
-    const isBusy = run.checks.some(({ detail }) => detail.includes("this machine was too busy"));
-    const hadNoLeader = run.history.some((event) => event.type === "fault" && event.detail.includes("knows a leader"));
-    if (isViolated || (!isBusy && !hadNoLeader && hasArisen(run))) return run;
+    const run = await drill(slowed(plan, factor)).catch((error: unknown) => {
+      if (error instanceof ClusterError && saysBusy(error.message)) return undefined;
+      throw error;
+    });
+    if (run !== undefined && (isViolated(run) || (hasKeptUp(run) && hasArisen(run)))) return run;
     console.warn(
       `the machine did not keep up with a plan of ${factor * plan.phases.safetyMs} ms; running it more slowly`,
     );
   }
   return drill(slowed(plan, 9));
 }
+
+export const saysBusy = (text: string): boolean => text.includes("this machine was too busy");
+
+const isViolated = (run: Drilled): boolean => failedChecks(run).some(({ verdict }) => verdict === "violated");
+
+const hasKeptUp = ({ checks, history }: Drilled): boolean =>
+  !checks.some(({ detail }) => saysBusy(detail)) &&
+  !history.some((event) => event.type === "fault" && event.detail.includes("knows a leader"));
 
 function slowed(plan: Plan, factor: number): Plan {
   const later = <Timed extends { readonly atMs: number }>(it: Timed): Timed => ({ ...it, atMs: it.atMs * factor });
