@@ -78,9 +78,9 @@ function isRecorded(runDirectory: string, text: string): boolean {
   return existsSync(history) && readFileSync(history, "utf8").includes(text);
 }
 
-/** Reads a run directory. */
+/** Reads a run directory. The history is empty if the cluster did not start. */
 function runIn(path: string): Drilled {
-  const lines = readFileSync(join(path, "history.jsonl"), "utf8").trimEnd().split("\n");
+  const lines = readFileSync(join(path, "history.jsonl"), "utf8").match(/^.+$/gm) ?? [];
   const { target, checks }: Drilled = JSON.parse(readFileSync(join(path, "verdict.json"), "utf8"));
   return { target, checks, history: lines.map((line): HistoryEvent => JSON.parse(line)) };
 }

@@ -39,7 +39,7 @@ async function drill(plan: Plan, target: Target, more: Partial<DrillOptions> = {
   });
 }
 
-const madeIn = ({ history }: Drilled): string[] =>
+const madeIn = ({ history }: Pick<Drilled, "history">): string[] =>
   history.flatMap((event) => (event.type === "fault" && event.result === "done" ? [event.fault] : []));
 
 describe("the check faults", () => {
@@ -72,31 +72,36 @@ test("only Faultline's member promises to survive an old disk", () => {
 });
 
 test("a new member starts again with today's members if one was removed before it could join", async () => {
-  const folder = files.temporaryDirectory("faultline-faulttest-");
   // The process of n4 gets a list with n1, and begins only when all other members have removed n1.
   const script = `import { readFileSync } from "node:fs";
 const hasRemoved = (name) => readFileSync(new URL(name, import.meta.url), "utf8").includes("removed member");
 while (process.argv.includes("--name=n4") && !["n2", "n3"].every(hasRemoved)) await new Promise((go) => setTimeout(go, 20));
 process.argv.splice(2, 0, "etcd");
 await import(${JSON.stringify(compiledFile("faultline.js"))});`;
-  writeFileSync(join(folder, "member.mjs"), script);
-  vi.stubEnv("FAULTLINE_MEMBER", join(folder, "member.mjs"));
   onTestFinished(() => void vi.unstubAllEnvs());
   const livesOf = (history: Drilled["history"]): string[] =>
     history.flatMap((event) => (event.type === "life" && event.member === "n4" ? event.event : []));
+  const areChangesMade = (run: Pick<Drilled, "history">): boolean => madeIn(run).includes("removeMember");
   const prologue = async ({ makeFault, recorder }: DrillStage): Promise<void> => {
-    for (const { fault } of [at(0).kill("n1"), at(0).addLearner("n4"), at(0).removeMember("n1")])
+    for (const { fault } of [at(0).kill("n1"), at(0).addLearner("n4"), at(0).removeMember("n1")]) {
       await makeFault(fault);
+      // The operator gives up if a busy machine keeps no leader.
+      if (!madeIn(recorder).includes(fault.fault)) return;
+    }
     await waitUntil(() => livesOf(recorder.history).length >= 3, "the second start of n4");
+  };
+  const drillWithNewLogs = (timed: Plan) => {
+    const folder = files.temporaryDirectory("faultline-faulttest-");
+    writeFileSync(join(folder, "member.mjs"), script);
+    vi.stubEnv("FAULTLINE_MEMBER", join(folder, "member.mjs"));
+    return drill(timed, ownTarget, {
+      logFileOf: (member) => join(folder, member),
+      prologue: (stage) => prologue(stage).then(() => timed),
+    });
   };
   const plan = drillPlanOf([], 300);
   const joiner = { name: "n4", config: {}, clockOffsetMs: 0, clockDriftPpm: 0, joins: true } as const;
-  const run = await atMachineSpeed({ ...plan, members: [...plan.members, joiner] }, (timed) =>
-    drill(timed, ownTarget, {
-      logFileOf: (member) => join(folder, member),
-      prologue: (stage) => prologue(stage).then(() => timed),
-    }),
-  );
+  const run = await atMachineSpeed({ ...plan, members: [...plan.members, joiner] }, drillWithNewLogs, areChangesMade);
   expect(livesOf(run.history).slice(0, 3)).toEqual(["started", "ended", "started"]);
   expect(run.checks).toContainEqual(expect.objectContaining({ name: "learners", verdict: "holds" }));
   expect(failedChecks(run)).toEqual([]);

@@ -18,8 +18,11 @@ afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.close();
 });
 
-async function start(size: number): Promise<{ readonly cluster: RealCluster; readonly at: readonly EtcdClient[] }> {
-  const cluster = await startCluster(size);
+async function start(
+  size: number,
+  flags: readonly string[] = [],
+): Promise<{ readonly cluster: RealCluster; readonly at: readonly EtcdClient[] }> {
+  const cluster = await startCluster(size, flags);
   clusters.push(cluster);
   await cluster.ready();
   const at = cluster.clientPorts.map((port) => new EtcdClient({ endpoint: `127.0.0.1:${port}` }));
@@ -78,8 +81,9 @@ const keys = Array.from({ length: 30 }, (_, position) => `key-${position}`);
 
 describe("a bit flips in the middle of the log", () => {
   test("a damaged member gets the missing entries from the others and then counts for quorums again", async () => {
-    const { cluster, at } = await start(3);
-    for (const key of keys) await ask(at[0], putOf(key, `first ${key}.`));
+    // The second member has applied each write when it answers, but only its log holds them.
+    const { cluster, at } = await start(3, ["--backend-batch-interval=1h"]);
+    for (const key of keys) await askSurely(at[1], putOf(key, `first ${key}.`));
     const [, second, third] = cluster.members;
     if (second === undefined || third === undefined) throw new Error("three members");
     await second.end("SIGKILL");

@@ -85,15 +85,12 @@ function healthOf(place: Place): Promise<"serving" | [number, string]> {
 function startCrowd(endpoints: readonly string[]) {
   let isOver = false;
   let written = 0;
-  let longestMs = 0;
   const refused: string[] = [];
   const body = JSON.stringify({ key: btoa("k"), value: btoa("v") });
   async function writeAll(endpoint: string): Promise<void> {
     while (!isOver) {
-      const startedMs = performance.now();
       const answer = await fetch(`http://${endpoint}/v3/kv/put`, { method: "POST", body });
       const text = await answer.text();
-      longestMs = Math.max(longestMs, performance.now() - startedMs);
       written += 1;
       if (!answer.ok) refused.push(text);
     }
@@ -103,10 +100,11 @@ function startCrowd(endpoints: readonly string[]) {
     async hasWritten(count: number): Promise<void> {
       while (written < count) await sleep(20);
     },
-    async stop(): Promise<{ readonly refused: readonly string[]; readonly longestMs: number }> {
+    /** @returns the errors of all writes */
+    async stop(): Promise<readonly string[]> {
       isOver = true;
       await Promise.all(writers);
-      return { refused, longestMs };
+      return refused;
     },
   };
 }
@@ -313,10 +311,8 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     leader.signal("SIGTERM");
     await leader.logged("leadership transfer finished");
     await leader.ended();
-    // Writes that followers sent to the stopping leader are not lost, which would take a whole request timeout.
-    const { refused, longestMs } = await crowd.stop();
-    expect(refused).toEqual([]);
-    expect(longestMs).toBeLessThan(5_000);
+    // Writes that followers sent to the stopping leader are not lost. A lost one would end with "request timed out".
+    expect(await crowd.stop()).toEqual([]);
     done(await etcdctl(rest.join(","), ["put", "k", "v"]));
   });
 });

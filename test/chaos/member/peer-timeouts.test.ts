@@ -3,7 +3,7 @@
  * members are logged repeatedly.
  */
 import { connect, createServer, type Socket } from "node:net";
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { readFlags } from "../../../chaos/member/flags/flags.ts";
 import type { Log, LogFields } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
@@ -77,10 +77,10 @@ describe("a connection", () => {
   });
 
   test("that the other side does not read is closed, and its queue is dropped", async () => {
-    const listening = createServer({ pauseOnConnect: true }, (socket) => {
-      // Only the two connections of the link are accepted, and they are never read.
-      if (taken.push(socket) === 2) listening.close();
-    });
+    // A link counts its timeouts in ticks. On this clock it would see a stall of the process, and drop its connections.
+    const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+    onTestFinished(() => clock.mockRestore());
+    const listening = createServer({ pauseOnConnect: true }, (socket) => taken.push(socket));
     await new Promise<void>((resolve) => listening.listen(0, "127.0.0.1", resolve));
     const address = listening.address();
     await begin(
@@ -88,7 +88,8 @@ describe("a connection", () => {
       `127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`,
     );
     network?.start();
-    await waitUntil(() => network?.connected === 1, "the connection");
+    await waitUntil(() => network?.connected === 1 && taken.length >= 2, "the two connections of the link");
+    listening.close();
     const chunk: SnapshotChunk = {
       ...{ type: "snapshotChunk", from: own, to: other, term: termOf(1), transferId: 1, snapshotIndex: indexOf(5) },
       ...{ snapshotTerm: termOf(1), configuration: { voters: [own, other], outgoing: [], learners: [] } },
