@@ -111,7 +111,7 @@ const commands: readonly Command[] = [
     name: "list",
     group: "Look at results",
     purpose: "list scenarios, faults, checks and planted bugs",
-    run: async (argv) => (await results()).list(argv),
+    run: async (argv) => (await simulator()).list(argv),
   },
 ];
 

@@ -9,5 +9,3 @@ export const report = async (argv: readonly string[]): Promise<number> =>
   (await import("./report-command.ts")).runReport(argv);
 export const merge = async (argv: readonly string[]): Promise<number> =>
   (await import("./merge-command.ts")).runMerge(argv);
-export const list = async (argv: readonly string[]): Promise<number> =>
-  (await import("./list-command.ts")).runList(argv);

@@ -43,6 +43,14 @@ interface Made {
   readonly skipped?: string;
 }
 
+/** The faults that this simulator always skips, with the reason. */
+export const unsimulatedFaults = {
+  slowLinks: "only drills and simulated etcd members have this fault",
+  failpoint: "only a drill can make this fault",
+  delayLink: "only simulated etcd members have this fault",
+  stall: "only simulated etcd members have this fault",
+} as const;
+
 /** Half of all kills happen within a step, after 0 to 5 of its outputs. */
 const outputsMax = 6;
 
@@ -127,10 +135,9 @@ export class Faults {
         return this.#make({ fault: "kill", target: fault.target, powerLoss: false });
       case "slowLinks":
       case "failpoint":
-        return { hosts: [], skipped: "only a drill can make this fault" };
       case "delayLink":
       case "stall":
-        return { hosts: [], skipped: "only simulated etcd members have this fault" };
+        return { hosts: [], skipped: unsimulatedFaults[fault.fault] };
       case "killAll":
         for (const host of hosts) host.kill(fault, "killed");
         return { hosts };

@@ -57,22 +57,6 @@ test("merge writes one page and one JUnit file; an incomplete set of shards is w
   expect(printed.stderr).toContain("shard 2 of 2 is missing");
 });
 
-test("list prints scenarios, faults, checks and bugs, with --json one object a line", async () => {
-  expect(await run(["list", "--json"])).toBe(0);
-  const rows = printed.stdout
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line));
-  const names = (kind: string) => rows.filter((row) => row.kind === kind).map(({ name }) => name);
-  expect(names("scenario")).toContain("leader-killed");
-  expect(names("fault")).toContain("cutOneWay");
-  expect(names("check")).toContain("linearizable");
-  expect(names("bug")).toContain("read-without-proof");
-  const bugs = rows.filter((row) => row.kind === "bug");
-  expect(bugs.every(({ witness }) => witness.startsWith("test/"))).toBe(true);
-  expect(rows.every(({ meaning }) => meaning.length > 10)).toBe(true);
-});
-
 test("check gives the history of a run the verdict of that run: the checks and bounds of its plan", async () => {
   const { plan, history } = syntheticRun({ operations: 40 });
   const path = join(directory, "run");

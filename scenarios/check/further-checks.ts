@@ -1,0 +1,62 @@
+/*
+ * The checks that no plan requests: a world or a command adds them to those of all.ts. `faultline list checks` prints them.
+ */
+
+/** "etcd simulator": the simulator with stock etcd members. "simulator": with Faultline's core. */
+type Checker = "simulator" | "etcd simulator" | "drill" | "runbook" | "program" | "check" | "report";
+
+interface FurtherCheck {
+  /** What holds if it passes, in one sentence. */
+  readonly meaning: string;
+  readonly addedBy: readonly Checker[];
+}
+
+export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
+  "final-reads": {
+    meaning: "Every member answers after all faults have ended.",
+    addedBy: ["simulator", "etcd simulator", "drill", "runbook", "check"],
+  },
+  invariants: { meaning: "The internal state of the members satisfies Raft's invariants.", addedBy: ["simulator"] },
+  crashes: { meaning: "No member crashes. It replaces invariants with --without-invariants.", addedBy: ["simulator"] },
+  rules: { meaning: "No step of a small scope breaks one of its rules.", addedBy: ["simulator"] },
+  repeatable: {
+    meaning: "With --verify, two runs of a plan agree in every event.",
+    addedBy: ["simulator", "etcd simulator"],
+  },
+  "members-stay-up": {
+    meaning: "No member ends by itself, for example with a panic.",
+    addedBy: ["etcd simulator", "drill", "runbook"],
+  },
+  "member-logs": {
+    meaning: "No member logs an error that no client sees, such as a panic that it survived.",
+    addedBy: ["etcd simulator", "drill"],
+  },
+  shutdowns: {
+    meaning: "A member that is shut down ends in time and without an error.",
+    addedBy: ["etcd simulator", "drill"],
+  },
+  faults: {
+    meaning: "A planned fault was made, and no killed or paused member kept answering.",
+    addedBy: ["etcd simulator", "drill"],
+  },
+  "run-complete": { meaning: "The run reached the end of its plan.", addedBy: ["etcd simulator", "drill", "runbook"] },
+  flags: { meaning: "The members had all flags that the user gave.", addedBy: ["drill"] },
+  "faults-take-effect": { meaning: "The commands of a nodes file have their effect.", addedBy: ["drill"] },
+  situations: { meaning: "The run met the situations that its scenario is about.", addedBy: ["drill"] },
+  learners: { meaning: "Every learner catches up after all faults have ended.", addedBy: ["drill"] },
+  responses: { meaning: "Each response can be decoded, and ends once it has begun.", addedBy: ["drill"] },
+  exercises: {
+    meaning: "Each exercise gets the right answers, and members agree on all replicated state.",
+    addedBy: ["drill"],
+  },
+  "lock-service": {
+    meaning: "The server's Lock service grants one turn at a time, and none to a revoked lease.",
+    addedBy: ["drill"],
+  },
+  "election-service": { meaning: "The server's Election service grants one turn at a time.", addedBy: ["drill"] },
+  steps: { meaning: "Each step of the procedure gives the expected answer.", addedBy: ["runbook"] },
+  "no-failed-request": { meaning: "No request of a client fails during the procedure.", addedBy: ["runbook"] },
+  program: { meaning: "The program under test does not fail.", addedBy: ["program"] },
+  set: { meaning: "A set of a Jepsen history has all known elements, and only added ones.", addedBy: ["check"] },
+  files: { meaning: "The directory of the run is complete.", addedBy: ["report"] },
+};

@@ -1,0 +1,162 @@
+/*
+ * faultline list: the names of all scenarios, faults, checks and planted bugs, with one sentence each. It
+ * reads the tables of all worlds. It is among the simulator's commands because only they know which faults it makes.
+ */
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { tableLines } from "../../core/text.ts";
+import { runVerb } from "../../reports/cli/command.ts";
+import { flag } from "../../reports/cli/flags.ts";
+import { UsageError } from "../../reports/exit-code.ts";
+import { scenarios } from "../../scenarios/catalog/index.ts";
+import { searchScenarios } from "../../scenarios/catalog/search/index.ts";
+import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
+import { allChecks } from "../../scenarios/check/all.ts";
+import { furtherChecks } from "../../scenarios/check/further-checks.ts";
+import { drilledOn, type FaultName, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
+import { situations } from "../../scenarios/program/aim/situations.ts";
+import { faultKindMeanings, programFaultMeanings } from "../../scenarios/program/fault-meanings.ts";
+import { programRules } from "../../scenarios/program/rules/concern.ts";
+import { unsimulatedFaults } from "../cluster/faults.ts";
+import { etcdProfile } from "../guest/etcd/profile.ts";
+
+interface Row {
+  readonly name: string;
+  readonly meaning: string;
+  /** The text shows it in brackets. */
+  readonly note?: string;
+  /** Further fields of the JSON object. */
+  readonly more?: { readonly [field: string]: unknown };
+}
+
+const kinds: { readonly [kind: string]: () => readonly Row[] } = {
+  scenarios: () => [
+    ...scenarios.map((scenario) => rowOfScenario(scenario, "catalog")),
+    ...searchScenarios.map((scenario) => rowOfScenario(scenario, "search")),
+    ...smallScenarios.map(({ name, why }) => ({
+      name,
+      meaning: why,
+      note: "sim --exhaustive",
+      more: { of: "exhaustive", worlds: [], checks: [] },
+    })),
+  ],
+  faults: () => [
+    ...faultNames.map(rowOfFault),
+    ...rowsOf(programFaultMeanings, "programs", "programs"),
+    ...rowsOf(faultKindMeanings, "kinds", "programs: a kind of faults"),
+    ...rowsOf(situations, "situations", "programs: a situation"),
+  ],
+  checks: () => [
+    ...allChecks().map(({ name, meaning }) => ({ name, meaning, more: { of: "plans" } })),
+    ...Object.entries(furtherChecks).map(([name, { meaning, addedBy }]) => ({
+      name,
+      meaning,
+      note: addedBy.join(", "),
+      more: { of: "worlds", addedBy },
+    })),
+    ...rowsOf(programRules, "programs", "programs: a rule"),
+  ],
+  bugs: plantedBugs,
+};
+
+function rowOfScenario(
+  { name, why, worlds, worldsWhy, ownMembersWhy, checks }: Scenario,
+  of: "catalog" | "search",
+): Row {
+  const members = ownMembersWhy === undefined ? "" : ": own members";
+  return {
+    name,
+    meaning: why,
+    note: `${worlds.join(", ")}${members}${of === "search" ? "; of the search" : ""}`,
+    more: { of, worlds, checks, worldsWhy, ownMembersWhy },
+  };
+}
+
+function rowOfFault(name: FaultName): Row {
+  const { meaning, needs } = faultTable[name];
+  const [onOwn, onEtcd] = [!Object.hasOwn(unsimulatedFaults, name), etcdProfile.abilities.has(needs)];
+  // The words are those of `drilledOn`.
+  const simulatedOn = onOwn ? (onEtcd ? "any" : "own") : onEtcd ? "etcd" : "none";
+  const more = { of: "members", simulatedOn, drilledOn: drilledOn(name) };
+  return { name, meaning, note: `sim: ${simulatedOn}, drills: ${more.drilledOn}`, more };
+}
+
+function rowsOf(
+  table: { readonly [name: string]: string | { readonly meaning: string } },
+  of: string,
+  note: string,
+): Row[] {
+  return Object.entries(table).map(([name, row]) => ({
+    name,
+    meaning: typeof row === "string" ? row : `${row.meaning.charAt(0).toUpperCase()}${row.meaning.slice(1)}.`,
+    note,
+    more: { of },
+  }));
+}
+
+/**
+ * Reads test/planted. The first line of each file says what the bug does; the line `Reproduction:` names the test that
+ * shows it. The npm package has no planted bugs.
+ */
+function plantedBugs(): Row[] {
+  // From the sources, and from dist/.
+  const places = ["../../test/planted", "../../../test/planted"].map((path) =>
+    fileURLToPath(new URL(path, import.meta.url)),
+  );
+  const folder = places.find((path) => existsSync(path));
+  if (folder === undefined) return [];
+  return readdirSync(folder)
+    .filter((file) => file.endsWith(".change"))
+    .sort((a, b) => (a < b ? -1 : 1))
+    .map((file) => {
+      const text = readFileSync(join(folder, file), "utf8");
+      const witness = /^Reproduction: (\S+)$/m.exec(text)?.[1];
+      const meaning = text.split("\n")[0] ?? "";
+      return {
+        name: file.slice(0, -".change".length),
+        meaning,
+        ...(witness === undefined ? {} : { note: witness, more: { witness } }),
+      };
+    });
+}
+
+const help = `
+The brackets of a fault name the members on which the simulator and drills make it:
+own (Faultline's), etcd (a stock etcd), any or none. Programs are those of simulate and faultline run.
+
+Example:
+  faultline list scenarios
+`;
+
+/** @param argv after the command @returns the exit code of the process */
+export function run(argv: readonly string[]): Promise<number> {
+  return runVerb("faultline list", argv, (program) => {
+    program
+      .description("Lists scenarios, faults, checks or planted bugs.")
+      .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
+      .addOption(flag("--json", "one object a line"))
+      .addHelpText("after", help)
+      .action((kind: string | undefined, flags: { readonly json?: boolean }) => {
+        if (kind !== undefined && !Object.hasOwn(kinds, kind)) {
+          throw new UsageError(`there is no list of ${kind}; give one of ${Object.keys(kinds).join(", ")}`);
+        }
+        const chosen = kind === undefined ? Object.keys(kinds) : [kind];
+        for (const name of chosen) print(name, kinds[name]?.() ?? [], flags.json === true, chosen.length > 1);
+      });
+  });
+}
+
+function print(kind: string, rows: readonly Row[], json: boolean, titled: boolean): void {
+  if (json) {
+    for (const { name, meaning, more } of rows) {
+      process.stdout.write(`${JSON.stringify({ kind: kind.slice(0, -1), name, meaning, ...more })}\n`);
+    }
+    return;
+  }
+  if (titled) process.stdout.write(`${kind}\n`);
+  const cells = rows.map(({ name, meaning, note }) => [name, note === undefined ? meaning : `${meaning} [${note}]`]);
+  for (const line of tableLines(cells)) process.stdout.write(`${titled ? "  " : ""}${line}\n`);
+}
