@@ -8,13 +8,13 @@ import { Interruption } from "./chaos/cluster/interruption.ts";
 import { Supervisor } from "./chaos/cluster/supervisor.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { Campaign } from "./chaos/program/campaign.ts";
-import { type RunFlags, withRunOptions } from "./chaos/program/commands/options.ts";
+import { type RunFlags, seedsDefault, withRunOptions } from "./chaos/program/commands/options.ts";
 import { RunPrinter } from "./chaos/program/commands/printer.ts";
 import { nameOf } from "./chaos/program/processes/commands.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
 import { runVerb } from "./reports/cli/command.ts";
-import { parseSeeds } from "./reports/cli/seeds.ts";
+import { countOf, requireAtMost, seedsOf } from "./reports/cli/seeds.ts";
 import { faultlineLine } from "./reports/command-line.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
@@ -26,6 +26,7 @@ import { seedsMax } from "./sim/program/seeds.ts";
 
 /** A situation waits for leases with this time to live, or with that of --faults-s. */
 const ttlMsMax = 120_000;
+const jobsMax = 64;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
@@ -39,6 +40,8 @@ export function run(argv: readonly string[]): Promise<number> {
 async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {
   const target = parseTarget(flags.target);
   if ("problem" in target) throw new UsageError(target.problem);
+  if (flags.jobs > jobsMax)
+    throw new UsageError(`--jobs ${flags.jobs}: each run has a cluster of its own; give at most ${jobsMax}`);
   requireWritableDirectory("--out", flags.out);
   const interruption = new Interruption();
   const supervisor = new Supervisor();
@@ -73,7 +76,15 @@ async function runCampaign(
 ): Promise<number> {
   const { members, faults, out, target, jobs, shrinkS, recoverS, checks: enforced = [], ignore: ignored = [] } = flags;
   const { faultsMs } = job;
-  const settings = settingsOf({ seeds: seedsOf(flags), members, faults, out, signal, target, faultsForMs: faultsMs });
+  const settings = settingsOf({
+    seeds: seedListOf(flags),
+    members,
+    faults,
+    out,
+    signal,
+    target,
+    faultsForMs: faultsMs,
+  });
   const checks = { enforced, ignored };
   const plans = { ...settings, memberFlags: flags.memberFlag ?? [] };
   if (hidesWrites(plans)) {
@@ -128,14 +139,12 @@ async function jobOf(words: readonly string[], flags: RunFlags, scratch: string)
 }
 
 /** A count stays a number, because `FAULTLINE_SEEDS` replaces only that. */
-function seedsOf({ seed, seeds }: RunFlags): number | readonly number[] {
-  if (seed !== undefined) return [seed];
-  const range = parseSeeds(seeds);
-  const count = range === undefined ? 0 : range.to - range.from + 1;
-  if (range === undefined || count > seedsMax) {
-    throw new UsageError(
-      `--seeds ${seeds}: give a count like 20 or a range like 100..199, of at most ${seedsMax} seeds`,
-    );
-  }
-  return range.from === 1 ? count : Array.from({ length: count }, (_none, position) => range.from + position);
+function seedListOf(flags: RunFlags): number | readonly number[] {
+  if (flags.seed === undefined && flags.seeds === undefined) return seedsDefault;
+  const seeds = seedsOf(flags);
+  if ("seed" in seeds) return [seeds.seed];
+  requireAtMost(seeds, seedsMax);
+  return seeds.from === 1
+    ? seeds.to
+    : Array.from({ length: countOf(seeds) }, (_none, position) => seeds.from + position);
 }

@@ -35,7 +35,7 @@ const targets = ["sim", "faultline", "etcd"] as const;
 export interface SimulateOptions<Fixture = unknown> {
   /**
    * The number of seeds, counted from 1, or the seeds themselves. The variable `FAULTLINE_SEEDS` replaces a number, for
-   * example by `5000` or `501-1000`. Default: 1; with `budgetMs`, as many as fit.
+   * example by `5000` or `501..1000`. Default: 1; with `budgetMs`, as many as fit.
    */
   readonly seeds?: number | readonly number[];
   /** Real time after which no further seed starts. Shrinking a failure takes time beyond it. Default: no limit. */
@@ -130,7 +130,7 @@ const remedies: { readonly [place: string]: string } = {
   "options.flags": "use memberSettings, for example { quotaBytes: 1_000_000 }",
   "options.data": "write the data in the function setup, which runs before the first fault",
   "options.jobs":
-    "a program cannot move to another thread, so run the test several times at once, each with a range such as FAULTLINE_SEEDS=501-1000",
+    "a program cannot move to another thread, so run the test several times at once, each with a range such as FAULTLINE_SEEDS=501..1000",
 };
 
 /** @throws MisuseError that names the wrong option */

@@ -7,7 +7,7 @@ import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { type AimedRunName, calmRun } from "../../scenarios/program/program-checks.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
 
-/** The environment variable that replaces a number of seeds: `1000`, or `501-1000`. */
+/** The environment variable that replaces a number of seeds: `1000` or `501..1000` as in `--seeds`, or `501-1000`. */
 const seedsVariable = "FAULTLINE_SEEDS";
 export const seedsMax = 1_000_000;
 /** The default of `progress` prints a line so often. */
@@ -64,10 +64,10 @@ function choiceOf(text: string): SeedChoice {
 }
 
 function rangeOf(text: string): readonly number[] {
-  const [, first = "1", last = "0"] = /^(?:(\d{1,15})-)?(\d{1,15})$/.exec(text) ?? [];
+  const [, first = "1", last = "0"] = /^(?:(\d{1,15})(?:\.\.|-))?(\d{1,15})$/.exec(text) ?? [];
   const count = Number(last) - Number(first) + 1;
   if (count >= 1 && count <= seedsMax) return range(Number(first), Number(last));
-  const remedy = `write a number such as 1000 or a range such as 501-1000, of at most ${seedsMax} seeds`;
+  const remedy = `write a number such as 1000 or a range such as 501..1000, of at most ${seedsMax} seeds`;
   throw new MisuseError(`${seedsVariable}=${text} selects no seeds; ${remedy}`);
 }
 

@@ -10,12 +10,13 @@ import { run as runbook } from "../../chaos/runbook/commands/runbook-command.ts"
 import { run as all } from "../../main-job.ts";
 import { sharedFlags } from "../../reports/cli/flags.ts";
 import { merge } from "../../reports/cli/index.ts";
+import { run } from "../../run-job.ts";
 import { bugs, replay, sim } from "../../sim/commands/index.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { productFolders, root, sourceFiles } from "../tidy/sources.ts";
 
-const commands = { all, sim, replay, bugs, drill, runbook, merge, etcd: members };
+const commands = { all, sim, replay, bugs, drill, run, runbook, merge, etcd: members };
 
 function printedFor(line: string) {
   const [name, ...argv] = line.split(" ");
@@ -35,7 +36,7 @@ test("no command defines a shared flag again, except for the earlier name of --e
   const shared = [...Object.keys(sharedFlags), "--target"];
   const definitions = [...top, ...sourceFiles(productFolders)]
     // The flags of etcdctl and etcdutl are etcd's.
-    .filter(({ path }) => !path.startsWith("chaos/ctl/") && path !== "run-job.ts")
+    .filter(({ path }) => !path.startsWith("chaos/ctl/"))
     .flatMap(({ path, text }) =>
       [...text.matchAll(/[oO]ption\(\s*"(--[a-z-]+)/g)].flatMap(([, name = ""]) =>
         shared.includes(name) ? `${path} ${name}` : [],
@@ -47,12 +48,12 @@ test("no command defines a shared flag again, except for the earlier name of --e
   ]);
 });
 
-test.each(["all", "sim", "drill"])("%s refuses a wrong range of seeds in the same words", async (name) => {
+test.each(["all", "sim", "drill", "run"])("%s refuses a wrong range of seeds in the same words", async (name) => {
   await expectRefusal(`${name} --seeds 9..7`, "--seeds 9..7: give a count like 2000 or a range like 100..199");
-  await expectRefusal(`${name} --seeds 7..9 --seed 3`, "not both");
+  await expectRefusal(`${name} --seeds 7..9 --seed 3${name === "run" ? " true" : ""}`, "not both");
 });
 
-test.each(["drill", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
+test.each(["drill", "run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
   await expectRefusal(`${name} --target etcd@3.7.5`, "set FAULTLINE_ETCD to its binary, and give --target etcd");
 });
 
@@ -60,6 +61,8 @@ test.each([
   ["sim --target etcd", "runs as real processes, in faultline drill"],
   ["replay plan.json --target nodes:staging.yaml", "Only faultline drill works on your own nodes"],
   ["runbook --target raft", "takes faultline or etcd"],
+  ["run --jobs 65 true", "give at most 64"],
+  ["run --seeds 1000001 true", "at most 1000000 seeds"],
   ["drill --excuse known", "--excuse needs --search-s"],
   ["drill --search-s 5 --excuse a --known b", "cannot be used with"],
   ["drill --search-s 5 --seeds 3", "leave --seeds out"],

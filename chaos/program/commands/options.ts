@@ -1,9 +1,12 @@
 /*
  * The options of `faultline run`.
  */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
 import { repeated, wholeNumber } from "../../../reports/cli/command.ts";
+import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
+import type { SeedRange } from "../../../reports/cli/seeds.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { situations } from "../../../scenarios/program/aim/situations.ts";
 import { ignorableNames } from "../../../scenarios/program/program-checks.ts";
@@ -12,7 +15,7 @@ import { type ProgramFaultKind, programFaultKinds } from "../../../scenarios/pro
 import type { Job } from "../processes/job.ts";
 
 export interface RunFlags {
-  readonly seeds: string;
+  readonly seeds?: SeedRange;
   readonly seed?: number;
   readonly faults: readonly ProgramFaultKind[];
   readonly checks?: readonly ProgramRule[];
@@ -40,6 +43,8 @@ export interface RunFlags {
   readonly reportAll?: true;
   readonly json?: true;
 }
+
+export const seedsDefault = 5;
 
 /** The clock of an unmodified program cannot be moved. */
 const faultKinds = programFaultKinds.filter((kind) => kind !== "clockJumps");
@@ -81,12 +86,8 @@ export function withRunOptions(program: Command): Command {
       "a list of rules, situations (or: situations) and checks of the store that do not count",
       ignoredOf,
     )
-    .option("--seeds <N>", "run the seeds 1 to N, or a range like 100..199, until one fails", "5")
-    .addOption(
-      new Option("--seed <S>", "run only this seed, and no situation")
-        .argParser(wholeNumber({ min: 0, max: 2 ** 40 }))
-        .conflicts("seeds"),
-    )
+    .addOption(flag("--seeds", `the first failure ends them (default: ${seedsDefault})`))
+    .addOption(flag("--seed", "no situation runs"))
     .addOption(
       new Option("--faults <KINDS>", `all, none, or a list of: ${faultKinds.join(", ")}`)
         .argParser(kindsOf)
@@ -118,17 +119,9 @@ export function withRunOptions(program: Command): Command {
     )
     .option("--then <COMMAND>", "a shell command that runs after healing, and judges the result", shellCommandOf)
     .option("--members <N>", "size of the cluster", wholeNumber({ min: 1, max: 9 }), 3)
-    .addOption(
-      new Option("--target <NAME>", "the members; FAULTLINE_ETCD names a stock etcd")
-        .choices(["faultline", "etcd"])
-        .default("faultline"),
-    )
-    .option(
-      "--member-flag <FLAG>",
-      "give each member this flag, such as --member-flag=--enable-v2 (repeatable)",
-      memberFlagsOf,
-    )
-    .option("--tls", "the endpoints use TLS; commands get {cacert}, {cert} and {key}")
+    .addOption(targetFlag(localTargets).default("faultline"))
+    .addOption(flag("--member-flag").argParser(memberFlagsOf))
+    .addOption(flag("--tls", "commands get {cacert}, {cert} and {key}"))
     .option("--user <NAME:PASSWORD>", "enable authentication, with this user for all keys", userOf)
     .option("--faults-s <S>", "seconds from the start of a seed's faults to the healing", seconds(1), 10)
     .option(
@@ -138,11 +131,11 @@ export function withRunOptions(program: Command): Command {
       20,
     )
     .option("--recover-s <S>", "time to keep the rules again after healing (default: 30, or a longer TTL)", seconds(1))
-    .option("--shrink-s <S>", "time for repeating a failed seed with fewer faults; 0: none", seconds(0), 120)
-    .option("--jobs <N>", "runs at a time; they must share no port or file", wholeNumber({ min: 1, max: 64 }), 1)
-    .option("--out <DIR>", "directory for reports", "reports/out")
+    .addOption(flag("--shrink-s", "a failed seed is repeated with fewer faults").default(120))
+    .addOption(flag("--jobs", "they must share no port or file").default(1))
+    .addOption(flag("--out").default(defaultOut))
     .option("--report-all", "write a report of each run, also if it passes")
-    .option("--json", "print one JSON object for each run that counts")
+    .addOption(flag("--json", "one object for each run that counts"))
     .addHelpText("after", help);
 }
 
@@ -189,8 +182,8 @@ function userOf(text: string): Job["user"] {
   return { name, password };
 }
 
-function memberFlagsOf(flag: string, earlier: readonly string[] = []): readonly string[] {
-  const issue = memberFlag(flag, "--member-flag");
+function memberFlagsOf(text: string, earlier: readonly string[] = []): readonly string[] {
+  const issue = memberFlag(text, "--member-flag");
   if (issue !== undefined) throw new InvalidArgumentError(`${issue.problem}; ${issue.remedy}`);
-  return [...earlier, flag];
+  return [...earlier, text];
 }

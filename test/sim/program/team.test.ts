@@ -136,8 +136,10 @@ test("FAULTLINE_SEEDS replaces a number of seeds, but not a list", async () => {
   const seedsOf = async (seeds: number | number[]) => (await simulate({ ...one, seeds }, idle)).map(({ seed }) => seed);
   vi.stubEnv("FAULTLINE_SEEDS", "3");
   expect([await seedsOf(1), await seedsOf([9])]).toEqual([[1, 2, 3], [9]]);
-  vi.stubEnv("FAULTLINE_SEEDS", "501-502");
-  expect(await seedsOf(100)).toEqual([501, 502]);
+  for (const range of ["501..502", "501-502"]) {
+    vi.stubEnv("FAULTLINE_SEEDS", range);
+    expect(await seedsOf(100)).toEqual([501, 502]);
+  }
   vi.stubEnv("FAULTLINE_SEEDS", "9-3");
   await expect(seedsOf(1)).rejects.toThrow("FAULTLINE_SEEDS=9-3 selects no seeds");
 });
@@ -153,7 +155,7 @@ test("seeds run until the budget is spent, and each is reported", async () => {
 
 test.each<[object, string]>([
   [{ flags: [] }, "options.flags: is an unknown field; use memberSettings"],
-  [{ jobs: 2 }, "FAULTLINE_SEEDS=501-1000"],
+  [{ jobs: 2 }, "FAULTLINE_SEEDS=501..1000"],
   [{ memberSettings: { txnOperationsMax: 0 } }, "options.memberSettings"],
   [{ memberSettings: { autoCompactionRevisions: 5 }, target: "etcd" }, "only simulated members take it"],
   [{ users: { app: { password: "a" } } }, "options.users has no root"],
