@@ -10,6 +10,7 @@ import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { flag } from "../../reports/cli/flags.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -180,12 +181,25 @@ function bugsNamed(names: readonly string[]): readonly PlantedBug[] {
   });
 }
 
+/** The same search for one bug. It has the flags that choose the runs. */
+const repeatLineOf = (name: string, { seed, scope, unguided, withoutInvariants }: Flags, report: string): string =>
+  faultlineLine([
+    ...["bugs", name],
+    ...(seed === 1 ? [] : ["--seed", String(seed)]),
+    ...(withoutInvariants ? ["--without-invariants"] : scope === undefined ? [] : ["--scope", scope]),
+    ...(unguided ? ["--unguided"] : []),
+    ...["--report", report],
+  ]);
+
 async function searchOne(bug: PlantedBug, flags: Flags, progress: Progress): Promise<BugReport> {
   const { name, isHeldOut, smallScenario } = bug;
   const onRuns = (runs: number): void => progress.show(`${name}: ${runs} runs`);
   const onFailure = async (plan: AnyPlan): Promise<void> => {
     if (flags.report === undefined) return;
-    const page = await writeBugReport(bug, plan, orderOf(flags), join(flags.report, name));
+    const page = await writeBugReport(bug, plan, orderOf(flags), {
+      out: join(flags.report, name),
+      repeat: repeatLineOf(name, flags, flags.report),
+    });
     progress.clear();
     process.stderr.write(`report   ${page}\n`);
   };

@@ -3,6 +3,7 @@
  */
 
 import { join } from "node:path";
+import { Option } from "commander";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
@@ -29,6 +30,8 @@ interface Flags {
   readonly shrink: boolean;
   readonly out: string;
   readonly json?: true;
+  /** For `faultline bugs`: a plain replay would run without the planted bug. */
+  readonly repeatAs?: string;
 }
 
 /** Events printed before the time at which the replay stops. */
@@ -53,6 +56,7 @@ export function run(argv: readonly string[]): Promise<number> {
       .addOption(flag("--no-shrink"))
       .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
       .addOption(flag("--json"))
+      .addOption(new Option("--repeat-as <command>").hideHelp())
       .action(async (path: string, flags: Flags) => setExit(await replay(path, flags)));
   });
 }
@@ -71,7 +75,10 @@ async function replay(path: string, flags: Flags): Promise<number> {
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
   const shrinkMs = scope.isSmall || flags.shrinkS !== undefined ? shrinkLimitsOf(flags).causeMs : 0;
-  const result = { ...withRecordedCause(scope.run(plan, mode), path), repeat: replayLine(path, mode, flags.target) };
+  const result = {
+    ...withRecordedCause(scope.run(plan, mode), path),
+    repeat: flags.repeatAs ?? replayLine(path, mode, flags.target),
+  };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   const notes = agreement === undefined ? [] : [agreement.detail];
   const recorded = recordedDigest(path);
@@ -83,7 +90,9 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const directory = isWithin(path, usual) ? `${usual}-2` : usual;
   const kept = result.verdict === "holds" ? undefined : directory;
   const summary =
-    kept === undefined ? {} : await explainRun(kept, result, { mode, shrinkMs, progress: new Progress() });
+    kept === undefined
+      ? {}
+      : await explainRun(kept, result, { mode, shrinkMs, progress: new Progress(), repeat: flags.repeatAs });
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
   process.stderr.write(
     `${[...linesOfRun({ ...result, ...summary }, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`,

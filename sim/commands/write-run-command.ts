@@ -32,6 +32,8 @@ export interface Shrinking {
   readonly shrinkMs: number;
   readonly progress: Progress;
   readonly signal?: AbortSignal;
+  /** The command that the report names. Undefined: the replay of the shrunk plan. */
+  readonly repeat?: string | undefined;
 }
 
 /** Replaces the directory by that of this run. @param shrunk the result of {@link shrunkRunOf} */
@@ -67,7 +69,7 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
 export async function shrunkRunOf(
   failed: RunResult<AnyPlan>,
   file: string,
-  { mode, shrinkMs, progress, signal }: Shrinking,
+  { mode, shrinkMs, progress, signal, repeat = replayLine(file, mode) }: Shrinking,
 ): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
   const scope = scopeOf(failed.plan);
   const partsBefore = scope.sizeOf(failed.plan);
@@ -81,7 +83,7 @@ export async function shrunkRunOf(
   const shrinking = { parts: scope.sizeOf(plan), partsBefore };
   const explained = scope.explain(plan, mode);
   return {
-    shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat: replayLine(file, mode) },
+    shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat },
     tries,
   };
 }

@@ -74,14 +74,20 @@ export async function searchSeeds(
 /**
  * Replays a failure in a program with the bug, which writes the directory of the run below `out`.
  *
+ * @param repeat the command that the page names
  * @returns the path of its page
  * @throws Error when the replay writes none
  */
-export function writeBugReport(bug: PlantedBug, plan: AnyPlan, order: SearchOrder, out: string): Promise<string> {
+export function writeBugReport(
+  bug: PlantedBug,
+  plan: AnyPlan,
+  order: SearchOrder,
+  { out, repeat }: { readonly out: string; readonly repeat: string },
+): Promise<string> {
   return PlantedCopy.using(bug, "sim/commands/replay-command.ts", async (copy) => {
     writeFileSync(join(copy.path, "plan.json"), serialisePlan(plan));
     const shrinkS = String(Math.max(1, order.shrinkMs / 1_000));
-    const flags = ["--json", "--out", resolve(out), "--shrink-s", shrinkS];
+    const flags = ["--json", "--out", resolve(out), "--shrink-s", shrinkS, "--repeat-as", repeat];
     if (!order.mode.invariants) flags.push("--without-invariants");
     let directory: string | null = null;
     const { errors } = await copy.run(["plan.json", ...flags], order.shrinkMs + reportMsMax, (line) => {

@@ -106,9 +106,15 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
   },
 );
 
-test("faultline bugs names the scope and the rule that find a bug", async () => {
-  const { runs } = await faultline("bugs vote-granted-before-durable --by seeds --budget-s 280 --json");
+test("faultline bugs names the scope and the rule that find a bug, and its page the same search", async () => {
+  const out = temporaryFolder({});
+  const { runs, stderr } = await faultline(
+    `bugs vote-granted-before-durable --by seeds --budget-s 280 --json --report ${out}`,
+  );
   expect(runs).toMatchObject([{ found: true, scope: "raft", rule: "vote-not-durable", planSize: expect.any(Number) }]);
+  // A replay would run without the bug.
+  const page = readFileSync(/^report +(.*)$/m.exec(stderr)?.[1] ?? "", "utf8");
+  expect(page).toContain(`faultline bugs vote-granted-before-durable --report ${out}`);
 });
 
 test("runs that end at a limit of recovery or undo a loss are marked and counted", async () => {
