@@ -25,11 +25,14 @@ export const stockEtcdBinary = "/usr/bin/etcd";
  *
  * @throws OptionError with the remedy
  */
-export function stockEtcd(given = process.env["FAULTLINE_ETCD"] || undefined): StockEtcd {
+export function stockEtcd(
+  given = process.env["FAULTLINE_ETCD"] || undefined,
+  remedy = "install etcd-server or set FAULTLINE_ETCD to the binary",
+): StockEtcd {
   const binary = given ?? (isProgram(stockEtcdBinary) ? undefined : programNamed("etcd")) ?? stockEtcdBinary;
   if (isProgram(binary)) return { kind: "etcd", binary };
   const problem = existsSync(binary) ? "is not an executable file" : "does not exist";
-  throw new OptionError(`${binary} ${problem}; install etcd-server or set FAULTLINE_ETCD to the binary`);
+  throw new OptionError(`${binary} ${problem}; ${remedy}`);
 }
 
 /** The command that starts a member with these flags. FAULTLINE_MEMBER names the script of another build of our member. */

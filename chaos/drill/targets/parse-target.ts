@@ -73,18 +73,15 @@ function refuseIf(isWrong: boolean | undefined, problem: string): void {
   if (isWrong) throw new OptionError(problem);
 }
 
-/** Rewords the OptionError of `body`. */
-function reworded<Result>(body: () => Result, reword: (message: string) => string): Result {
+/** Names the flag at the beginning of an OptionError of `body`. */
+function withPrefix<Result>(prefix: string, body: () => Result): Result {
   try {
     return body();
   } catch (error) {
-    throw error instanceof OptionError ? new OptionError(reword(error.message)) : error;
+    throw error instanceof OptionError ? new OptionError(`${prefix} ${error.message}`) : error;
   }
 }
 
-const about = <Result>(kind: string, body: () => Result): Result => reworded(body, (it) => `--target ${kind}: ${it}`);
+const about = <Result>(kind: string, body: () => Result): Result => withPrefix(`--target ${kind}:`, body);
 const releaseAt = (binary: string) =>
-  reworded(
-    () => stockEtcd(binary),
-    (message) => `--release ${message.split(";")[0]}; give the path of an etcd binary`,
-  );
+  withPrefix("--release", () => stockEtcd(binary, "give the path of an etcd binary"));
