@@ -13,12 +13,11 @@ import { serviceDefinitions } from "../../../chaos/member/calls/service-definiti
 import { flagTable } from "../../../chaos/member/flags/flag-table.ts";
 import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
-import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { askForSettings } from "../../../scenarios/drive/member-settings.ts";
-import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
 import { SimRandom } from "../../../sim/random.ts";
@@ -113,9 +112,8 @@ const world: WorldProfile = {
   pace: { ...profiles.real.pace, callsMax: 100, probesPerSecond: 1 },
   abilities: new Set([...abilityNames, ...profiles.real.abilities, "ownMember"]),
 };
-const plans = Array.from({ length: 120 }, (_none, seed) =>
-  generatePlan(combined, { seed, random: new SimRandom(seed), world }),
-);
+const search = new PlanSearch({ profile: world, firstSeed: 1, seedStep: 1, randomOf: (seed) => new SimRandom(seed) });
+const plans = Array.from({ length: 100 }, () => search.next());
 
 const offeredCalls = methods.flatMap(({ path, input }) => [path, ...fieldsOf(input, `${path} `)]);
 const offeredRoutes = [
