@@ -105,6 +105,7 @@ export class Campaign<Result> {
   /** The rules and checks that have given a warning. Each is printed once. */
   readonly #warned = new Set<string | undefined>();
   #faultsMade = 0;
+  #hasEndedDuringFaults = false;
 
   constructor(options: CampaignOptions<Result>) {
     this.#options = options;
@@ -121,7 +122,11 @@ export class Campaign<Result> {
     await this.#runSeeds();
     const faultsMade = this.#faultsMade;
     const needsFaults = asksForFaults(settings) && aimed === undefined;
-    const { verdict, problems } = judge({ runs: this.#runs, ...(needsFaults ? { faultsMade } : undefined) });
+    // A program that outlasts the faults has met all that can hit it. Released versions accept it, so it only gets a warning.
+    const isTooShort = needsFaults && this.#hasEndedDuringFaults;
+    if (needsFaults && !isTooShort && faultsMade === 0)
+      process.stderr.write("simulate: warning: no seed made a fault, because none found a client or process to hit\n");
+    const { verdict, problems } = judge({ runs: this.#runs, ...(isTooShort ? { faultsMade } : undefined) });
     if (verdict === "holds") return this.#runs;
     const reason = problems[0]?.text ?? "a situation that applies was not reached; the option ignore leaves it out";
     throw new MisuseError([`the verdict is unknown: ${reason}`, ...situations].join("\n"));
@@ -175,6 +180,7 @@ export class Campaign<Result> {
     const report = reportAll ? { report: await environment.writeReport(run, { selection, out }) } : undefined;
     await environment.discardLogs(run);
     this.#faultsMade += faultTallyOf(run.history).made;
+    this.#hasEndedDuringFaults ||= done.endedMs < this.#settings.faultsForMs;
     const history = this.#runs.length < histories ? run.history : [];
     const warnings = done.warnings.map(({ text }) => text);
     this.#runs.push({ ...run, history, result: outcome.result, faults, warnings, ...more, ...report });

@@ -67,3 +67,11 @@ test("a simulation whose program ends before its first fault has no verdict", as
   const faults = ["criticalMoments"] as const;
   await expect(simulate({ seeds: 2, faults }, ({ sleep }) => sleep(10))).rejects.toThrow("the program must run longer");
 });
+
+test("a program that outlasts faults which find nothing to hit passes with a warning", async () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const options = { seeds: 2, faults: ["processCrashes", "slowClients"], faultsForMs: 500 } as const;
+  expect(await simulate(options, ({ sleep }) => sleep(600))).toHaveLength(2);
+  expect(write).toHaveBeenCalledWith(expect.stringContaining("warning: no seed made a fault"));
+});
