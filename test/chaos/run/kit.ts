@@ -10,6 +10,9 @@ import { programs } from "./programs.ts";
 
 export const node = process.execPath;
 
+/** The limits of etcdctl are too short for a busy machine. */
+const patience = { ETCDCTL_DIAL_TIMEOUT: "4m", ETCDCTL_COMMAND_TIMEOUT: "4m" };
+
 export function start(options: readonly string[], command: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const cwd = temporaryFolder(programs);
   const args = [builtProgram, "run", "--out", "out", "--wait-s", "200", ...options, "--", ...command];
@@ -17,7 +20,7 @@ export function start(options: readonly string[], command: readonly string[], en
   const ended = new Promise<Parameters<typeof finish>[0]>((resolve) => {
     finish = resolve;
   });
-  const child = execFile(node, args, { cwd, env: { ...process.env, ...env } }, (error, stdout, stderr) =>
+  const child = execFile(node, args, { cwd, env: { ...process.env, ...patience, ...env } }, (error, stdout, stderr) =>
     finish({ code: error?.code ?? 0, stdout, stderr: stderr.replace(/^tested .*\n/m, "") }),
   );
   const pids = (): number[] =>

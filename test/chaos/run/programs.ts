@@ -16,8 +16,9 @@ const write = (number) => call("kv/put", { key, value: btoa(number) });
 
 /** Writes a leased key once, and renews the lease until it has expired. */
 const registration = `${client}
-  const { ID } = await call("lease/grant", { TTL: 3 });
+  const { ID } = await call("lease/grant", { TTL: 5 });
   await call("kv/put", { key: btoa("svc/" + process.env.FAULTLINE_INSTANCE), lease: ID });
+  console.log("registered");
   setInterval(() => {}, 1000);
   while ((await call("lease/keepalive", { ID }).catch(() => ({ result: { TTL: 1 } }))).result?.TTL !== undefined) {
     await new Promise((resolve) => setTimeout(resolve, 200));
@@ -25,7 +26,7 @@ const registration = `${client}
 
 export const programs = {
   "register.mjs": registration,
-  /** Pings over HTTP/2, and notes when an answer takes longer than its lease lasts. */
+  /** Pings over HTTP/2, and notes when an answer takes as long as its lease lasts. */
   "pings.mjs": `
     import { writeFileSync } from "node:fs";
     import { connect } from "node:http2";
@@ -35,7 +36,7 @@ export const programs = {
     session.request(headers).on("error", () => {});
     const ping = () =>
       session.ping((error, tookMs) => {
-        if (tookMs > 3000) writeFileSync("silent", "");
+        if (tookMs > 5000) writeFileSync("silent", "");
         if (!error) setTimeout(ping, 50);
       });
     session.once("connect", ping);

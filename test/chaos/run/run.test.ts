@@ -41,6 +41,9 @@ test("a server behind a shell is killed and started again, its history holds, an
     "processCrashes,crashes,lostReplies",
     "--faults-s",
     "4",
+    // The checks need one answered write, however slow the machine is during the faults.
+    "--then",
+    `until ${once}; do :; done`,
     "--json",
   ];
   const { ended, pids, cwd } = start(options, ["sh", "-c", `'${node}' server.mjs pids; true`]);

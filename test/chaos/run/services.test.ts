@@ -14,17 +14,9 @@ const jsonLines = (text: string) =>
     .split("\n")
     .map((line) => JSON.parse(line));
 const aimed = [
-  "--server",
-  "--members",
-  "1",
-  "--faults",
-  "partitions",
-  "--faults-s",
-  "1",
-  "--recover-s",
-  "1",
-  "--seeds",
-  "1",
+  ...["--server", "--members", "1", "--faults", "partitions", "--faults-s", "1", "--recover-s", "1", "--seeds", "1"],
+  // A calm run of one second could end before the key is written.
+  ...["--ready", "grep -q registered {dir}/instance-1.out"],
 ];
 
 test("with --checks, a service that never registers again fails in the situation that lets its lease expire", async () => {
@@ -101,7 +93,10 @@ test("other HTTP paths reach the member, and the member list of API v2 names the
 test("a client that is cut off gets no answer to its pings", async () => {
   const options = [...aimed, "--checks", "all", "--ignore", "leased-key-lost"];
   const { ended, cwd } = start(options, [node, "pings.mjs"], { FAULTLINE_SEED: "holder-cut-off" });
-  expect((await ended).stdout).toMatch(/^holds .* situation holder-cut-off/m);
+  expect(await ended).toMatchObject({
+    stderr: "",
+    stdout: expect.stringMatching(/^holds .* situation holder-cut-off/m),
+  });
   expect(existsSync(join(cwd, "silent"))).toBe(true);
 });
 
