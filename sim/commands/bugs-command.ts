@@ -39,6 +39,8 @@ interface Flags {
   readonly json?: true;
 }
 
+const shrinkSDefault = 3;
+
 export function run(argv: readonly string[]): Promise<number> {
   return runVerb("faultline bugs", argv, (program, setExit) => {
     program
@@ -59,7 +61,7 @@ export function run(argv: readonly string[]): Promise<number> {
         wholeNumber({ min: 1, max: 86_400 }),
       )
       .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
-      .addOption(flag("--shrink-s", "for each bug").default(3))
+      .addOption(flag("--shrink-s", "for each bug").default(shrinkSDefault))
       .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
       .addOption(flag("--seed", "the search begins with it").default(1))
       .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
@@ -181,13 +183,18 @@ function bugsNamed(names: readonly string[]): readonly PlantedBug[] {
   });
 }
 
-/** The same search for one bug. It has the flags that choose the runs. */
-const repeatLineOf = (name: string, { seed, scope, unguided, withoutInvariants }: Flags, report: string): string =>
+/** The same search for one bug. It has the flags that decide what the page shows. */
+const repeatLineOf = (
+  name: string,
+  { seed, scope, unguided, withoutInvariants, shrinkS }: Flags,
+  report: string,
+): string =>
   faultlineLine([
     ...["bugs", name],
     ...(seed === 1 ? [] : ["--seed", String(seed)]),
     ...(withoutInvariants ? ["--without-invariants"] : scope === undefined ? [] : ["--scope", scope]),
     ...(unguided ? ["--unguided"] : []),
+    ...(shrinkS === shrinkSDefault ? [] : ["--shrink-s", String(shrinkS)]),
     ...["--report", report],
   ]);
 
