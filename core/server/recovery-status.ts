@@ -60,11 +60,11 @@ export function divergenceText(
   if (divergence.type === "entries" && !divergence.wasAlone) {
     const causes =
       "this happens when the disk of another member is rolled back unnoticed (--distrust-data-dir prevents that) or loses synced writes, or when --force-new-cluster is used there";
-    return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}" and add it again with an empty data directory. To keep this one, stop the others, start this member with --force-new-cluster, move their data directories aside and add them again`;
+    return `this member's history is not its cluster's: ${evidence}; the other members have elected a leader that lacks committed entries; ${causes}; this data directory may be the only one with these writes: keep a copy of it. To keep the history of the others, remove this member with "etcdctl member remove ${hexOf(id)}", move its data directory aside and add it again. To keep this one, stop the others, start this member with --force-new-cluster, move their data directories aside and add them again`;
   }
   const causes =
     "this happens when its disk is restored from a time before the others joined, or when --force-new-cluster is used while other members run";
-  const remedy = `the cluster continues without this member: keep a copy of its data directory for entries that it acknowledged alone (in terms up to ${term}), remove it with "etcdctl member remove ${hexOf(id)}" on another member, and add it again with an empty data directory`;
+  const remedy = `the cluster continues without this member: move its data directory aside and keep it for entries that it acknowledged alone (in terms up to ${term}), remove it with "etcdctl member remove ${hexOf(id)}" on another member, and add it again`;
   return `this member's history is not its cluster's: ${evidence}; ${causes}; ${remedy}`;
 }
 
