@@ -492,7 +492,13 @@ export function checkMemberConfig(config: MemberConfig): string | undefined {
 /**
  * Bounds of users, roles, and permissions per role. They cannot be configured, because all members must decide alike.
  */
-export const authBounds = { usersMax: 100_000, rolesMax: 100_000, permissionsMax: 10_000 } as const;
+export const authBounds = {
+  usersMax: 100_000,
+  rolesMax: 100_000,
+  permissionsMax: 10_000,
+  /** A name is a key of the backend. A restore can bring longer ones, up to the limit of those keys. */
+  newNameBytesMax: 511,
+} as const;
 
 /** Minimum time to live of a lease, as in etcd: 1.5 election timeouts, rounded up to seconds. */
 export const leaseTtlMinSeconds = (config: Pick<MemberConfig, "tickMs" | "electionTicks">): number =>

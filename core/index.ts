@@ -19,6 +19,7 @@ export {
 } from "./bytes/bytes.ts";
 export { crc32c, crc32cWithSeed } from "./bytes/crc32c.ts";
 export {
+  authBounds,
   checkMemberConfig,
   defaultMemberConfig,
   type MemberConfig,
@@ -51,6 +52,7 @@ export {
   type BackendReader,
   type BackendView,
   type Bucket,
+  backendKeyBytesMax,
   buckets,
   type Checksum,
   type Random,

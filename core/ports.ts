@@ -62,11 +62,14 @@ export interface BackendReader {
   ): void;
 }
 
+/** The limit of LMDB with pages of 4,096 bytes. */
+export const backendKeyBytesMax = 1_978;
+
 /**
  * Ordered maps of bytes. Reads see every earlier write of this member, committed or not. The world commits all writes
  * so far as one atomic batch, and only between two steps: when it chooses to, or immediately after a `syncBackend`
  * output. After a crash the backend contains the commits up to some point, at least up to the last one reported as
- * durable. Keys have 1..511 bytes.
+ * durable. A key has 1 to {@link backendKeyBytesMax} bytes.
  */
 export interface Backend extends BackendReader {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;

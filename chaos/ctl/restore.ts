@@ -5,7 +5,9 @@
 
 import { join } from "node:path";
 import {
+  authBounds,
   type Bucket,
+  backendKeyBytesMax,
   crc32c,
   crc32cWithSeed,
   emptyBytes,
@@ -19,7 +21,7 @@ import {
 } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { etcdBuckets } from "../member/backend/etcd-backend.ts";
-import { keyBytesMax, type LmdbBackend, openBackend } from "../member/backend.ts";
+import { type LmdbBackend, openBackend } from "../member/backend.ts";
 import {
   beginIncarnation,
   bootstrapMembers,
@@ -106,24 +108,29 @@ function commit(backend: LmdbBackend): void {
   }
 }
 
-/** The name of a user or role is a key of the backend. etcd allows longer ones. */
+/**
+ * The name of a user or role is a key of the backend. etcd allows longer ones. A name that is only in the log has the
+ * lower limit of a request, which would be refused without notice.
+ */
 function checkNames(source: Buckets, logged: readonly LoggedRequest[]): void {
   const tooLong: string[] = [];
-  const check = (kind: "user" | "role", name: Buffer): boolean => {
-    if (name.length > keyBytesMax)
-      tooLong.push(`${kind} ${JSON.stringify(`${name.toString().slice(0, 40)}…`)} has ${name.length} bytes`);
+  const check = (kind: "user" | "role", name: Buffer, bytesMax: number): boolean => {
+    if (name.length <= bytesMax) return true;
+    const beginning = JSON.stringify(`${name.toString().slice(0, 40)}…`);
+    tooLong.push(`the name of ${kind} ${beginning} has ${name.length} bytes, but Faultline allows ${bytesMax}`);
     return true;
   };
-  source.scan("authUsers", (name) => check("user", Buffer.from(name)));
-  source.scan("authRoles", (name) => check("role", Buffer.from(name)));
+  source.scan("authUsers", (name) => check("user", Buffer.from(name), backendKeyBytesMax));
+  source.scan("authRoles", (name) => check("role", Buffer.from(name), backendKeyBytesMax));
   for (const { request } of logged) {
     if (request.type !== "auth") continue;
-    if (request.change.type === "userAdd") check("user", Buffer.from(request.change.name));
-    if (request.change.type === "roleAdd") check("role", Buffer.from(request.change.role));
+    const { change } = request;
+    if (change.type === "userAdd") check("user", Buffer.from(change.name), authBounds.newNameBytesMax);
+    if (change.type === "roleAdd") check("role", Buffer.from(change.role), authBounds.newNameBytesMax);
   }
   if (tooLong.length === 0) return;
   throw new SnapshotError(
-    `the name of ${tooLong.join(", the name of ")}; Faultline allows ${keyBytesMax} bytes. Start etcd on this data, replace each such user and role by one with a shorter name, and try again`,
+    `${tooLong.join("; ")}. Start etcd on this data, replace each such user and role by one with a shorter name, and try again`,
   );
 }
 

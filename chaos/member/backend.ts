@@ -17,6 +17,7 @@ import {
   type BackendInstall,
   type BackendView,
   type Bucket,
+  backendKeyBytesMax,
   buckets,
   bytesOfText,
   textOfBytes,
@@ -43,9 +44,6 @@ import { BackendError } from "./start-error.ts";
 
 type Bytes = Uint8Array;
 type Range = { readonly from: Bytes; readonly to: Bytes | undefined };
-
-/** As in the contract of `Backend`. */
-export const keyBytesMax = 511;
 
 const currentName = /^db-([0-9]+)$/;
 
@@ -131,7 +129,7 @@ export class LmdbBackend implements Backend {
   }
 
   put(bucket: Bucket, key: Bytes, value: Bytes): void {
-    assert(key.length >= 1 && key.length <= keyBytesMax, "a backend key has 1 to 511 bytes", key.length);
+    assert(key.length >= 1 && key.length <= backendKeyBytesMax, "a backend key has a valid length", key.length);
     this.#pending[bucket].set(textOfBytes(key), value);
   }
 

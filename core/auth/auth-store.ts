@@ -31,8 +31,6 @@ const rootName = "root";
 const enabledKey = utf8Encode("authEnabled");
 const revisionKey = utf8Encode("authRevision");
 const openEnd = Uint8Array.of(0);
-/** A name is a key of the backend, which limits its length. */
-const nameBytesMax = 511;
 
 type Outcome =
   | { readonly ok: true; readonly answer: AuthAnswer }
@@ -170,7 +168,7 @@ export class AuthStore {
         return this.#users.has(change.name) ? undefined : "authFailed";
       case "userAdd":
         if (change.name === "") return "userEmpty";
-        if (utf8Encode(change.name).length > nameBytesMax) return "requestTooLarge";
+        if (utf8Encode(change.name).length > authBounds.newNameBytesMax) return "requestTooLarge";
         if (this.#users.has(change.name)) return "userAlreadyExist";
         return this.#users.size >= authBounds.usersMax ? "tooManyRequests" : undefined;
       case "userDelete":
@@ -188,7 +186,7 @@ export class AuthStore {
         );
       case "roleAdd":
         if (change.role === "") return "roleEmpty";
-        if (utf8Encode(change.role).length > nameBytesMax) return "requestTooLarge";
+        if (utf8Encode(change.role).length > authBounds.newNameBytesMax) return "requestTooLarge";
         if (this.#roles.has(change.role)) return "roleAlreadyExist";
         return this.#roles.size >= authBounds.rolesMax ? "tooManyRequests" : undefined;
       case "roleDelete":

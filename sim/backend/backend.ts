@@ -8,6 +8,7 @@ import {
   type BackendInstall,
   type BackendView,
   type Bucket,
+  backendKeyBytesMax,
   buckets,
   type Random,
   type Visit,
@@ -15,7 +16,6 @@ import {
 import { Lender } from "./lender.ts";
 import { type BucketSummary, SortedBucket } from "./sorted-bucket.ts";
 
-const keyBytesMax = 511;
 const pageBytes = 4_096;
 
 type Contents = { readonly [Name in Bucket]: SortedBucket };
@@ -73,7 +73,7 @@ export class SimBackend implements Backend {
   }
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
-    assert(key.length >= 1 && key.length <= keyBytesMax, "a backend key has 1..511 bytes", key.length);
+    assert(key.length >= 1 && key.length <= backendKeyBytesMax, "a backend key has a valid length", key.length);
     this.#undo.push({ bucket, key, before: this.#set(bucket, key, value) });
   }
 
@@ -274,7 +274,7 @@ class SimInstall implements BackendInstall {
 
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     assert(this.#contents !== undefined, "an ended install receives nothing");
-    assert(key.length >= 1 && key.length <= keyBytesMax, "a backend key has 1..511 bytes", key.length);
+    assert(key.length >= 1 && key.length <= backendKeyBytesMax, "a backend key has a valid length", key.length);
     this.#contents[bucket].set(key, value);
   }
 

@@ -124,10 +124,10 @@ export function backendSuite(contract: BackendContract): void {
         expect(backend.get("key", key("b"))).toBeUndefined();
       }));
 
-    test("a key may have up to 511 bytes", () =>
+    test("a key may have up to 1,978 bytes", () =>
       withBackend(1, async (subject) => {
         const { backend } = subject;
-        const longest = "k".repeat(511);
+        const longest = "k".repeat(1_978);
         put(backend, "key", { [longest]: "1" });
         await subject.sync();
         expect(backend.get("key", key(longest))).toEqual(key("1"));

@@ -23,6 +23,7 @@ export interface LmdbSink {
 
 const metaPages = 2;
 const transaction = 1;
+/** Longer keys are rare, and are left to LMDB. */
 const keyBytesMax = 511;
 const outputBytes = 1024 * 1024;
 
@@ -40,7 +41,7 @@ export class LmdbWriter<Name extends string> {
   /**
    * Copies an entry to the end of a tree.
    *
-   * @returns false, without a change, unless the key has a valid length and is greater than all keys of that tree
+   * @returns false, without a change, unless the key has 1 to 511 bytes and is greater than all keys of that tree
    */
   append(name: Name, key: Uint8Array, value: Uint8Array): boolean {
     const tree = this.#trees.get(name);

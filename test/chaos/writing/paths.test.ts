@@ -111,10 +111,10 @@ describe("a data directory", () => {
     printedBy(() => etcdutl(["snapshot", "restore", from, "--skip-hash-check", `--data-dir=${to}`, ...flags]));
 
   test("is not restored with names that are too long; the message has the names and the limit", async () => {
-    const folder = snapshotWith({ authRoles: ["r".repeat(512)], authUsers: ["u".repeat(3_000)], key: [] });
+    const folder = snapshotWith({ authRoles: ["r".repeat(1_979)], authUsers: ["u".repeat(3_000)], key: [] });
     const { code, stderr } = await restore(join(folder, "file.db"), join(folder, "new", "data"));
     expect(stderr).toMatch(
-      /user "u+…" has 3000 bytes, the name of role "r+…" has 512 bytes; Faultline allows 511 bytes/,
+      /user "u+…" has 3000 bytes, but Faultline allows 1978; the name of role "r+…" has 1979 bytes/,
     );
     expect(code).toBe(1);
     expect(treeOf(folder)).toEqual(["file.db"]);
