@@ -368,3 +368,17 @@ test("a proven violation is reported after few steps, although the search for it
   expect(decision.violations[0]?.rule).toBe("revision-claimed-twice");
   expect(decision.steps).toBeLessThan(250_000);
 });
+
+test("a lease in the branch that a transaction does not take may be granted later, without a reply", () => {
+  const leased = { op: "put", key: "a", value: "1", lease: "7" } as const;
+  const compare = { target: "version", result: "greater", key: "a", operand: 0 } as const;
+  const { events } = new Recorder()
+    .call(1, { op: "txn", compares: [compare], success: [leased], failure: [] })
+    .ok(1, 1, { op: "txn", succeeded: false, responses: [] })
+    .call(2, { op: "leaseGrant", lease: "7", ttlSeconds: 5 })
+    .lost(2)
+    .call(3, leased)
+    .lost(3)
+    .get(4, "b", 2);
+  expect(verdictOf(events)).toBe("holds");
+});

@@ -145,6 +145,11 @@ export class ReplayStore {
     );
   }
 
+  /** Returns the steps that the transaction would execute in the current state. */
+  branchOf(txn: CompiledTxn): readonly Step[] {
+    return this.#holds(txn, undefined) ? txn.success : txn.failure;
+  }
+
   leaseAlive(lease: string): boolean {
     return this.#leases.get(lease)?.alive === true;
   }

@@ -351,8 +351,8 @@ class Placer {
       this.#entries.push(grant.index);
       if (this.#latest === undefined || grant.call > this.#latest.call) this.#latest = grant;
     }
-    for (const inner of step.txn?.success ?? []) this.#grantWhatItNeeds(inner);
-    for (const inner of step.txn?.failure ?? []) this.#grantWhatItNeeds(inner);
+    // The other branch may name a lease whose grant was called only after the transaction had returned.
+    if (step.txn !== undefined) for (const inner of this.#store.branchOf(step.txn)) this.#grantWhatItNeeds(inner);
   }
 
   /**
