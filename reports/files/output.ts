@@ -9,9 +9,14 @@ import {
   constants,
   copyFileSync,
   existsSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
   fsyncSync,
+  lstatSync,
   mkdirSync,
   openSync,
+  readlinkSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -24,12 +29,22 @@ import { messageOf } from "../../core/text.ts";
 import { UsageError } from "../exit-code.ts";
 
 export interface WriteOptions {
-  /** Also keeps the file complete in a power loss. For files that no command can write again. */
+  /**
+   * For files that no command can write again: they also stay complete in a power loss. Other files are overwritten in
+   * place if their directory is read-only.
+   */
   readonly sync?: boolean;
   /** Permissions of the file. Default: those of the file that it replaces. */
   readonly mode?: number;
-  /** Gives the temporary file a fixed name, so that the next attempt reuses the space that a killed one has left. */
+  /** Gives the temporary file a fixed name, so that the next attempt frees the space that a killed one has left. */
   readonly temporarySuffix?: string;
+}
+
+interface Rename {
+  readonly from: string;
+  readonly to: string;
+  /** Of the temporary file. Another process may give its name to another file. */
+  readonly inode: bigint;
 }
 
 /** A file that is being written. Its path keeps the old content until `complete`. */
@@ -37,21 +52,25 @@ export class OutputFile {
   readonly #path: string;
   readonly #sync: boolean;
   /** Undefined: the path is written in place. */
-  readonly #rename: { readonly from: string; readonly to: string } | undefined;
+  readonly #rename: Rename | undefined;
+  /** The file whose permissions and owner the new one takes. */
+  readonly #replaced: Stats | undefined;
   #handle: number | undefined;
 
   /** @throws UsageError, as do all methods */
   constructor(path: string, { sync = false, mode, temporarySuffix }: WriteOptions = {}) {
     this.#path = path;
     const old = writingTo(path, () => statSync(path, { throwIfNoEntry: false }));
-    // A symbolic link stays, and its target is replaced.
-    const to = old?.isFile() === true ? writingTo(path, () => realpathSync(path)) : path;
-    const isReplaced = old === undefined || canBeReplaced(to, old);
+    // A rename cannot replace a pipe or a device.
+    const isFile = old === undefined || old.isFile();
+    const to = isFile ? writingTo(path, () => targetOf(path)) : path;
+    const isReplaced = isFile && (old === undefined || sync || isWritable(dirname(to)));
     const unique = join(dirname(to), `.faultline-${randomBytes(6).toString("hex")}.part`);
     const from = temporarySuffix === undefined ? unique : `${to}${temporarySuffix}`;
-    this.#rename = isReplaced ? { from, to } : undefined;
-    this.#sync = sync && (old === undefined || old.isFile());
-    this.#handle = writingTo(path, () => openSync(isReplaced ? from : path, "w", mode ?? old?.mode));
+    this.#sync = sync && isFile;
+    this.#handle = writingTo(path, () => (isReplaced ? createNew(from, mode ?? old?.mode) : openSync(path, "w", mode)));
+    this.#rename = isReplaced ? { from, to, inode: fstatSync(this.#handle, { bigint: true }).ino } : undefined;
+    this.#replaced = isReplaced && mode === undefined ? old : undefined;
   }
 
   write(content: string | Uint8Array): void {
@@ -61,7 +80,10 @@ export class OutputFile {
 
   complete(): void {
     writingTo(this.#path, () => {
+      if (this.#replaced !== undefined) copyAccess(this.#replaced, this.#openHandle());
       if (this.#sync) fsyncSync(this.#openHandle());
+      if (this.#rename !== undefined && !isOwn(this.#rename))
+        throw new UsageError(`another process has begun to write ${this.#path}; give each command a file of its own`);
       this.#close();
       if (this.#rename === undefined) return;
       moveOver(this.#rename);
@@ -71,8 +93,9 @@ export class OutputFile {
 
   /** Removes the temporary file. Call it after `complete` too. */
   discard(): void {
+    const temporary = this.#rename !== undefined && isOwn(this.#rename) ? this.#rename.from : undefined;
     this.#close();
-    if (this.#rename !== undefined) rmSync(this.#rename.from, { force: true });
+    if (temporary !== undefined) rmSync(temporary, { force: true });
   }
 
   #openHandle(): number {
@@ -168,18 +191,44 @@ export function createDirectory(path: string): void {
   }
 }
 
-/** A rename cannot replace a pipe, a device, or a file in a read-only directory. */
-function canBeReplaced(path: string, file: Stats): boolean {
-  if (!file.isFile()) return false;
+/** A symbolic link stays, and its target is written, even if that does not exist yet. */
+function targetOf(path: string): string {
+  if (existsSync(path)) return realpathSync(path);
+  const isLink = lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+  return isLink ? targetOf(resolve(realpathSync(dirname(path)), readlinkSync(path))) : path;
+}
+
+function isWritable(directory: string): boolean {
   try {
-    accessSync(dirname(path), constants.W_OK);
+    accessSync(directory, constants.W_OK);
     return true;
   } catch {
     return false;
   }
 }
 
-function moveOver({ from, to }: { readonly from: string; readonly to: string }): void {
+/** Never reuses a file of that name, because another process may still write to it. */
+function createNew(path: string, mode: number | undefined): number {
+  rmSync(path, { force: true });
+  return openSync(path, "wx", mode);
+}
+
+const isOwn = ({ from, inode }: Rename): boolean =>
+  statSync(from, { bigint: true, throwIfNoEntry: false })?.ino === inode;
+
+/** The umask takes permissions from a new file, and a job that runs as root would take the file from its user. */
+function copyAccess({ mode, uid, gid }: Stats, handle: number): void {
+  const now = fstatSync(handle);
+  try {
+    if (now.mode !== mode) fchmodSync(handle, mode);
+    if (process.getuid?.() === 0 && (now.uid !== uid || now.gid !== gid)) fchownSync(handle, uid, gid);
+  } catch (error) {
+    // Network shares and user namespaces may refuse this. The content matters more.
+    if (!["EPERM", "EINVAL", "ENOTSUP", "ENOSYS"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+  }
+}
+
+function moveOver({ from, to }: Rename): void {
   try {
     renameSync(from, to);
   } catch (error) {
