@@ -52,10 +52,13 @@ export interface RestoreOptions {
 export async function restore(source: Buckets, options: RestoreOptions): Promise<void> {
   const { dataDirectory, walHome } = options.flags;
   const place = { operation: "restore", dataDirectory, walHome } as const;
-  if (foreignEntriesOf(dataDirectory, place).length > 0)
-    throw new SnapshotError(`data-dir "${dataDirectory}" not empty or could not be read`);
-  if (walHome !== undefined && foreignEntriesOf(walHome, place).length > 0)
-    throw new SnapshotError(`wal-dir "${walHome}" exists`);
+  const requireEmpty = (directory: string, refusal: string): void => {
+    const [entry] = foreignEntriesOf(directory, place);
+    if (entry === undefined) return;
+    throw new SnapshotError(`${refusal}: it contains "${entry}"; move its content aside, or give another directory`);
+  };
+  requireEmpty(dataDirectory, `data-dir "${dataDirectory}" not empty or could not be read`);
+  if (walHome !== undefined) requireEmpty(walHome, `wal-dir "${walHome}" exists`);
   await stageMember(place, async (staged) => {
     await writeRestored(source, options, staged);
     staged.complete();

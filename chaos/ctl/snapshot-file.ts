@@ -46,7 +46,7 @@ export class SnapshotFile {
 
   /**
    * @param verb the word with which etcdutl begins its error message
-   * @throws SnapshotError when the file cannot be opened, or is packed
+   * @throws SnapshotError when the file cannot be opened, is a pipe, or is packed
    */
   constructor(path: string, verb: "open" | "stat" = "stat") {
     try {
@@ -55,7 +55,14 @@ export class SnapshotFile {
       const text = messageOf(error);
       throw new SnapshotError(`${verb} ${path}: ${/^[A-Z]+: (.*), open /.exec(text)?.[1] ?? text}`);
     }
-    this.#sizeBytes = fstatSync(this.#handle).size;
+    const file = fstatSync(this.#handle);
+    if (file.isFIFO()) {
+      this.close();
+      throw new SnapshotError(
+        `${path} is a pipe, but a snapshot is not read in order; save it to a file, and give that`,
+      );
+    }
+    this.#sizeBytes = file.size;
     const head = Buffer.from(this.#read(0, Math.min(this.#sizeBytes, blockBytes))).toString("latin1");
     const packing = packings.find(({ magic, at }) => head.startsWith(magic, at));
     if (packing === undefined) return;

@@ -12,9 +12,11 @@
 import {
   existsSync,
   lchownSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   renameSync,
   rmdirSync,
   rmSync,
@@ -57,6 +59,7 @@ export async function stageMember<Result>(
   const staging = new Staging(place);
   const { dataDirectory, walHome } = place;
   const separateHome = staging.separateLog === undefined ? [] : [walHome ?? dataDirectory];
+  for (const directory of [dataDirectory, ...separateHome]) requireDirectoryOrNothing(directory);
   const created = [dataDirectory, ...separateHome].flatMap(missingDirectoriesOf);
   const wasOccupied = existsSync(staging.target) || existsSync(staging.path);
   try {
@@ -86,13 +89,30 @@ export function requireOutside(outputs: readonly (string | undefined)[], inputs:
   }
 }
 
-/** Returns the names in the directory, apart from those that an interrupted attempt has left. */
+/**
+ * Returns the names in the directory, apart from those that an interrupted attempt has left, and from the one that the
+ * root of a new volume has.
+ *
+ * @throws SnapshotError
+ */
 export function foreignEntriesOf(directory: string, place: MemberPlace): readonly string[] {
+  requireDirectoryOrNothing(directory);
   const { path, separateLog } = new Staging(place);
   const logs = separateLog === undefined ? [] : [separateLog, partOf(separateLog)];
   const own = existsSync(path) ? [path, ...logs] : [];
   const names = existsSync(directory) ? readdirSync(directory) : [];
-  return names.filter((name) => !own.some((each) => isWithin(each, join(directory, name))));
+  return names.filter((name) => name !== "lost+found" && !own.some((each) => isWithin(each, join(directory, name))));
+}
+
+/** A link without a target often leads to a volume that is not mounted. */
+function requireDirectoryOrNothing(path: string): void {
+  const found = lstatSync(resolve(path), { throwIfNoEntry: false });
+  if (found === undefined) return;
+  if (!existsSync(path) && found.isSymbolicLink())
+    throw new SnapshotError(
+      `${path} is a link to ${readlinkSync(resolve(path))}, which is missing; create or mount it`,
+    );
+  if (!statSync(resolve(path)).isDirectory()) throw new SnapshotError(`${path} is a file; give a directory`);
 }
 
 /** Returns the place of a path below `from` after that directory has moved; undefined if the path is not below it. */

@@ -353,19 +353,24 @@ export function addSnapshotVerb({ program, act }: CommandContext): void {
           const text = `snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`;
           throw new CtlError(text, ctlExit.interrupted);
         }
+        const { isSameFile } = await outputModule();
+        // A message on standard output would become a part of the snapshot.
+        const tell = isSameFile(path, "/dev/stdout") ? (text: string) => process.stderr.write(text) : write;
         const version = await save(session, path).catch((error: unknown) => {
           if (error instanceof Error) throw new CtlError(error.message, ctlExit.interrupted);
           throw error;
         });
-        write(`Snapshot saved at ${path}\n`);
-        if (version !== "") write(`Server version ${version}\n`);
+        tell(`Snapshot saved at ${path}\n`);
+        if (version !== "") tell(`Server version ${version}\n`);
       }),
     );
 }
 
+const outputModule = () => import("../../../reports/files/output.ts");
+
 /** The file appears after the complete snapshot was checked and synced. An earlier file of that name stays until then. */
 async function save(session: Session, path: string): Promise<string> {
-  const { OutputFile } = await import("../../../reports/files/output.ts");
+  const { OutputFile } = await outputModule();
   const file = new OutputFile(path, { sync: true, mode: 0o600, temporarySuffix: ".part" });
   try {
     const stream = await session.serverStream(Maintenance.method.snapshot, {});

@@ -3,6 +3,8 @@
  */
 import { spawnSync } from "node:child_process";
 import {
+  chmodSync,
+  chownSync,
   linkSync,
   lstatSync,
   mkdirSync,
@@ -13,17 +15,18 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { BboltWriter } from "../../../chaos/member/backend/bbolt/writer.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
 import { tryLock } from "../../../chaos/member/bootstrap/lock.ts";
-import { replaceTextFile } from "../../../reports/files/output.ts";
+import { OutputFile, replaceTextFile } from "../../../reports/files/output.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { keysOfMember } from "./data-commands.ts";
+import { reportInputs } from "./report-commands.ts";
 
 const treeOf = (folder: string): string[] => readdirSync(folder, { recursive: true, encoding: "utf8" }).sort();
 
@@ -64,6 +67,54 @@ describe("a file of a report", () => {
     expect(lstatSync(join(folder, "link")).isSymbolicLink()).toBe(true);
     expect(readFileSync(join(folder, "file"), "utf8")).toBe("new");
     expect(statSync(join(folder, "file")).mode & 0o777).toBe(0o600);
+  });
+
+  test("stays writable for its group, and root does not take it from its owner", () => {
+    const file = join(temporaryFolder({ file: "old" }), "file");
+    chmodSync(file, 0o666);
+    if (process.getuid?.() === 0) chownSync(file, 1_234, 1_234);
+    const { mode, uid, gid } = statSync(file);
+    replaceTextFile(file, "new");
+    expect(statSync(file)).toMatchObject({ mode, uid, gid });
+  });
+
+  test("is created at the target of a symbolic link", () => {
+    const folder = temporaryFolder();
+    symlinkSync("file", join(folder, "link"));
+    replaceTextFile(join(folder, "link"), "new");
+    expect(readFileSync(join(folder, "file"), "utf8")).toBe("new");
+  });
+
+  test("has the content of one of two commands that write it at the same time", () => {
+    const path = join(temporaryFolder({ "backup.db": "old" }), "backup.db");
+    const first = new OutputFile(path, { temporarySuffix: ".part" });
+    first.write("the first ");
+    const second = new OutputFile(path, { temporarySuffix: ".part" });
+    second.write("second");
+    first.write("snapshot");
+    expect(() => first.complete()).toThrow(`another process has begun to write ${path}`);
+    first.discard();
+    expect(readFileSync(path, "utf8")).toBe("old");
+    second.complete();
+    expect(readFileSync(path, "utf8")).toBe("second");
+  });
+
+  test("that replay or shrink has read is not replaced by their results", async () => {
+    const folder = reportInputs();
+    const replay = (path: string) => printedBy(() => run(["replay", path, `--out=${folder}`, "--shrink-s=0"]));
+    const replayed = join(folder, "mine-1-replay");
+    await replay(join(folder, "run"));
+    writeFileSync(join(replayed, "report.html"), "earlier");
+    for (const input of [replayed, join(replayed, "plan.json")]) {
+      expect(await replay(input)).toMatchObject({ code: 1, stderr: expect.stringContaining(`${replayed}-2`) });
+      expect(readFileSync(join(replayed, "report.html"), "utf8")).toBe("earlier");
+    }
+
+    const [given, plan] = [join(folder, "shrunk.json"), readFileSync(join(replayed, "plan.json"), "utf8")];
+    writeFileSync(given, plan);
+    expect(await printedBy(() => run(["shrink", given, "--budget-s=280"]))).toMatchObject({ code: 0 });
+    expect(readFileSync(given, "utf8")).not.toBe(plan);
+    expect(readFileSync(join(folder, "shrunk-before.json"), "utf8")).toBe(plan);
   });
 });
 
@@ -118,6 +169,40 @@ describe("a data directory", () => {
     );
     expect(code).toBe(1);
     expect(treeOf(folder)).toEqual(["file.db"]);
+  });
+
+  test("is restored with the longest names that earlier releases restored, and they can be written again", async () => {
+    const name = "r".repeat(1_978);
+    const folder = snapshotWith({ authRoles: [name], key: [] });
+    const data = join(folder, "data");
+    expect(await restore(join(folder, "file.db"), data)).toMatchObject({ code: 0 });
+    expect(await printedBy(() => etcdutl(["defrag", `--data-dir=${data}`]))).toMatchObject({ code: 0 });
+    const { backend } = openBackend(join(data, "member", "snap"));
+    onTestFinished(() => backend.close());
+    expect(backend.get("authRoles", Buffer.from(name))).toBeDefined();
+    backend.put("authRoles", Buffer.from(name), Uint8Array.of(7));
+    backend.commit();
+    expect(backend.get("authRoles", Buffer.from(name))).toEqual(Uint8Array.of(7));
+  });
+
+  test("may be the root of a new volume; any other content is named", async () => {
+    const [file, data] = [join(snapshotWith(), "file.db"), temporaryFolder({ "lost+found/#12": "" })];
+    expect(await restore(file, data)).toMatchObject({ code: 0 });
+    expect(await keysOfMember(data)).toBe(0);
+    expect((await restore(file, data)).stderr).toContain('it contains "member"; move its content aside');
+    expect(treeOf(data)).toContain("lost+found/#12");
+  });
+
+  test.each([
+    ["file.db", "file.db is a file; give a directory"],
+    ["link", "link is a link to volume, which is missing; create or mount it"],
+  ])("%s is refused with the remedy, also for the log", async (name, problem) => {
+    const folder = snapshotWith();
+    symlinkSync("volume", join(folder, "link"));
+    const [file, path] = [join(folder, "file.db"), join(folder, name)];
+    expect((await restore(file, path)).stderr).toContain(problem);
+    expect((await restore(file, join(folder, "data"), `--wal-dir=${path}`)).stderr).toContain(problem);
+    expect(treeOf(folder)).toEqual(["file.db", "link"]);
   });
 
   test.each(["data", "data/log", "data/member/wal", "."])("is restored with --wal-dir %s", async (wal) => {
