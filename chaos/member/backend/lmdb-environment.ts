@@ -3,7 +3,7 @@
  * environment is the current backend.
  */
 
-import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Database, open as openEnvironment, type RootDatabase } from "lmdb";
 import { type Bucket, buckets } from "../../../core/index.ts";
@@ -61,6 +61,7 @@ export function createAt(directory: string): Environment {
 export function openUnchecked(directory: string, { readOnly = false } = {}): Environment {
   const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
   try {
+    allocateLockFile(join(directory, "lock.mdb"));
     const root = openEnvironment<Bytes, Bytes>({
       path: directory,
       readOnly,
@@ -85,8 +86,24 @@ export function openUnchecked(directory: string, { readOnly = false } = {}): Env
     return { directory, root, databases, pooled: new Map(), views: 0, replaced: false, closed: false };
   } catch (error) {
     const cause = messageOf(error);
-    const remedy = /No space left|quota exceeded/.test(cause) ? "; free some disk space, then try again" : "";
+    const remedy = /no space left|quota exceeded/i.test(cause) ? "; free some disk space, then try again" : "";
     throw new BackendError(`cannot open the backend in ${directory}: ${cause}${remedy}`);
+  }
+}
+
+/** The size that LMDB gives the file for its 126 readers. */
+const lockFileBytes = 8_272;
+
+/** LMDB would create a sparse file and map it. On a full disk, its first write there ends the process with SIGBUS. */
+function allocateLockFile(path: string): void {
+  try {
+    // An append cannot overwrite the locks of a process that opens the same directory meanwhile.
+    writeFileSync(path, new Uint8Array(lockFileBytes), { flag: "ax" });
+  } catch (error) {
+    // The file exists, or LMDB finds the same obstacle and may do without the file.
+    if ((error as NodeJS.ErrnoException).syscall === "open") return;
+    rmSync(path, { force: true });
+    throw error;
   }
 }
 
