@@ -12,11 +12,15 @@ import {
   readlinkSync,
   realpathSync,
   rmSync,
+  writeFileSync,
 } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { OptionError } from "./cluster-error.ts";
+
+/** Enough for the files that precede the start of a member, which reports a full disk itself. */
+const spaceBytesMin = 64 * 1024;
 
 /**
  * Also removes the directories that killed processes have left.
@@ -29,13 +33,26 @@ export function createTemporaryDirectory(prefix: string): string {
   try {
     const directory = resolve(mkdtempSync(join(tmpdir(), `${prefix}${machineMark()}-${process.pid}-`)));
     for (const abandoned of abandonedDirectories()) if (!abandoned.hasMount) removeOwn(abandoned.path);
+    requireSpaceIn(directory);
     return directory;
   } catch (cause) {
-    const reason = messageOf(cause).replace(/, mkdtemp .*/s, "");
+    const reason = messageOf(cause).replace(/, (mkdtemp|open|write)\b.*/s, "");
     throw new OptionError(
-      `cannot create a temporary directory in ${tmpdir()}: ${reason}; set TMPDIR to an existing directory that can be written`,
+      `cannot create a temporary directory in ${tmpdir()}: ${reason}; set TMPDIR to an existing directory that can be written and has free space`,
       { cause },
     );
+  }
+}
+
+/** A full disk may still take a directory. Removes the directory if it takes no file. */
+function requireSpaceIn(directory: string): void {
+  const file = join(directory, "space");
+  try {
+    writeFileSync(file, new Uint8Array(spaceBytesMin));
+    rmSync(file);
+  } catch (error) {
+    rmSync(directory, { recursive: true, force: true });
+    throw error;
   }
 }
 
