@@ -43,11 +43,12 @@ export class LocalSite {
     const linksOf = () => new ProxyLinks(options);
     this.processes = new LocalMembers({ ...options, names, prefix: "faultline-runbook-", linksOf, gracefulMs });
     this.directory = this.processes.directory;
-    this.shell = new Shell(this.directory, options);
+    this.shell = new Shell(this.directory);
   }
 
   async open(): Promise<Site> {
     const { target, tls } = this.#options;
+    this.shell.install(this.#options);
     const endpoints = await this.processes.links.open(names);
     const machines = machinesOf(standardSize, (position) => this.#createMachine(endpoints[position]));
     const user = String(process.getuid?.() ?? 0);

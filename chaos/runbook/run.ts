@@ -65,7 +65,12 @@ export class RunbookRun {
 
   static async open(options: RunOptions): Promise<RunbookRun> {
     const local = new LocalSite({ ...options, onEnd: (end) => run.#handleEnd(end) });
-    const run: RunbookRun = new RunbookRun(options, local, await local.open());
+    const site = await local.open().catch(async (error: unknown) => {
+      // The proxies and the exit guard would keep the background process alive for ever.
+      await local.processes.close();
+      throw error;
+    });
+    const run: RunbookRun = new RunbookRun(options, local, site);
     return run;
   }
 

@@ -21,10 +21,14 @@ export class Shell {
   readonly #directory: string;
   readonly #path: string;
 
-  constructor(directory: string, programs: Programs) {
-    const bin = join(directory, "bin");
+  constructor(directory: string) {
     this.#directory = directory;
-    this.#path = [bin, process.env["PATH"]].join(delimiter);
+    this.#path = [join(directory, "bin"), process.env["PATH"]].join(delimiter);
+  }
+
+  /** Puts the programs of the steps on the shell's PATH. */
+  install(programs: Programs): void {
+    const bin = join(this.#directory, "bin");
     mkdirSync(bin);
     for (const [name, { command, args }] of commandsOf(programs)) {
       writeFileSync(join(bin, name), `#!/bin/sh\nexec ${[command, ...args].map(shellWord).join(" ")} "$@"\n`, {

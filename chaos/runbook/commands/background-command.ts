@@ -6,7 +6,7 @@
 import { join, resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
-import { exitCodes } from "../../../reports/exit-code.ts";
+import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
 import { type CheckResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
@@ -15,6 +15,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { loadPlan } from "../../../scenarios/runbooks/load.ts";
 import { type Runbook, stepSDefault, typedCommand } from "../../../scenarios/runbooks/runbook.ts";
+import { ClusterError } from "../../cluster/cluster-error.ts";
 import { Interruption } from "../../cluster/interruption.ts";
 import { testedProgram } from "../../cluster/tested.ts";
 import { seededRandom } from "../../member/random.ts";
@@ -61,10 +62,7 @@ export async function runInBackground(job: Job, announce: (started: Started) => 
     announce({ directory: open.run.directory });
     exitCode = await serve(open);
   } catch (error) {
-    const problem =
-      error instanceof Error && !("syscall" in error)
-        ? `internal error\n${error.stack}`
-        : `${error}; --out and TMPDIR must be writable directories with free space`;
+    const problem = problemOf(error);
     announce({ problem });
     terminal.print("stderr", [`faultline: ${problem}`]);
   } finally {
@@ -73,6 +71,12 @@ export async function runInBackground(job: Job, announce: (started: Started) => 
     terminal.exit(exitCode);
     interruption.close();
   }
+}
+
+function problemOf(error: unknown): string {
+  if (error instanceof UsageError || error instanceof ClusterError) return error.message;
+  if (error instanceof Error && !("syscall" in error)) return `internal error\n${error.stack}`;
+  return `${error}; --out and TMPDIR must be writable directories with free space`;
 }
 
 async function openRun(job: Job, terminal: Terminal, signal: AbortSignal): Promise<OpenRun> {
