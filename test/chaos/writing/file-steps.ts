@@ -36,6 +36,18 @@ const disk = "disk";
 const needSpace = ["create", "write", "resize", "rename", "sync"] as const;
 const calls = [...needSpace, "directorySync", "remove"] as const;
 
+/** Returns a directory, and a function that fills its disk: files can then be created, but not written. */
+export async function smallDisk(): Promise<{ readonly directory: string; readonly fill: () => Promise<unknown> }> {
+  const disks = await ServedDisks.open([disk], "posix");
+  onTestFinished(() => disks.close());
+  const directory = await disks.create(disk);
+  mkdirSync(directory);
+  return {
+    directory,
+    fill: () => disks.addRule(disk, { calls: ["write"], file: "any", error: "ENOSPC", once: false }),
+  };
+}
+
 /** @param stride 1: every step; 5: every fifth */
 export async function atFileSteps(fault: FileFault, command: WritingCommand, stride: number): Promise<void> {
   const disks = await ServedDisks.open([disk], "posix");
