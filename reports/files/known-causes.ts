@@ -63,7 +63,9 @@ function readCause(file: string): string {
   const isCause = isRecord(record) && record["format"] === format;
   if (isCause && record["version"] === version && typeof record["cause"] === "string") return record["cause"];
   const problem =
-    isCause && record["version"] !== version ? `has version ${record["version"]}` : "is not a known cause";
+    isCause && record["version"] !== version
+      ? `has version ${JSON.stringify(record["version"])}`
+      : "is not a known cause";
   throw new UsageError(
     `${file} ${problem}; this program reads version ${version}. Restore the file, or move its directory elsewhere`,
   );

@@ -227,6 +227,7 @@ describe("known causes", () => {
   test.each([
     ["<<<<<<< HEAD", "cause.json"],
     ['{"format":"faultline-cause","version":3}', "cause.json has version 3"],
+    ['{"format":"faultline-cause","version":"2"}', 'cause.json has version "2"'],
   ])("refuse the record %s", (text, message) => {
     const path = directoryWith("one");
     writeFileSync(join(path, "one", "cause.json"), text);
