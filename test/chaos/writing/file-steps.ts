@@ -34,7 +34,14 @@ export const env = { ETCDCTL_API: "2" };
 
 const disk = "disk";
 const needSpace = ["create", "write", "resize", "rename", "sync"] as const;
-const calls = [...needSpace, "directorySync", "remove"] as const;
+
+/** A segment of the log takes hundreds of writes that are all alike, so later writes are sampled ever more thinly. */
+const series = [
+  { calls: ["create", "resize", "rename", "sync", "directorySync", "remove"], gapAfter: () => 1 },
+  { calls: ["write"], gapAfter: (step: number) => Math.max(1, step >> 2) },
+] as const;
+
+type Step = { readonly calls: (typeof series)[number]["calls"]; readonly count: number };
 
 /** Returns a directory, and a function that fills its disk: files can then be created, but not written. */
 export async function smallDisk(): Promise<{ readonly directory: string; readonly fill: () => Promise<unknown> }> {
@@ -53,24 +60,26 @@ export async function atFileSteps(fault: FileFault, command: WritingCommand, str
   const disks = await ServedDisks.open([disk], "posix");
   onTestFinished(() => disks.close());
   const directory = await disks.create(disk);
-  for (let step = 1; ; step += stride) {
-    mkdirSync(directory);
-    const outcome = await runUntil(step, { disks, directory, fault, command });
-    try {
-      expect(outcome.errors).not.toMatch(/internal error|\n +at /);
-      await command.check(directory, outcome);
-    } catch (cause) {
-      throw new Error(`after ${fault} at step ${step}: ${JSON.stringify(outcome)}`, { cause });
+  for (const { calls, gapAfter } of series) {
+    for (let count = 1; ; count += stride * gapAfter(count)) {
+      mkdirSync(directory);
+      const outcome = await runUntil({ calls, count }, { disks, directory, fault, command });
+      try {
+        expect(outcome.errors).not.toMatch(/internal error|\n +at /);
+        await command.check(directory, outcome);
+      } catch (cause) {
+        throw new Error(`after ${fault} at call ${count} of ${calls}: ${JSON.stringify(outcome)}`, { cause });
+      }
+      rmSync(directory, { recursive: true });
+      if (outcome.fault !== undefined) continue;
+      expect(count, "the command has such a step").toBeGreaterThan(1);
+      break;
     }
-    rmSync(directory, { recursive: true });
-    if (outcome.fault !== undefined) continue;
-    expect(step, "the command has a file step").toBeGreaterThan(1);
-    return;
   }
 }
 
 async function runUntil(
-  step: number,
+  step: Step,
   setup: { disks: ServedDisks; directory: string; fault: FileFault; command: WritingCommand },
 ): Promise<Outcome> {
   const { disks, directory, fault, command } = setup;
@@ -85,7 +94,7 @@ async function runUntil(
     await release();
   };
   await disks.beforeStart(disk);
-  const release = await disks.setTrap({ calls, file: "any", when: "before", count: step }, () => {
+  const release = await disks.setTrap({ ...step, file: "any", when: "before" }, () => {
     made = fault === "a kill" ? kill() : fill();
   });
   const child = spawn(process.execPath, [builtProgram, ...args], {
