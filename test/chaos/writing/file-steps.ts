@@ -49,6 +49,7 @@ export async function smallDisk(): Promise<{ readonly directory: string; readonl
   onTestFinished(() => disks.close());
   const directory = await disks.create(disk);
   mkdirSync(directory);
+  await disks.beforeStart(disk);
   return {
     directory,
     fill: () => disks.addRule(disk, { calls: ["write"], file: "any", error: "ENOSPC", once: false }),

@@ -47,7 +47,7 @@ describe("a full disk", () => {
   test.for([
     ["runbook stop-leader --keep 0", 3],
     ["run --seed 1 --faults none --shrink-s 0", 1, "-- sh -c 'etcdctl put a b; false'"],
-    ["bugs longer-log-wins --by exhaustive --budget-s 1", 2],
+    ["bugs votes-asked-before-own-is-durable --by exhaustive --budget-s 240", 2],
   ] as const)("below --out is named by %s, and leaves no incomplete file", async ([line, code, rest], { skip }) => {
     skip(whyNoFuse !== undefined, whyNoFuse);
     const { directory, fill } = await smallDisk();
