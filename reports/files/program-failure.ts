@@ -56,7 +56,8 @@ export function explain(
     return { message: `${lines}\nreport  ${report}`, report };
   } catch (error) {
     const reason = messageOf(error instanceof UsageError ? (error.cause ?? error) : error);
-    return { message: `${lines}\nreport  not written: ${reason}; set the option out`, report: undefined };
+    const remedy = "free some space, or choose another directory with --out, or with the option out in a test";
+    return { message: `${lines}\nreport  not written: ${reason}; ${remedy}`, report: undefined };
   }
 }
 

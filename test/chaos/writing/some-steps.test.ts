@@ -53,7 +53,7 @@ describe("a full disk", () => {
     const { directory, fill } = await smallDisk();
     await fill();
     const { status, stdout, stderr } = shell(`faultline ${line} --out "${directory}" ${rest ?? ""}`);
-    expect(stdout + stderr).toMatch(/no space left on device.*; (free some|set the option out)/);
+    expect(stdout + stderr).toMatch(/no space left on device.*; free some/);
     expect(stderr).not.toMatch(/internal error|\n +at /);
     expect(status).toBe(code);
     const names = readdirSync(directory, { recursive: true, encoding: "utf8" });
