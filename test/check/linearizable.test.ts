@@ -382,3 +382,22 @@ test("a lease in the branch that a transaction does not take may be granted late
     .get(4, "b", 2);
   expect(verdictOf(events)).toBe("holds");
 });
+
+describe("grants and revokes at one revision", () => {
+  const grant = (lease: string) => ({ op: "leaseGrant", lease, ttlSeconds: 5 }) as const;
+  const revoke = { op: "leaseRevoke", lease: "7" } as const;
+
+  test("a revoke waits for the grant of its lease, although another grant has no reply", () => {
+    const recorder = new Recorder().call(1, grant("8")).lost(1);
+    recorder.call(2, grant("9")).ok(2, 1, grant("9")).call(3, revoke);
+    recorder.call(4, { op: "leaseRevoke", lease: "9" }).ok(4, 1, { op: "leaseRevoke" });
+    recorder.call(5, grant("7")).ok(5, 1, grant("7")).ok(3, 1, { op: "leaseRevoke" });
+    expect(verdictOf(recorder.events)).toBe("holds");
+  });
+
+  test("a lease may be revoked and granted again at the same time", () => {
+    const recorder = new Recorder().call(1, grant("7")).ok(1, 1, grant("7"));
+    recorder.call(2, revoke).call(3, grant("7")).ok(2, 1, { op: "leaseRevoke" }).ok(3, 1, grant("7"));
+    expect(verdictOf(recorder.put(4, "a", "1", 2, "7").events)).toBe("holds");
+  });
+});

@@ -344,7 +344,7 @@ class Placer {
   #grantWhatItNeeds(step: Step): void {
     if (this.#grants.length === 0) return;
     if ((step.kind === "put" || step.kind === "revoke") && step.lease !== "0" && !this.#store.leaseAlive(step.lease)) {
-      const grant = this.#grants.find((op) => op.step.lease === step.lease && this.#used[op.index] === 0);
+      const grant = this.#unusedGrantOf(step.lease);
       if (grant === undefined) return;
       this.#store.run(grant.step, undefined);
       this.#used[grant.index] = 1;
@@ -353,6 +353,10 @@ class Placer {
     }
     // The other branch may name a lease whose grant was called only after the transaction had returned.
     if (step.txn !== undefined) for (const inner of this.#store.branchOf(step.txn)) this.#grantWhatItNeeds(inner);
+  }
+
+  #unusedGrantOf(lease: string): Op | undefined {
+    return this.#grants.find((op) => op.step.lease === lease && this.#used[op.index] === 0);
   }
 
   /**
@@ -386,12 +390,19 @@ class Placer {
       const ready = waiting.filter((op) => op.call <= firstReturn).sort(gapOrder);
       // Reads come first, because an early read never prevents another operation. Compactions come last, lowest
       // revision first.
-      const next = ready.find((op) => this.#fits(op, revision)) ?? (ready[0] as Op);
+      const first = ready.find((op) => this.#fits(op, revision)) ?? (ready[0] as Op);
+      const next = this.#revokeBefore(first, ready, revision) ?? first;
       const failure = this.#place(next, revision);
       if (failure !== noFailure) return failure;
       waiting.splice(waiting.indexOf(next), 1);
     }
     return noFailure;
+  }
+
+  /** If a lease exists and is granted again, a revoke ends the old one. The new one is then left for later operations. */
+  #revokeBefore({ step }: Op, ready: readonly Op[], revision: number): Op | undefined {
+    if (step.kind !== "grant" || !this.#store.leaseAlive(step.lease)) return undefined;
+    return ready.find((op) => op.step.kind === "revoke" && op.step.lease === step.lease && this.#fits(op, revision));
   }
 
   #fits(op: Op, revision: number): boolean {
@@ -400,7 +411,8 @@ class Placer {
     const mark = this.#store.mark();
     const fits = this.#store.run(op.step, op.answer) && this.#store.revision === revision;
     this.#store.undo(mark);
-    return fits || (this.#grants.length > 0 && op.step.kind === "revoke");
+    if (fits || op.step.kind !== "revoke" || this.#store.leaseAlive(op.step.lease)) return fits;
+    return (this.#unusedGrantOf(op.step.lease)?.call ?? never) < op.ret;
   }
 
   /**
