@@ -2,8 +2,8 @@
  * Searches for one planted bug, in a process of its own: with random seeds, or exhaustively in a small scenario.
  */
 
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { createDirectory, replaceTextFile, writingTo } from "../../../reports/files/output.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
@@ -54,8 +54,8 @@ export async function searchSeeds(
   const { scope, plan } = failure;
   if (causeOf(scopes[scope].run(plan, order.mode)) === causeOf(failure)) {
     const folder = join(checkout, "reports", "out", `without-${bug.name}`);
-    writingTo(folder, () => createDirectory(folder));
-    replaceTextFile(join(folder, "plan.json"), serialisePlan(plan));
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, "plan.json"), serialisePlan(plan));
     throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
   }
   await onFailure?.(plan);
@@ -85,7 +85,7 @@ export function writeBugReport(
   { out, repeat }: { readonly out: string; readonly repeat: string },
 ): Promise<string> {
   return PlantedCopy.using(bug, "sim/commands/replay-command.ts", async (copy) => {
-    replaceTextFile(join(copy.path, "plan.json"), serialisePlan(plan));
+    writeFileSync(join(copy.path, "plan.json"), serialisePlan(plan));
     const shrinkS = String(Math.max(1, order.shrinkMs / 1_000));
     const flags = ["--json", "--out", resolve(out), "--shrink-s", shrinkS, "--repeat-as", repeat];
     if (!order.mode.invariants) flags.push("--without-invariants");
