@@ -49,7 +49,7 @@ test("a violated check fails a program that asserts nothing", async () => {
     await new Etcd3(connect()).put("key").value("value");
     await sleep(2_000);
   });
-  expect(message).toMatch(/^the check \w+ is violated: .*flipValue n1/s);
+  expect(message).toMatch(/^the check \w+ is violated: .*a bit of a stored value of n1 flips/s);
 });
 
 test("a failure that does not repeat names the state of the program", async () => {
