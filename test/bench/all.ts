@@ -141,6 +141,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   responsiveness: { file: "responsiveness.ts", args: ["--rounds", "1"], reference: "goal", rowsOf: compared },
   simulator: versusGoals("cost/scopes.ts"),
   "simulator on two cores": versusGoals("cost/campaign.ts"),
+  "etcd in the simulator": versusGoals("simulated-etcd.ts"),
   "cost of an event": versusGoals("cost/event.ts"),
   "cost of a request": versusGoals("cost/request.ts"),
   drills: versusGoals("drill.ts"),

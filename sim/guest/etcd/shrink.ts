@@ -10,10 +10,18 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 type HistoryOf = (plan: Plan) => readonly HistoryEvent[];
 
+/** Without writes after the faults, the check `progress` would be undecided, and the plan could not hold on a repair. */
+const probesKept = 12;
+const probesOf = ({ clients, phases }: Plan): number =>
+  clients.flatMap(({ calls }) => calls).filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
+/** An election may come first. */
+const probesFromMs = 5_000;
+
 export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
   yield* shrinkSlowPlan(smallest);
   yield* narrowStalls(smallest, historyOf);
-  yield* shrinkPlan(smallest);
+  const probesMin = Math.min(probesKept, probesOf(smallest.plan));
+  for (const attempt of shrinkPlan(smallest)) if (probesOf(attempt.plan) >= probesMin) yield attempt;
   yield* narrowStalls(smallest, historyOf);
 }
 
