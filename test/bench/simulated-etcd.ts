@@ -10,7 +10,17 @@ import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
 import { etcdPlanOf } from "../../sim/guest/etcd/target.ts";
 import { EtcdWorld } from "../../sim/guest/etcd/world.ts";
 import { printFigure } from "./cost/figure.ts";
-import { BenchClient, cpuOfCluster, leaderOf, median, pause, putOf, startCluster, stock, stockRelease } from "./servers.ts";
+import {
+  BenchClient,
+  cpuOfCluster,
+  leaderOf,
+  median,
+  pause,
+  putOf,
+  startCluster,
+  stock,
+  stockRelease,
+} from "./servers.ts";
 
 const durationMs = 10_000;
 const gapMs = 10;
@@ -73,7 +83,12 @@ async function nativeMs(): Promise<number> {
 // The first run compiles the functions, and initializes the packages.
 const runs = [1, 2, 3, 4].map(simulated).slice(1);
 const what = "three etcd members at 100 puts/s, simulated against native";
-printFigure({ what, unit: "times the CPU", value: median(runs.map(({ loadMs }) => loadMs)) / (await nativeMs()), atMost: 2 });
+printFigure({
+  what,
+  unit: "times the CPU",
+  value: median(runs.map(({ loadMs }) => loadMs)) / (await nativeMs()),
+  atMost: 2,
+});
 const startMs = median(runs.map((run) => run.startMs));
 printFigure({ what: "a run on etcd before its first call", unit: "ms of CPU", value: startMs, atMost: 300 });
 printFigure({ what: "a thread that runs etcd", unit: "MB", value: process.memoryUsage.rss() / 1e6, atMost: 1_000 });

@@ -13,7 +13,9 @@ type HistoryOf = (plan: Plan) => readonly HistoryEvent[];
 /** Without writes after the faults, the check `progress` would be undecided, and the plan could not hold on a repair. */
 const probesKept = 12;
 const probesOf = ({ clients, phases }: Plan): number =>
-  clients.flatMap(({ calls }) => calls).filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
+  clients
+    .flatMap(({ calls }) => calls)
+    .filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
 /** An election may come first. */
 const probesFromMs = 5_000;
 

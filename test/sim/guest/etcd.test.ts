@@ -1,0 +1,73 @@
+/*
+ * A release of etcd in the simulator. The first run on a machine compiles it.
+ */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
+import { etcdScope } from "../../../sim/guest/etcd/scope.ts";
+import type { Build } from "../../../sim/guest/etcd/target.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { run } from "../../kit/run-command.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { buildMsMax, whyNoGo } from "./go.ts";
+import { putsPlan } from "./puts-plan.ts";
+
+const noGo = whyNoGo();
+
+describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${noGo}`}`, () => {
+  let builds: readonly Build[] = [];
+  beforeAll(async () => {
+    builds = (await buildsOfTarget("etcd@3.5.2")) ?? [];
+  }, buildMsMax);
+
+  const madeIn = (faults: Plan["faults"]) => {
+    const { verdict, history } = etcdScope.run(putsPlan(builds, faults));
+    const made = history.flatMap((event) => (event.type === "fault" && event.result === "done" ? event : []));
+    return { verdict, made };
+  };
+
+  test("the kept plan of its bug 14685 fails, and its report has the member's log", async () => {
+    const [plan, out] = [join(import.meta.dirname, "../../real-bugs/simulated/14685.json"), temporaryFolder()];
+    const { code, stderr } = await printedBy(() => run(["replay", plan, "--out", out]));
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/revision-without-author.*tested +etcd 3\.5\.2/s)]);
+    const directory = join(out, "combined-1705-replay");
+    expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"defragmenting"');
+    expect(existsSync(join(directory, "report.html"))).toBe(true);
+  });
+
+  test("a run repeats exactly, also while it is recorded and after other runs, and another seed differs", () => {
+    const plan = putsPlan(builds, [at(300).powerLoss("leader"), at(900).restart("all"), at(1_500).pause("follower")]);
+    const [first, other] = [etcdScope.run(plan), etcdScope.run({ ...plan, seed: 2 })];
+    const { digest, history, trace = [] } = etcdScope.explain(plan);
+    expect([first.verdict, first.digest, first.history]).toEqual(["holds", digest, history]);
+    expect(other.digest).not.toBe(digest);
+    const received = new Set(trace.flatMap(({ kind, label }) => (kind === "receive" ? label?.split(" ")[0] : [])));
+    expect([...received]).toEqual(expect.arrayContaining(["MsgApp", "MsgAppResp", "MsgPreVote", "MsgVoteResp"]));
+  });
+
+  test("a stall is named by its function, file and line", () => {
+    const { verdict, made } = madeIn([at(100).stall("n1", { byMs: 4, restMs: 500 })]);
+    expect(verdict).toBe("holds");
+    expect(made.map(({ detail }) => detail)).toContainEqual(
+      expect.stringMatching(/^\d ms in backend\.\(\*batchTx\)\.Lock \(batch_tx\.go:\d+\), called by /),
+    );
+  });
+
+  test("a member survives a kill between two calls, and ends in order at SIGTERM", () => {
+    const crash = at(100).interrupt({ after: "hostCalled", by: "kill", count: 7, forMs: 100 });
+    const { verdict, made } = madeIn([crash, at(1_500).shutDown("follower", { withinMs: 10_000 })]);
+    expect(verdict).toBe("holds");
+    expect(made.map(({ fault }) => fault)).toEqual(["interrupt", "kill", "restart", "shutDown", "healAll"]);
+  });
+
+  test("replay stops at a time and prints the goroutines of a member", async () => {
+    const file = join(temporaryFolder(), "my plan.json");
+    writeFileSync(file, serialisePlan(putsPlan(builds, [])));
+    const { code, stdout } = await printedBy(() => run(["replay", file, "--until-ms", "250", "--goroutines", "n2"]));
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/MsgApp.*goroutines of n2.*\(\*raftNode\)\.start/s)]);
+  });
+});
