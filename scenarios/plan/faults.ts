@@ -414,8 +414,8 @@ const rows = {
   delayLink: row({
     meaning: "Messages from one member to another are delayed in one direction only.",
     fields: { from: target, to: target, delayMs: milliseconds },
-    phrase: ({ names: [from, to], delayMs }) =>
-      `messages from ${from} to ${to} are delayed${delayMs === undefined ? "" : ` by ${delayMs} ms`}`,
+    phrase: ({ names, delayMs }) =>
+      `messages from ${names.join(" to ")} are delayed${delayMs === undefined ? "" : ` by ${delayMs} ms`}`,
     needs: "oneWayDelay",
     repair: "healNetwork",
   }),
