@@ -1,6 +1,6 @@
 /*
  * Runs the commands that the project's README prints, as a user types them. Environment variables move the member to free
- * ports, `npx faultline` is the built program, and a search gets one second and one job, without shrinking.
+ * ports, `npx faultline` is the built program, a search gets one second and one job, and no failure is shrunk.
  */
 import { spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -56,12 +56,13 @@ async function environment(): Promise<NodeJS.ProcessEnv> {
   };
 }
 
+const shortened = (command: string): string =>
+  command.replace(/--shrink-s \d+/, "--shrink-s 0").replace(/--search-s \d+/, "--search-s 1 --jobs 1 --shrink-s 0");
+
 /** Runs the commands in one shell. After one that runs in the background, waits until a member answers. */
 async function run(commands: readonly Command[]): Promise<{ readonly code: number | null; readonly output: string }> {
   const ready = "until npx faultline etcdctl endpoint health 2>/dev/null; do sleep 0.1; done";
-  const lines = commands.flatMap(({ text }) =>
-    text.endsWith("&") ? [text, ready] : text.replace(/--search-s \d+/, "--search-s 1 --jobs 1 --shrink-s 0"),
-  );
+  const lines = commands.flatMap(({ text }) => (text.endsWith("&") ? [text, ready] : shortened(text)));
   const script = ["set -e", "trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT", ...lines].join("\n");
   const shell = spawn("bash", ["-c", script], { cwd: folder, env: await environment() });
   let output = "";
