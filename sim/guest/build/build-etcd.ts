@@ -3,7 +3,6 @@
  */
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import { BuildError } from "./build-error.ts";
 import { type CachedProgram, cachedOrBuilt, hashOf } from "./cache.ts";
 import { type EtcdSource, serverModule } from "./etcd-source.ts";
 import { overlayFolder, overlayHash, writeOverlay } from "./overlay.ts";
@@ -47,19 +46,25 @@ async function fetchModules({ name, version, localModules }: EtcdSource, go: Too
     await go.run("get", ".");
     await go.run("mod", "vendor");
   } catch (error) {
-    const isUnknown = error instanceof GoFailure && /unknown revision|invalid version|404|410/.test(error.message);
+    const isUnknown = error instanceof GoFailure && showsUnknownRelease(error.message);
     failedAs(
       localModules.size > 0
         ? `Go cannot resolve the imports of etcd@${name}; check that "go build" works in its folder "server"`
         : isUnknown
-          ? `etcd has no release ${name}; "go list -m -versions ${serverModule}" lists all`
+          ? `Go finds no release ${name} of etcd; "go list -m -versions ${serverModule}" lists all`
           : `Go cannot download etcd@${name}; the first build needs the network, or GOPROXY set to a mirror`,
     )(error);
   }
 }
 
+/** Proxies differ in the status with which they refuse a version. A missing dependency is another problem. */
+export const showsUnknownRelease = (output: string): boolean =>
+  /go: go\.etcd\.io\/etcd\/server\/v3@\S+: .*(?:unknown revision|invalid version|\.info: (?:403|404|410) )/.test(
+    output,
+  );
+
 const failedAs =
   (text: string) =>
   (error: unknown): never => {
-    throw error instanceof GoFailure ? new BuildError(`${text}:\n${error.message}`) : error;
+    throw error instanceof GoFailure ? error.explainedAs(text) : error;
   };

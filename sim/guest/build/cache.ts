@@ -52,6 +52,7 @@ export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgra
     for (let hasTold = false; ; hasTold = true) {
       const cached = lookUp(folder, request);
       if (cached !== undefined) return cached;
+      removeAbandonedLocks(folder);
       if (tryLock(lock)) return await buildLocked(lock, request);
       if (!hasTold) request.onNote("another command builds the same program; waiting for it");
       await pause(touchEveryMs, undefined, { signal: request.signal });
@@ -75,11 +76,26 @@ function lookUp(folder: string, { key, onNote }: CacheRequest): CachedProgram | 
   return undefined;
 }
 
-/** If two commands remove one abandoned lock, both may build. Each still publishes a complete file. */
+/**
+ * Removes the files of all killed builds, because the key of a working tree does not occur again after an edit. If two
+ * commands remove one abandoned lock, both may build. Each still publishes a complete file.
+ */
+function removeAbandonedLocks(folder: string): void {
+  for (const name of readdirSync(folder).filter((each) => /^etcd-.+\.building$/.test(each))) {
+    const touchedMs = statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs;
+    if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeFolder(join(folder, name));
+  }
+}
+
+/** A recursive mkdir would report a read-only file system as ENOENT. */
 function tryLock(lock: string): boolean {
-  const touchedMs = statSync(lock, { throwIfNoEntry: false })?.mtimeMs;
-  if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeFolder(lock);
-  return mkdirSync(lock, { recursive: true }) !== undefined;
+  try {
+    mkdirSync(lock);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
+    throw error;
+  }
 }
 
 async function buildLocked(lock: string, request: CacheRequest): Promise<CachedProgram> {

@@ -25,7 +25,15 @@ export interface Toolchain {
 }
 
 /** A command of Go failed. The message is the end of its output. */
-export class GoFailure extends Error {}
+export class GoFailure extends Error {
+  /** @param usualCause the cause unless a disk is full, which can happen in every step */
+  explainedAs(usualCause: string): BuildError {
+    const cause = /no space left on device|disk quota exceeded/.test(this.message)
+      ? "a disk is too full for the build; free some space, or set FAULTLINE_CACHE, GOCACHE or GOMODCACHE to a folder on another disk"
+      : usualCause;
+    return new BuildError(`${cause}:\n${this.message}`);
+  }
+}
 
 /** The user's settings for proxies and caches stay. Those that change the compiled code do not. */
 const settings = {
@@ -68,7 +76,7 @@ async function pinnedGoRoot(context: GoContext): Promise<string> {
     return downloaded;
   } catch (error) {
     if (error instanceof GoFailure) {
-      throw new BuildError(`Go cannot download ${goRelease}; check the network and GOPROXY:\n${error.message}`);
+      throw error.explainedAs(`Go cannot download ${goRelease}; check the network and GOPROXY`);
     }
     if ((error as NodeJS.ErrnoException).syscall !== "spawn go" || context.signal.aborted) throw error;
     throw new BuildError(

@@ -5,8 +5,10 @@ import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
+import { showsUnknownRelease } from "../../../sim/guest/build/build-etcd.ts";
 import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/build/cache.ts";
 import { etcdSourceOf } from "../../../sim/guest/build/etcd-source.ts";
+import { GoFailure } from "../../../sim/guest/build/toolchain.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { whyNoGo } from "./go.ts";
@@ -29,7 +31,7 @@ function requestOf(wait: Promise<unknown> = Promise.resolve()) {
     return join(work, "out");
   };
   const onNote = (text: string) => notes.push(text);
-  return { notes, builds, request: { key: "key", signal: new AbortController().signal, onNote, build } };
+  return { notes, builds, request: { key: "etcd-key", signal: new AbortController().signal, onNote, build } };
 }
 
 test("two commands that ask at once share one build", async () => {
@@ -50,8 +52,8 @@ test("a damaged program is named and built again", async () => {
   expect(readFileSync(path, "utf8")).toBe("program");
 });
 
-test("the lock and the files of a killed build are removed", async () => {
-  const lock = join(cacheFolder(), "key.building");
+test.each(["etcd-key", "etcd-other"])("the lock and the files of a killed build of %s are removed", async (key) => {
+  const lock = join(cacheFolder(), `${key}.building`);
   mkdirSync(join(lock, "work-1"), { recursive: true });
   utimesSync(lock, 0, 0);
   await cachedOrBuilt(requestOf().request);
@@ -64,12 +66,26 @@ test("a cache that cannot be created names the variable that moves it", async ()
 });
 
 test.each([
-  ["etcd", /runs faultline, etcd@RELEASE .* use faultline drill/],
-  ["etcd@3.7.5,", /runs faultline, etcd@RELEASE/],
+  ["etcd", /give etcd@RELEASE/],
+  ["etcd@3.7.5,", /give etcd@RELEASE/],
   ["etcd@3.4.23", /releases from 3\.5\.0 on/],
   ["etcd@3.7", /give a complete release such as etcd@3\.7\.5/],
 ])("the target %s is refused before any build", async (target, message) => {
   await expect(buildsOfTarget(target)).rejects.toThrow(message);
+});
+
+test.each([
+  ["reading https://proxy.test/v3.5.99.info: 404 Not Found", true],
+  ["reading https://proxy.test/v3.5.99.info: 403 Forbidden", true],
+  ["invalid version: unknown revision server/v3.5.99", true],
+  ['Get "http://127.0.0.1:40410/v3.5.99.info": connect: connection refused', false],
+])("whether a release is unknown if Go says %s: %s", (output, isUnknown) => {
+  expect(showsUnknownRelease(`  go: go.etcd.io/etcd/server/v3@v3.5.99: ${output}`)).toBe(isUnknown);
+});
+
+test("a full disk is not blamed on the network or the code", () => {
+  const { message } = new GoFailure("go: write vendor/a.go: no space left on device").explainedAs("no network");
+  expect(message).toMatch(/^a disk is too full.*FAULTLINE_CACHE.*vendor\/a\.go/s);
 });
 
 test("a missing Go is named with its remedy", async () => {
