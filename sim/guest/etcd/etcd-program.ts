@@ -32,9 +32,10 @@ export class EtcdProgram {
     return step.value;
   }
 
+  /** The flag comes last. If it lacks its value, it would take `--version` as that, and a server would run forever. */
   #accepts(flag: string): boolean {
     const [name = flag] = flag.split("=");
-    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.program.outputOf(inputOf([flag, "--version"])));
+    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.program.outputOf(inputOf(["--version", flag])));
     this.#hasFlag.set(name, answer);
     return answer;
   }

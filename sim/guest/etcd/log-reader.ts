@@ -10,7 +10,7 @@ import {
   logMessageOf,
   shortened,
 } from "../../../scenarios/drive/member-log.ts";
-import { heapBytesMax } from "../host/instance.ts";
+import { heapBytesMax, mappingBytes } from "../host/instance.ts";
 import type { Exit } from "./member.ts";
 import type { TraceRecorder } from "./trace-recorder.ts";
 
@@ -23,6 +23,10 @@ export interface End {
 const stackLinesMax = 40;
 /** The steps of a member that often explain a failure. */
 const notableMessage = /snapshot|compact|defrag|consistent index/i;
+
+/** The peer URL of the member whose removal this line reports. */
+export const removedPeerIn = (line: string): string | undefined =>
+  /"msg":"removed member".*"removed-remote-peer-urls":\["([^"]+)"/.exec(line)?.[1];
 
 export class LogReader {
   /** The places in etcd's code that have logged a line, as feedback for the search. */
@@ -60,6 +64,10 @@ export class LogReader {
     if (text === "fatal error: out of memory") {
       const stack = lines.slice(lines.indexOf(text)).slice(1, stackLinesMax).join("\n");
       return { type: "limit", text: `${member} needs more than ${heapBytesMax >> 20} MiB of memory:${stack}` };
+    }
+    // Only a mapped file gets EFBIG from the host.
+    if (/file too large/i.test(text)) {
+      return { type: "limit", text: `the database of ${member} needs more than ${mappingBytes >> 20} MiB: ${text}` };
     }
     if (/error validating peerURLs|cannot fetch cluster info from peer urls/.test(text))
       return { type: "outdatedList", text };

@@ -27,6 +27,7 @@ export interface Exit {
 }
 
 export interface MemberObserver {
+  started(member: EtcdMember): void;
   line(member: EtcdMember, line: string): void;
   /** Runs inside a call of the member to its host. */
   moment(member: EtcdMember, moment: CriticalMoment): void;
@@ -43,8 +44,8 @@ export class EtcdMember {
   program: EtcdProgram;
   membership: "later" | "now" | "nevermore";
   isLearner = false;
-  /** A removed member ends as soon as it learns of its removal, which can be before the operator knows the outcome. */
-  mayBeRemoved = false;
+  /** A member has applied its removal. It may end then, although the operator learns the outcome later, or never. */
+  isRemoved = false;
   /** The members with which its first process starts. */
   initialCluster: readonly EtcdMember[] = [];
   process: GuestProcess | undefined;
@@ -112,7 +113,7 @@ export class EtcdMember {
         onLine: (line) => this.#read(line),
         onEffect: () => this.#observer.moment(this, "hostCalled"),
         onExit: (code) => {
-          const fault = this.mayBeRemoved ? "removal" : disk.errors > errorsBefore ? "disk" : undefined;
+          const fault = this.isRemoved ? "removal" : disk.errors > errorsBefore ? "disk" : undefined;
           const exit: Exit = { code, reason: fault ?? (this.#afterEnd && "signal"), lines: this.#lines };
           this.#ended(`exit code ${code}`, exit);
           this.#observer.exited(this, exit);
@@ -121,6 +122,7 @@ export class EtcdMember {
       plan.seed + this.#position,
     );
     this.#recordLife({ event: "started", detail: "process started" });
+    this.#observer.started(this);
   }
 
   /** @returns what a power loss has destroyed */

@@ -71,8 +71,6 @@ export class Operator {
       done(skipped(`${objection.member} ${objection.text}`, [objection.member]));
       return;
     }
-    // A removal that the operator gave up may still take effect.
-    for (const member of this.#named(change.remove)) member.mayBeRemoved = true;
     const session = new OperatorSession({ change, members: this.#members, canAnswer: this.#canAnswer });
     let result: FaultResult | undefined;
     const handle: OperatorWorld["handle"] = (output) => {
@@ -166,7 +164,10 @@ export class Operator {
   }
 
   #apply(change: MemberChange): void {
-    for (const member of this.#named(change.remove)) member.membership = "nevermore";
+    for (const member of this.#named(change.remove)) {
+      member.membership = "nevermore";
+      member.isRemoved = true;
+    }
     for (const member of this.#named(change.promote)) member.isLearner = false;
     for (const member of this.#named(joiningOf(change))) {
       member.membership = "now";

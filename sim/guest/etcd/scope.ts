@@ -11,6 +11,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../../scenarios/run.ts";
 import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../../scope.ts";
+import type { GuestProcess } from "../host/process.ts";
 import { shrinkOnEtcd } from "./shrink.ts";
 import { targetNameOf, testedOf } from "./target.ts";
 import { advance } from "./watchdog.ts";
@@ -102,7 +103,7 @@ function checksOf({ plan, recorder, logs, faults, outcome, obstacle }: EtcdWorld
 }
 
 function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf }: TraceOptions): Trace {
-  return withWorld(plan, { isRecorded: true, untilMs }, ({ trace, members }) => {
+  return withWorld(plan, { isRecorded: true, untilMs }, ({ trace, members, obstacle, outcome, nowMs }) => {
     const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
     const events = shown.map(
       ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,
@@ -112,7 +113,14 @@ function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf }: TraceO
     );
     const stacks = members
       .filter(({ name }) => name === stacksOf)
-      .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: process?.stacks() ?? ["it is down"] }));
-    return { parts: [{ events: [...events, state] }, ...stacks] };
+      .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
+    const isEarly = obstacle !== undefined || (outcome !== undefined && untilMs !== undefined);
+    const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
+    return { parts: [{ events: [...events, ...end, state] }, ...stacks] };
   });
+}
+
+function stacksOfProcess(process: GuestProcess | undefined): readonly string[] {
+  if (process === undefined) return ["it is down"];
+  return process.isRunning ? ["it was interrupted at the stack above"] : process.stacks();
 }

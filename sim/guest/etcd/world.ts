@@ -15,7 +15,7 @@ import { dialOf } from "./dial.ts";
 import { programOf } from "./etcd-program.ts";
 import { Faults } from "./faults.ts";
 import { settingsOf } from "./links.ts";
-import { LogReader } from "./log-reader.ts";
+import { LogReader, removedPeerIn } from "./log-reader.ts";
 import { EtcdMember, type Exit } from "./member.ts";
 import { Operator } from "./operator.ts";
 import { clientPort, peerPort, type Stage } from "./stage.ts";
@@ -46,6 +46,7 @@ export class EtcdWorld implements Watched {
   readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
   readonly #operator: Operator;
   readonly #untilMs: number;
+  readonly #recordedSettings = new Set<string>();
   #isStopped = false;
   #runner: PlanRunner | undefined;
   /** The time of the timeline at which the history begins. */
@@ -66,7 +67,8 @@ export class EtcdWorld implements Watched {
     this.members = plan.members.map(
       (planned) =>
         new EtcdMember(stage, planned, programOf(buildOf(plan, planned)), {
-          line: ({ name }, line) => this.logs.read(name, line),
+          started: (member) => this.#recordSettings(member),
+          line: (member, line) => this.#read(member, line),
           moment: (member, moment) => this.faults.notice(member, moment),
           exited: (member, exit) => this.#handleExit(member, exit),
         }),
@@ -117,10 +119,7 @@ export class EtcdWorld implements Watched {
       recorder.record({ type: "life", atMs: 0, member, event: "started", detail: "serves clients" });
       if (belief !== undefined) recorder.record({ type: "role", atMs: 0, member, ...belief });
     }
-    const lacking = members.flatMap(({ settings }) => settings.lacking);
-    for (const detail of new Set(lacking)) {
-      recorder.record({ type: "fault", atMs: 0, fault: "setting", members: [], result: "skipped", detail });
-    }
+    for (const member of members) this.#recordSettings(member);
     this.#runner = new PlanRunner({
       ...{ plan, recorder, members: names, nowMs, later: this.timeline.later },
       clientsOf: ({ user }) => this.#clientsOf(user),
@@ -143,6 +142,29 @@ export class EtcdWorld implements Watched {
     });
   }
 
+  /** Records each setting or flag that a release does not take as given, once. Another release may lack other flags. */
+  #recordSettings({ settings, program: { build } }: EtcdMember): void {
+    if (this.#zeroMs === undefined) return;
+    const events = [
+      ...settings.lacking.map(
+        (detail) => ({ type: "fault", fault: "setting", members: [], result: "skipped", detail }) as const,
+      ),
+      ...settings.changed.map((flag) => ({ type: "flag", ...flag, program: `etcd ${build.version}` }) as const),
+    ];
+    for (const event of events) {
+      const key = JSON.stringify(event);
+      if (!this.#recordedSettings.has(key)) this.recorder.record({ ...event, atMs: this.nowMs() });
+      this.#recordedSettings.add(key);
+    }
+  }
+
+  #read({ name }: EtcdMember, line: string): void {
+    this.logs.read(name, line);
+    const removedUrl = removedPeerIn(line);
+    if (removedUrl === undefined) return;
+    for (const member of this.members) member.isRemoved ||= member.peerUrl === removedUrl;
+  }
+
   #handleExit(member: EtcdMember, exit: Exit): void {
     if (exit.reason === "disk") this.faults.noticeDiskExit(member);
     if (exit.reason === "disk" || exit.reason === "removal") return;
@@ -154,7 +176,7 @@ export class EtcdWorld implements Watched {
   }
 
   #isGone(member: EtcdMember): boolean {
-    return member.process === undefined && (member.mayBeRemoved || this.logs.hasCrashed(member.name));
+    return member.process === undefined && (member.isRemoved || this.logs.hasCrashed(member.name));
   }
 
   #allServe(): boolean {

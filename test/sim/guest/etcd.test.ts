@@ -10,6 +10,8 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
 import { etcdScope } from "../../../sim/guest/etcd/scope.ts";
 import type { Build } from "../../../sim/guest/etcd/target.ts";
+import { EtcdWorld } from "../../../sim/guest/etcd/world.ts";
+import { defaultMode } from "../../../sim/scope.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -62,6 +64,55 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     const { verdict, made } = madeIn([crash, at(1_500).shutDown("follower", { withinMs: 10_000 })]);
     expect(verdict).toBe("holds");
     expect(made.map(({ fault }) => fault)).toEqual(["interrupt", "kill", "restart", "shutDown", "healAll"]);
+  });
+
+  const soleMemberPlan = (faults: Plan["faults"], flags: readonly string[] = []): Plan => {
+    const plan = putsPlan(builds, faults);
+    return { ...plan, members: plan.members.slice(0, 1).map((member) => ({ ...member, flags })) };
+  };
+
+  test("a run without a flag of its plan does not hold, and the history names a changed spelling", () => {
+    const flags = ["--no-such-flag=1", "--compaction-batch-limit=5"];
+    const { verdict, checks, history } = etcdScope.run(soleMemberPlan([], flags));
+    expect([verdict, checks.at(-1)?.detail]).toEqual([
+      "unknown",
+      expect.stringMatching(/^etcd 3.5.2 runs without --no-such/),
+    ]);
+    expect(history.flatMap((event) => (event.type === "flag" ? [event.passed] : []))).toEqual([
+      undefined,
+      "--experimental-compaction-batch-limit=5",
+    ]);
+  });
+
+  test("a flag without its value ends the run, and the trace tells why", () => {
+    const [part] = etcdScope.trace(soleMemberPlan([], ["--cors"]), defaultMode).parts;
+    expect(part?.events.at(-2)).toMatch(/the run ends at 0 ms: n1 does not start: flag needs an argument: -cors/);
+  });
+
+  test("a refused removal does not excuse a later crash", () => {
+    const plan = soleMemberPlan([{ atMs: 100, fault: { fault: "removeMember", target: "n1" } }]);
+    const world = new EtcdWorld(plan, { isRecorded: false, untilMs: 1_000 });
+    const sigabrt = 6;
+    world.start();
+    while (world.nowMs() < 500 && world.step());
+    world.members[0]?.process?.signal(sigabrt);
+    while (world.step());
+    world.close();
+    expect(world.logs.hasCrashed("n1")).toBe(true);
+  });
+
+  test("a removal that the operator does not know of excuses the end of that member alone", () => {
+    // etcd refuses a removal until its members have been connected for five seconds.
+    const plan = putsPlan(builds, [{ atMs: 5_500, fault: { fault: "removeMember", target: "n3" } }]);
+    const phases = { ...plan.phases, safetyMs: 9_000 };
+    const world = new EtcdWorld({ ...plan, phases, clients: [] }, { isRecorded: false, untilMs: 8_000 });
+    world.start();
+    while (!world.members.some(({ isRemoved }) => isRemoved) && world.step());
+    const states = world.members.map(({ membership, isRemoved }) => `${membership} ${isRemoved}`);
+    while (world.step());
+    world.close();
+    expect(states).toEqual(["now false", "now false", "now true"]);
+    expect([world.members[2]?.process, world.logs.hasCrashed("n3")]).toEqual([undefined, false]);
   });
 
   test("replay stops at a time and prints the goroutines of a member", async () => {

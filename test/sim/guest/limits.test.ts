@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
+import { LogReader } from "../../../sim/guest/etcd/log-reader.ts";
 import { etcdScope } from "../../../sim/guest/etcd/scope.ts";
 import { etcdPlanOf } from "../../../sim/guest/etcd/target.ts";
 import { advance } from "../../../sim/guest/etcd/watchdog.ts";
@@ -59,4 +60,12 @@ test("a loop, a lack of memory and a failed start each end their run with the re
   expect(advance(looping, 3_000)).toMatch(/no goroutine yields .* in n1:.*etcdmain\.Main.*main\.go:11/s);
   expect(reasonOf("--hoard")).toMatch(/^unknown: n1 needs more than 512 MiB.*etcdmain\.hoard/s);
   expect(reasonOf("--other")).toBe("unknown: n1 does not start: no such luck");
+});
+
+test("a database that outgrows its mapping is a limit of the simulation, and no crash of etcd", () => {
+  const lines = [
+    '{"level":"fatal","msg":"failed to commit tx","error":"truncate /data/member/snap/db: File too large"}',
+  ];
+  const end = new LogReader(() => 0, undefined).endOf("n1", { code: 1, reason: undefined, lines });
+  expect(end).toEqual({ type: "limit", text: expect.stringMatching(/^the database of n1 needs more than 256 MiB/) });
 });
