@@ -93,3 +93,9 @@ test("a drill pairs a range of seeds with its scenarios as the simulator does", 
     ).toEqual(["odd 7", "even 8"]);
   }
 });
+
+test("a drill leaves the channel to the parent process alone", async () => {
+  const listeners = process.listeners("disconnect");
+  expect(await printedFor("drill --probe")).toMatchObject({ code: 0 });
+  expect(process.listeners("disconnect")).toEqual(listeners);
+});

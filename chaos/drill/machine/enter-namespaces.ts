@@ -84,7 +84,8 @@ const passedOn = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Calls `work` when the outer process has ended. */
 export function whenOuterEnds(work: () => void): void {
-  if (process.channel === undefined || process.channel === null) return;
+  // Outside the namespaces, a channel belongs to the program that has forked or imported this one.
+  if (!isInside() || process.channel === undefined || process.channel === null) return;
   process.on("disconnect", work);
   process.channel.unref();
 }
