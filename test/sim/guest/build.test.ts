@@ -11,6 +11,7 @@ import { etcdSourceOf } from "../../../sim/guest/build/etcd-source.ts";
 import { GoFailure } from "../../../sim/guest/build/toolchain.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoGo } from "./go.ts";
 
 beforeEach(() => {
@@ -36,7 +37,7 @@ function requestOf(wait: Promise<unknown> = Promise.resolve()) {
 
 test("two commands that ask at once share one build", async () => {
   const second = requestOf();
-  const first = requestOf(vi.waitFor(() => expect(second.notes).toHaveLength(1)));
+  const first = requestOf(waitUntil(() => second.notes.length === 1, "the note of the second command"));
   const [one, other] = await Promise.all([cachedOrBuilt(first.request), cachedOrBuilt(second.request)]);
   expect(other).toEqual(one);
   expect([first.builds.length, second.builds.length]).toEqual([1, 0]);
