@@ -104,9 +104,10 @@ class CampaignRunner {
   }
 
   async #runKnown(): Promise<void> {
-    const { known = "", mode } = this.#campaign;
+    const { known = "", mode, builds } = this.#campaign;
+    const target = builds && targetNameOf({ builds });
     for await (const result of this.#exchange?.runKnown(this.#signal) ?? []) {
-      const passed = { plan: undefined, history: [], repeat: replayLine(join(known, result.known), mode) };
+      const passed = { plan: undefined, history: [], repeat: replayLine(join(known, result.known), mode, target) };
       this.#tally.add(result.verdict === "holds" ? { ...result, ...passed } : result, "planned");
     }
   }

@@ -9,7 +9,7 @@ import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
 import { etcdScope } from "../../../sim/guest/etcd/scope.ts";
-import type { Build } from "../../../sim/guest/etcd/target.ts";
+import { type Build, withBuilds } from "../../../sim/guest/etcd/target.ts";
 import { EtcdWorld } from "../../../sim/guest/etcd/world.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { printedBy } from "../../kit/printed.ts";
@@ -113,6 +113,17 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     world.close();
     expect(states).toEqual(["now false", "now false", "now true"]);
     expect([world.members[2]?.process, world.logs.hasCrashed("n3")]).toEqual([undefined, false]);
+  });
+
+  test("a known plan of another release runs on the target, and its command to repeat names that target", async () => {
+    const plan = withBuilds(soleMemberPlan([]), [{ source: "3.5.1", version: "3.5.1", hash: "0123456789abcdef" }]);
+    const [known, out] = [temporaryFolder({ "old/plan.json": serialisePlan(plan) }), temporaryFolder()];
+    // The only seed belongs to the other shard.
+    const seeds = ["steady", "--seeds", "1..1", "--shard", "1/2"];
+    await printedBy(() => run(["sim", ...seeds, "--known", known, "--target", "etcd@3.5.2", "--out", out]));
+    expect(readFileSync(join(out, "shard-1-of-2.json"), "utf8")).toMatch(
+      /"faultline replay [^"]*old'? --target etcd@3.5.2"/,
+    );
   });
 
   test("replay stops at a time and prints the goroutines of a member", async () => {
