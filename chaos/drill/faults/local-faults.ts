@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import { unreachable } from "../../../core/index.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { joinAttemptsMax, joinPauseMs, staleMemberList } from "../../../scenarios/drive/join-rules.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
@@ -17,11 +18,6 @@ import { makeMembershipFault } from "./operator.ts";
 import { makeProcessFault, resumePaused, startDown } from "./process-faults.ts";
 import { changeRelease, enableDowngrade } from "./releases.ts";
 
-/** A new member is started again for about 15 s, which is the time limit of a final read. */
-const joinAttemptsMax = 30;
-const joinPauseMs = 500;
-const staleMemberList = /error validating peerURLs|cannot fetch cluster info from peer urls/;
-
 export function localFaults(context: FaultContext): FaultMaker {
   const { processes } = context;
   const joinAttempts = new Map<string, number>();
@@ -32,8 +28,6 @@ export function localFaults(context: FaultContext): FaultMaker {
     },
     explains(end, interrupts) {
       if (processes.isCausedByFault(end)) return true;
-      // A new member asks one other member for the member list, and ends if that list differs from its own. Either may
-      // be outdated. An operator starts it again then.
       const attempts = (joinAttempts.get(end.name) ?? 0) + 1;
       if (attempts > joinAttemptsMax || !staleMemberList.test(processes.crashReason(end.name) ?? "")) return false;
       joinAttempts.set(end.name, attempts);

@@ -3,6 +3,7 @@
  * code has reached.
  */
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { staleMemberList } from "../../../scenarios/drive/join-rules.ts";
 import {
   alarmingLines,
   crashReasonIn,
@@ -69,8 +70,7 @@ export class LogReader {
     if (/file too large/i.test(text)) {
       return { type: "limit", text: `the database of ${member} needs more than ${mappingBytes >> 20} MiB: ${text}` };
     }
-    if (/error validating peerURLs|cannot fetch cluster info from peer urls/.test(text))
-      return { type: "outdatedList", text };
+    if (staleMemberList.test(text)) return { type: "outdatedList", text };
     return { type: reason === "signal" ? "orderly" : "crash", text };
   }
 

@@ -4,6 +4,7 @@
  */
 import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
 import type { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
 import type { Cancel } from "../../../scenarios/drive/member-client.ts";
 import { driveOperator, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
 import {
@@ -30,9 +31,6 @@ export type Done = (result: FaultResult) => void;
 
 const answerMs = 3_000;
 const askAgainMs = 200;
-/** A new member is started again for about 15 s, which is the time limit of a final read. */
-const joinAttemptsMax = 30;
-const joinPauseMs = 500;
 
 export class Operator {
   readonly #stage: Stage;
@@ -82,10 +80,7 @@ export class Operator {
     driveOperator(session, { ...this.#world, handle, isOver: () => result !== undefined }, () => undefined);
   }
 
-  /**
-   * A new member asks another one for the member list, and ends if that list differs from its own. Either may be
-   * outdated. Starts it again, unless that has happened too often.
-   */
+  /** Starts a new member again that has ended for a stale member list, unless that has happened too often. */
   repeatJoin(member: EtcdMember): boolean {
     const attempts = (this.#joinAttempts.get(member) ?? 0) + 1;
     this.#joinAttempts.set(member, attempts);

@@ -1,0 +1,10 @@
+/*
+ * A new member asks one other member for the member list, and ends if that list differs from its own. Either list may be
+ * outdated, so an operator starts the member again.
+ */
+
+/** Matches the last log message of such a member. */
+export const staleMemberList = /error validating peerURLs|cannot fetch cluster info from peer urls/;
+/** A new member is started again for about 15 s, which is the time limit of a final read. */
+export const joinAttemptsMax = 30;
+export const joinPauseMs = 500;
