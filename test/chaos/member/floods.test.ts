@@ -193,7 +193,8 @@ describe("memory", () => {
   const slack = 256 * mib;
   let emptyBytes: number;
   beforeEach(async () => {
-    await begin();
+    // The request timeout follows the election timeout. A call behind a burst must not reach it on a slow machine.
+    await begin(["--election-timeout=50000"]);
     emptyBytes = ask.residentBytes(pid);
   });
   afterEach(end);
