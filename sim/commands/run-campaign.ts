@@ -95,11 +95,11 @@ class CampaignRunner {
     await this.#shrinkKnown(shrinkEndMs - performance.now());
     // Other shards may still be writing, so `faultline merge` settles their directory.
     if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
-    print(linesOfProblems(judged.judgement));
-    // The merge tells each cause once for all shards.
-    if (shard === undefined) tellCi(this.#campaign.out ?? defaultOut, judged);
     // A shard without any seed has done all that it was asked to do.
     const isIdle = planned === 0 && isComplete;
+    print(isIdle ? ["no seed belongs to this shard"] : linesOfProblems(judged.judgement));
+    // The merge tells each cause once for all shards.
+    if (shard === undefined) tellCi(this.#campaign.out ?? defaultOut, judged);
     return isIdle ? exitCodes.passed : exitCodeOfJudgement(judged.judgement, signal.aborted);
   }
 
