@@ -173,8 +173,8 @@ class Staging implements StagedMember {
   clear(): void {
     const log = this.separateLog;
     if (log !== undefined) {
-      // After the rename, an interruption cannot leave half of the log, which would no longer equal its original.
-      if (this.#hasPlacedLog()) renameSync(log, partOf(log));
+      // A full disk may refuse a rename. If the removal is interrupted, the remaining files still equal their originals.
+      if (this.#hasPlacedLog()) removeTree(log);
       removeTree(partOf(log));
     }
     for (const name of ["member", "wal"]) removeTree(join(this.path, name));
