@@ -82,7 +82,7 @@ export function focusedOn<Run extends FailedRun & Checked>(run: Run, rankOf: (ca
   return { ...run, checks, causes: findings.map((finding) => runCauseOf({ checks }, finding)) };
 }
 
-export function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding): RunCause {
+function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding): RunCause {
   return { cause, check, position: checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0 };
 }
 

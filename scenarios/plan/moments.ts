@@ -77,11 +77,10 @@ export type RequestMoment = keyof typeof requestMoments;
 export const momentNames = Object.keys(criticalMoments) as readonly CriticalMoment[];
 export const isLogMoment = (moment: CriticalMoment): moment is LogMoment => moment in logMoments;
 export const isDiskMoment = (moment: CriticalMoment): moment is DiskMoment => moment in diskMoments;
-export const isInnerMoment = (moment: CriticalMoment): boolean => moment in innerMoments;
 
 /** What a world must be able to do in order to see the moment. */
 export function abilitiesAt(moment: CriticalMoment): readonly Ability[] {
   if (isDiskMoment(moment)) return ["fileCalls"];
   if (moment in hostMoments) return ["goroutines"];
-  return isInnerMoment(moment) ? ["innerMoments"] : [];
+  return moment in innerMoments ? ["innerMoments"] : [];
 }

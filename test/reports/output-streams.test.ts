@@ -1,5 +1,5 @@
 /*
- * A command keeps its verdict when nobody reads its output, or when that output cannot be written.
+ * A command keeps its verdict when the reader of its output has ended, or when that output cannot be written.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -8,7 +8,7 @@ import type { PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.t
 import { cachedPathOf } from "../build/cache.ts";
 import { Program } from "../host/program.ts";
 
-/** etcd refuses to start on an unknown processor without the first. The others trade memory for time. */
+/** etcd starts on WebAssembly only with the first variable. The other two make Go collect garbage less often. */
 const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];
 
 export class EtcdProgram {
@@ -17,7 +17,7 @@ export class EtcdProgram {
   readonly #hasFlag = new Map<string, boolean>();
 
   constructor(build: PlannedBuild) {
-    // Go's functions are so large that V8's optimizing compiler costs more than it saves.
+    // V8's optimizing compiler slows down the first run, and saves little in later ones.
     setFlagsFromString("--liftoff-only");
     setFlagsFromString("--no-wasm-dynamic-tiering");
     setFlagsFromString("--no-wasm-tier-up");

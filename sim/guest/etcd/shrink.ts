@@ -10,14 +10,14 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 type HistoryOf = (plan: Plan) => readonly HistoryEvent[];
 
-/** Without writes after the faults, the check `progress` would be undecided, and the plan could not hold on a repair. */
+/** Without writes after the faults, the check `progress` is undecided, so the plan could not hold on a repaired release. */
 const probesKept = 12;
+/** Writes count from this time after the faults on, because an election may make earlier ones fail. */
+const probesFromMs = 5_000;
 const probesOf = ({ clients, phases }: Plan): number =>
   clients
     .flatMap(({ calls }) => calls)
     .filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
-/** An election may come first. */
-const probesFromMs = 5_000;
 
 export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
   yield* shrinkSlowPlan(smallest);

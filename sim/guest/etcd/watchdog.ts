@@ -12,7 +12,7 @@ export interface Watched {
 }
 
 /** The slowest step, the hashing of a password, takes about a second of an idle processor. */
-export const stepMsMax = 60_000;
+const stepMsMax = 60_000;
 const portionMs = 200;
 
 const script = new Script("work()");

@@ -86,7 +86,7 @@ export class Program {
   }
 }
 
-export function loneMachine(startMs: number): Machine {
+function loneMachine(startMs: number): Machine {
   const [name, timeline, random] = ["lone", new Timeline(), new SimRandom(0)];
   const clock = new Clock(timeline, startMs);
   const faults = new CallFaults(timeline.later, () => undefined);

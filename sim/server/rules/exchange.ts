@@ -98,7 +98,7 @@ export class Exchange {
     return this.#mayLackToken;
   }
 
-  /** Who the caller is at that index; undefined while the member must wait for the login. */
+  /** Returns the caller's identity at that index, or undefined while the member must wait for the login. */
   identityAt(index: number): Identity | "invalidAuthToken" | undefined {
     const { enabled, revision } = this.#log.stateAt(index).auth;
     const { credential, login } = this.presented;
