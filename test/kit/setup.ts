@@ -1,11 +1,18 @@
 /*
  * Runs before each test file. Most files share their worker process with earlier and later ones.
  */
+import fc from "fast-check";
 import { afterAll, expect, vi } from "vitest";
 import { usePartOfPorts } from "../../chaos/cluster/link/free-ports.ts";
 
 // The id of the parent separates test runs on the same machine.
 usePartOfPorts({ part: process.ppid + Number(process.env["VITEST_POOL_ID"]), parts: 8 });
+
+// A commit passes or fails in the same way on every run. FAULTLINE_PROPERTY_SEED tries other values.
+const propertySeed = process.env["FAULTLINE_PROPERTY_SEED"] ?? "1";
+if (!/^(new|-?\d+)$/.test(propertySeed))
+  throw new Error(`FAULTLINE_PROPERTY_SEED=${propertySeed}: give a number or "new"`);
+fc.configureGlobal(propertySeed === "new" ? {} : { seed: Number(propertySeed) });
 
 afterAll(() => {
   vi.restoreAllMocks();

@@ -80,17 +80,20 @@ test("a plan written by hand can be read back unchanged", () => {
   expect(parsePlan(serialisePlan(small))).toEqual({ ok: true, plan: small });
 });
 
-forAll([fc.constantFrom(...scenarios.map(({ name }) => name)), fc.nat({ max: 1_000_000 })], { numRuns: 15 })(
-  "every generated plan can be read back unchanged",
-  (name: string, seed: number) => {
-    const scenario = scenarioNamed(name) as Scenario;
-    const plan = generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
-    const text = serialisePlan(plan);
-    const reading = parsePlan(text);
-    expect(isDeepStrictEqual(reading, { ok: true, plan })).toBe(true);
-    expect(reading.ok && serialisePlan(reading.plan)).toBe(text);
-  },
-);
+/** It has a watch that starts at the newest revision. JSON cannot hold an offset of -0. */
+const withZeroOffset: [string, number] = ["heavy-load", 999_976];
+
+forAll([fc.constantFrom(...scenarios.map(({ name }) => name)), fc.nat({ max: 1_000_000 })], {
+  numRuns: 15,
+  examples: [withZeroOffset],
+})("every generated plan can be read back unchanged", (name: string, seed: number) => {
+  const scenario = scenarioNamed(name) as Scenario;
+  const plan = generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
+  const text = serialisePlan(plan);
+  const reading = parsePlan(text);
+  expect(isDeepStrictEqual(reading, { ok: true, plan })).toBe(true);
+  expect(reading.ok && serialisePlan(reading.plan)).toBe(text);
+});
 
 /** Replaces or removes the value at a path, as an editor might. */
 function edited(path: readonly (string | number)[], value?: unknown): string {

@@ -35,7 +35,7 @@ const repeated = (random: Random): Partial<PlannedWatch> => ({
 
 export const fromThePast: WatchKind = (random) => ({
   ...repeated(random),
-  startsNear: { revision: "newest", offset: -oneOf(random, [0, 1, 10, 100]) },
+  startsNear: { revision: "newest", offset: oneOf(random, [0, -1, -10, -100]) },
 });
 
 /** Mostly starts exactly at the compaction revision, the oldest that a server must still deliver. */
@@ -88,5 +88,5 @@ export const oneKeyFromFarBack: WatchKind = (random) => ({
   ...repeated(random),
   key: "k00",
   rangeEnd: oneOf(random, ["k00\0", "k02"]),
-  startsNear: { revision: "newest", offset: -oneOf(random, [300, 3_000]) },
+  startsNear: { revision: "newest", offset: oneOf(random, [-300, -3_000]) },
 });
