@@ -3,7 +3,7 @@
  * report. It is in the top folder because it needs both the simulator and the drills, which never import each other.
  */
 
-import { Interruption } from "./chaos/cluster/interruption.ts";
+import { Interruption } from "./chaos/cluster/process/interruption.ts";
 import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/record/drill-plans.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { probeMachine } from "./chaos/drill/targets/target.ts";

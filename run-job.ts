@@ -4,8 +4,8 @@
  */
 import { makeCertificates } from "./chaos/cluster/certificates.ts";
 import { ClusterError } from "./chaos/cluster/cluster-error.ts";
-import { Interruption } from "./chaos/cluster/interruption.ts";
-import { Supervisor } from "./chaos/cluster/supervisor.ts";
+import { Interruption } from "./chaos/cluster/process/interruption.ts";
+import { Supervisor } from "./chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { Campaign } from "./chaos/program/campaign.ts";
 import { type RunFlags, seedsDefault, withRunOptions } from "./chaos/program/commands/options.ts";

@@ -2,7 +2,7 @@
  * What `startCluster` returns. Each fault has taken effect when its promise resolves, and may be repeated.
  */
 import type { Certificates } from "./certificates.ts";
-import type { ProcessState } from "./supervisor.ts";
+import type { ProcessState } from "./process/supervisor.ts";
 
 export interface Cluster {
   readonly members: readonly ClusterMember[];

@@ -5,11 +5,11 @@
 import { statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type ClusterCertificates, makeCertificates } from "./certificates.ts";
-import { crashReason, lastLinesOf } from "./crash-reason.ts";
 import type { Command } from "./link/links.ts";
 import type { ProxyLinks } from "./link/proxy-links.ts";
 import type { InitialCluster, MemberAddresses } from "./member-flags.ts";
-import { type ProcessStart, Supervisor, type SupervisorOptions } from "./supervisor.ts";
+import { crashReason, lastLinesOf } from "./process/crash-reason.ts";
+import { type ProcessStart, Supervisor, type SupervisorOptions } from "./process/supervisor.ts";
 
 export interface LocalOptions extends SupervisorOptions {
   readonly names: readonly string[];

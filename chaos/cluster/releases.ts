@@ -9,8 +9,8 @@ import { json } from "node:stream/consumers";
 import { type Versions, versionsIn } from "../../scenarios/drive/release-rules.ts";
 import type { Certificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
+import { type ProgramResult, runProgram } from "./process/run-program.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment, type StockEtcd } from "./programs.ts";
-import { type ProgramResult, runProgram } from "./run-program.ts";
 
 export interface Release {
   readonly program: StockEtcd;

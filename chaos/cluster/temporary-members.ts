@@ -3,13 +3,13 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { ClusterError } from "./cluster-error.ts";
-import { logExcerpt } from "./crash-reason.ts";
 import type { Link } from "./link/links.ts";
 import { type LinkState, linkName } from "./link/proxy.ts";
 import { ProxyLinks } from "./link/proxy-links.ts";
 import { LocalMembers } from "./local-members.ts";
 import { jsonLogFlags, memberFlags } from "./member-flags.ts";
 import type { ClusterSettings } from "./options.ts";
+import { logExcerpt } from "./process/crash-reason.ts";
 import { etcdCommand, memberEnvironment, whyNoLinkFaults } from "./programs.ts";
 
 export class TemporaryMembers extends LocalMembers {

@@ -13,7 +13,7 @@ import { type Machine, machinesOf, type Site, standardSize } from "../../scenari
 import { linksBetween, type MemberEndpoints } from "../cluster/link/links.ts";
 import { ProxyLinks } from "../cluster/link/proxy-links.ts";
 import { LocalMembers } from "../cluster/local-members.ts";
-import type { ProcessEnd } from "../cluster/supervisor.ts";
+import type { ProcessEnd } from "../cluster/process/supervisor.ts";
 import { commandOfLaunch } from "./launch.ts";
 import { type Programs, Shell } from "./shell.ts";
 

@@ -21,8 +21,8 @@ import {
 } from "../../scenarios/runbooks/runbook.ts";
 import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import type { ProcessEnd } from "../cluster/process/supervisor.ts";
 import { keepsProposalsInTransfer } from "../cluster/programs.ts";
-import type { ProcessEnd } from "../cluster/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";

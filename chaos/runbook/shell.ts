@@ -8,8 +8,8 @@ import { delimiter, join } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
 import type { Command } from "../cluster/link/links.ts";
+import { runProgram } from "../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand, type MemberProgram, toolsOf } from "../cluster/programs.ts";
-import { runProgram } from "../cluster/run-program.ts";
 
 export interface Programs {
   readonly target: MemberProgram;

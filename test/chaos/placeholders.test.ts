@@ -3,7 +3,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { fillArguments, fillShellCommand } from "../../chaos/cluster/placeholders.ts";
+import { fillArguments, fillShellCommand } from "../../chaos/cluster/process/placeholders.ts";
 
 const values = ["plain", "my job", "it's", 'a "b" c', "$HOME `id` $(id)", "back\\slash\\", "*", "a\nb", "$& {x}", ""];
 const shell = (line: string): string => execFileSync("/bin/sh", ["-c", line], { encoding: "utf8" });

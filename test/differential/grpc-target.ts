@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ServiceError, status as statusNumbers } from "@grpc/grpc-js";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
+import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
 import { basicEnvironment, etcdCommand, type MemberProgram } from "../../chaos/cluster/programs.ts";
-import { Supervisor } from "../../chaos/cluster/supervisor.ts";
 import { MemberListResponseSchema } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Caller, type OpenStream, type Outcome, okStatus, type PendingCall, type Target } from "./target.ts";
 

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import type { Command } from "../../chaos/cluster/link/links.ts";
 import { memberFlags } from "../../chaos/cluster/member-flags.ts";
+import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
 import { etcdCommand } from "../../chaos/cluster/programs.ts";
-import { Supervisor } from "../../chaos/cluster/supervisor.ts";
 import { waitMsMax, waitUntil } from "./wait-until.ts";
 
 const root = join(import.meta.dirname, "../..");

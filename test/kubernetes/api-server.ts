@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
-import { Supervisor } from "../../chaos/cluster/supervisor.ts";
+import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
 import type { Programs } from "./programs.ts";
 
 /** The fields of objects and lists that the test reads. */

@@ -9,8 +9,8 @@ import { flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import type { Cluster, ClusterMember } from "../cluster.ts";
 import { ClusterError, OptionError } from "../cluster-error.ts";
-import { crashReason } from "../crash-reason.ts";
-import { Interruption } from "../interruption.ts";
+import { crashReason } from "../process/crash-reason.ts";
+import { Interruption } from "../process/interruption.ts";
 import { startCluster } from "../start-cluster.ts";
 
 interface Flags {

@@ -11,9 +11,9 @@ import type { MemberSetup, RunningMember } from "../../member/lifecycle.ts";
 import { StartError } from "../../member/start-error.ts";
 import { AdminClient, type CallError, within } from "../admin-client.ts";
 import { ClusterError } from "../cluster-error.ts";
-import { Interruption } from "../interruption.ts";
 import { type Contact, listMembers, remove } from "../membership/changes.ts";
 import { becomeVoter, startJoined } from "../membership/join.ts";
+import { Interruption } from "../process/interruption.ts";
 import { reportClusterError } from "./members-command.ts";
 
 interface Flags {

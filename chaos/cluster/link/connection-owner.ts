@@ -5,7 +5,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
-import { type ProcessIdentity, ProcessTree, readProc, unlessGone } from "../process-tree.ts";
+import { type ProcessIdentity, ProcessTree, readProc, unlessGone } from "../process/process-tree.ts";
 
 /** Both ends of a connection from the client's side; IPv4 only. */
 export interface DialledConnection {

@@ -4,7 +4,7 @@
  */
 
 import { seededRandom } from "../../member/random.ts";
-import type { ProcessIdentity } from "../process-tree.ts";
+import type { ProcessIdentity } from "../process/process-tree.ts";
 import { serve } from "../thread.ts";
 import { connectionOwner, type DialledConnection } from "./connection-owner.ts";
 import { type Address, LinkProxy } from "./proxy.ts";

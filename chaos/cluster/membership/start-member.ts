@@ -12,8 +12,8 @@ import { type Log, type LogFields, openLog, silentLog } from "../../member/log/l
 import { StartError } from "../../member/start-error.ts";
 import { AdminClient, within } from "../admin-client.ts";
 import { ClusterError, OptionError } from "../cluster-error.ts";
-import { excerptLines, logExcerpt } from "../crash-reason.ts";
-import { Supervisor } from "../supervisor.ts";
+import { excerptLines, logExcerpt } from "../process/crash-reason.ts";
+import { Supervisor } from "../process/supervisor.ts";
 import { type Contact, remove } from "./changes.ts";
 import { withDefaults } from "./defaults.ts";
 import { becomeVoter, startJoined, undoJoin, untilServing } from "./join.ts";

@@ -34,7 +34,7 @@ import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import { Interruption } from "../../cluster/interruption.ts";
+import { Interruption } from "../../cluster/process/interruption.ts";
 import { seededRandom } from "../../member/random.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { capabilityLines, type NetworkKind } from "../machine/abilities.ts";

@@ -13,8 +13,8 @@ import {
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Procedure, procedures } from "../../../scenarios/plan/exercises.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
+import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
-import { runProgram } from "../../cluster/run-program.ts";
 import { idOf, setAlarm } from "./administration.ts";
 import { download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";

@@ -6,7 +6,7 @@ import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { checkEffect, checkShutdowns, type FaultResult, type Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { ProcessEnd } from "../../cluster/supervisor.ts";
+import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { type Capabilities, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import { nameOf, skippedFault } from "./fault-targets.ts";

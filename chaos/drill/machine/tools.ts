@@ -2,8 +2,8 @@
  * Runs system programs that a drill needs (`ip`, `nft`, `tc`, `mount`) and reports their error output.
  */
 
+import { runProgram } from "../../cluster/process/run-program.ts";
 import { programNamed } from "../../cluster/programs.ts";
-import { runProgram } from "../../cluster/run-program.ts";
 
 /** A program failed. The message has the command and the program's error output. */
 export class ToolError extends Error {

@@ -7,8 +7,8 @@
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jsonLogFlags } from "../../cluster/member-flags.ts";
+import { runProgram } from "../../cluster/process/run-program.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
-import { runProgram } from "../../cluster/run-program.ts";
 import type { Answer } from "./abilities.ts";
 
 const libraryName = "libfaketimeMT.so.1";

@@ -5,7 +5,7 @@
 import type { Random } from "../../../core/index.ts";
 import type { FlagEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
-import type { ProcessEnd } from "../../cluster/supervisor.ts";
+import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import type { Ability, Capabilities, NetworkKind } from "../machine/abilities.ts";
 
 export interface ClusterOptions {

@@ -10,7 +10,7 @@ import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import type { ProcessState } from "../../cluster/supervisor.ts";
+import type { ProcessState } from "../../cluster/process/supervisor.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import type { MembershipStatus } from "./member-processes.ts";
 import { driveOperator } from "./operator-driver.ts";

@@ -3,7 +3,7 @@
  * Source: Linux, Documentation/scheduler/sched-stats.rst.
  */
 import { existsSync, readdirSync } from "node:fs";
-import { readProc, unlessGone } from "../../cluster/process-tree.ts";
+import { readProc, unlessGone } from "../../cluster/process/process-tree.ts";
 
 const tickMs = 20;
 const sampleEveryMs = 500;

@@ -7,7 +7,7 @@ import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { alarmingLines, logMessageOf, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
-import { tailOf } from "../../cluster/crash-reason.ts";
+import { tailOf } from "../../cluster/process/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;

@@ -7,7 +7,7 @@
 
 import type { RoleEvent } from "../../../scenarios/history/history.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
-import type { ProcessState } from "../../cluster/supervisor.ts";
+import type { ProcessState } from "../../cluster/process/supervisor.ts";
 import { LoggedRole } from "./member-logs.ts";
 import { Observer } from "./observer.ts";
 

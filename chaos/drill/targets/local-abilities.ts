@@ -6,9 +6,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Ability, abilities, abilityNames, type DrilledAbility } from "../../../scenarios/plan/abilities.ts";
+import { createTemporaryDirectory } from "../../cluster/process/temporary-directory.ts";
 import { type MemberProgram, whyNoLinkFaults } from "../../cluster/programs.ts";
 import { hasFailpoints, releasesOf } from "../../cluster/releases.ts";
-import { createTemporaryDirectory } from "../../cluster/temporary-directory.ts";
 import { probeServedDisks } from "../disk/served-disks.ts";
 import { type Answer, type Capabilities, type NetworkKind, whyNot } from "../machine/abilities.ts";
 import { problemOf, runTool } from "../machine/tools.ts";

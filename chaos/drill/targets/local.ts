@@ -4,8 +4,8 @@
  */
 import { withProbability } from "../../../scenarios/random-values.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
-import { lastLogLines } from "../../cluster/crash-reason.ts";
 import { retryTakenPorts } from "../../cluster/link/free-ports.ts";
+import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import { localFaults } from "../faults/local-faults.ts";
 import { LoadClient } from "../load/load-client.ts";
 import { Cluster, type Connections } from "../members/cluster.ts";

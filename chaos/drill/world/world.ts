@@ -16,7 +16,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
-import type { ProcessEnd } from "../../cluster/supervisor.ts";
+import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { beginExercises, type ExerciseRun } from "../exercise/exercise-run.ts";
 import { exercisedClusterOf } from "../exercise/exercised-cluster.ts";
 import { Faults } from "../faults/faults.ts";

@@ -14,8 +14,8 @@ import { messageOf } from "../../../core/text.ts";
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { ExitGuard } from "../../cluster/exit-guard.ts";
-import { ProcessTree } from "../../cluster/process-tree.ts";
+import { ExitGuard } from "../../cluster/process/exit-guard.ts";
+import { ProcessTree } from "../../cluster/process/process-tree.ts";
 import { readLines } from "./output-lines.ts";
 
 export interface InstanceOptions {

@@ -1,7 +1,7 @@
 /*
  * The arguments and the environment of one process of `faultline run`.
  */
-import { fillArguments } from "../../cluster/placeholders.ts";
+import { fillArguments } from "../../cluster/process/placeholders.ts";
 import type { InstanceOptions } from "./instance.ts";
 import type { Job } from "./job.ts";
 

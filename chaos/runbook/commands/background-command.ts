@@ -16,7 +16,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { loadPlan } from "../../../scenarios/runbooks/load.ts";
 import { type Runbook, stepSDefault, typedCommand } from "../../../scenarios/runbooks/runbook.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { Interruption } from "../../cluster/interruption.ts";
+import { Interruption } from "../../cluster/process/interruption.ts";
 import { testedProgram } from "../../cluster/tested.ts";
 import { seededRandom } from "../../member/random.ts";
 import { type Mismatch, RunbookRun } from "../run.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { crashReason } from "../../../chaos/cluster/crash-reason.ts";
+import { crashReason } from "../../../chaos/cluster/process/crash-reason.ts";
 
 let folder: string;
 beforeEach(() => {

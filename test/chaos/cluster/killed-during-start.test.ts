@@ -6,7 +6,7 @@ test("a process ends when its supervisor is killed before it has learned the pro
   const program = `
     import childProcess from "node:child_process";
     import { syncBuiltinESMExports } from "node:module";
-    import { Supervisor } from ${JSON.stringify(compiledFile("chaos/cluster/supervisor.js"))};
+    import { Supervisor } from ${JSON.stringify(compiledFile("chaos/cluster/process/supervisor.js"))};
     const { spawn } = childProcess;
     childProcess.spawn = (command, args, options) => {
       if (command !== "sleep") return spawn(command, args, options);

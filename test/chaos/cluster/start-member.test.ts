@@ -7,7 +7,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { findMember } from "../../../chaos/client/member-names.ts";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { checkPlace } from "../../../chaos/cluster/membership/join.ts";
-import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
+import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { run as etcdctl } from "../../../chaos/ctl/etcdctl.ts";
 import { run as etcd } from "../../../chaos/etcd.ts";
 import { memberIdOf } from "../../../core/index.ts";

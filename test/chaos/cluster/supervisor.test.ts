@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { connectionOwner } from "../../../chaos/cluster/link/connection-owner.ts";
-import { runProgram } from "../../../chaos/cluster/run-program.ts";
-import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/supervisor.ts";
+import { runProgram } from "../../../chaos/cluster/process/run-program.ts";
+import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { shellWord } from "../../../core/text.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { isAlive } from "./is-alive.ts";
@@ -155,7 +155,7 @@ test("close also ends a process that is just starting", async () => {
 test("the processes end when the drill ends with an uncaught error", async () => {
   const logFile = join(directory, "child.log");
   const source = `
-    import { Supervisor } from ${JSON.stringify(new URL("../../../chaos/cluster/supervisor.ts", import.meta.url).pathname)};
+    import { Supervisor } from ${JSON.stringify(new URL("../../../chaos/cluster/process/supervisor.ts", import.meta.url).pathname)};
     const supervisor = new Supervisor({ onEnd: () => {} });
     supervisor.start({ name: "a", command: process.execPath, args: ["-e", ${JSON.stringify(counter)}], env: {}, logFile: ${JSON.stringify(logFile)} })
       .then(() => { console.log(supervisor.pidOf("a")); setTimeout(() => { throw new Error("broken"); }, 100); });

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
-import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
+import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import { runningTarget } from "../../../chaos/drill/targets/running.ts";

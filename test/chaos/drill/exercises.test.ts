@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
-import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
+import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";

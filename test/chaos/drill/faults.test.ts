@@ -5,8 +5,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { compiledFile } from "../../../chaos/cluster/programs.ts";
-import { Supervisor } from "../../../chaos/cluster/supervisor.ts";
 import { isPromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import type { Target } from "../../../chaos/drill/targets/target.ts";

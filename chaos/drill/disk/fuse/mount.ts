@@ -8,9 +8,9 @@ import { spawn } from "node:child_process";
 import { closeSync, openSync, rmdirSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { messageOf, shellWord } from "../../../../core/text.ts";
-import { ExitGuard } from "../../../cluster/exit-guard.ts";
+import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
+import { abandonedMounts, createTemporaryDirectory } from "../../../cluster/process/temporary-directory.ts";
 import { programNamed } from "../../../cluster/programs.ts";
-import { abandonedMounts, createTemporaryDirectory } from "../../../cluster/temporary-directory.ts";
 import { problemOf, ToolError } from "../../machine/tools.ts";
 import { receiveDescriptor } from "./receive-descriptor.ts";
 

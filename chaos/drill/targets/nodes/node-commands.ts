@@ -3,9 +3,9 @@
  */
 import { shellWord } from "../../../../core/text.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
-import { fillShellCommand } from "../../../cluster/placeholders.ts";
+import { fillShellCommand } from "../../../cluster/process/placeholders.ts";
+import { runProgram } from "../../../cluster/process/run-program.ts";
 import { programNamed } from "../../../cluster/programs.ts";
-import { runProgram } from "../../../cluster/run-program.ts";
 import { type CommandName, type Damage, type Node, type NodesFile, repairOf } from "./nodes-file.ts";
 
 export interface NodeFault {

@@ -8,7 +8,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { shellWord } from "../../../../core/text.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
-import type { ProcessState } from "../../../cluster/supervisor.ts";
+import type { ProcessState } from "../../../cluster/process/supervisor.ts";
 import { DueRepairs, repairPauseSeconds } from "./due-repairs.ts";
 import { CommandError, commandOf, type NodeCommand, type NodeFault, runCommand } from "./node-commands.ts";
 import { type Damage, type Node, type NodesFile, repairOf } from "./nodes-file.ts";

@@ -11,7 +11,7 @@ import {
   memberFlags,
   placeFlagNames,
 } from "../../../cluster/member-flags.ts";
-import { fillShellCommand, placeholdersIn } from "../../../cluster/placeholders.ts";
+import { fillShellCommand, placeholdersIn } from "../../../cluster/process/placeholders.ts";
 import type { Environment } from "../../../cluster/programs.ts";
 
 type Fill = (member: MemberAddresses, cluster: InitialCluster) => string | readonly string[];

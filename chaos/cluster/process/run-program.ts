@@ -3,9 +3,9 @@
  * that keeps its pipes. Ctrl-C at the terminal does not reach it, so a fault is never half made.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
-import { shellWord } from "../../core/text.ts";
+import { shellWord } from "../../../core/text.ts";
+import type { Environment } from "../programs.ts";
 import { sendSignal } from "./process-tree.ts";
-import type { Environment } from "./programs.ts";
 
 export interface RunOptions {
   readonly env?: Environment;

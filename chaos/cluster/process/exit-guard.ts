@@ -7,7 +7,7 @@
 import { spawn } from "node:child_process";
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
-import { shellWord } from "../../core/text.ts";
+import { shellWord } from "../../../core/text.ts";
 
 /** Each complete line replaces the script. The shell ignores signals that a CI system sends to all processes of a job. */
 const guardScript = `trap '' INT TERM HUP; newline='\n'; while IFS= read -r line; do script=$line; done; eval "$script"`;

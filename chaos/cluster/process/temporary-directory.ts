@@ -16,8 +16,8 @@ import {
 } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { messageOf } from "../../core/text.ts";
-import { OptionError } from "./cluster-error.ts";
+import { messageOf } from "../../../core/text.ts";
+import { OptionError } from "../cluster-error.ts";
 
 /** Enough for the files that precede the start of a member, which reports a full disk itself. */
 const spaceBytesMin = 64 * 1024;

@@ -3,7 +3,7 @@
  * placeholder stands, so the command receives it unchanged, even if it has blanks, quotes or dollar signs.
  * Source: POSIX, "Shell Command Language", sections 2.2, 2.6.3 and 2.7.4.
  */
-import { shellWord } from "../../core/text.ts";
+import { shellWord } from "../../../core/text.ts";
 
 /** Returns one word, a list of words, or undefined to leave the placeholder as it is. */
 export type ValueOf = (name: string) => string | readonly string[] | undefined;

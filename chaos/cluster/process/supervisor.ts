@@ -7,7 +7,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { shellWord } from "../../core/text.ts";
+import { shellWord } from "../../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
 import { type ProcessIdentity, ProcessTree, sendSignal } from "./process-tree.ts";
 import { createTemporaryDirectory } from "./temporary-directory.ts";
