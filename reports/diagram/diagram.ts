@@ -4,7 +4,7 @@
  */
 import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { Belief } from "../../scenarios/history/trace.ts";
-import { ActiveFaults } from "../explain/fault-periods.ts";
+import { ActiveFaults } from "../explain/history/fault-periods.ts";
 import { secondsText } from "../html.ts";
 import type { RunEvent } from "./events.ts";
 import { clientOf, type Selection } from "./select.ts";

@@ -12,7 +12,7 @@ import {
   firstViolationOf,
   shortened,
 } from "../explain/explanation.ts";
-import { type ShownEvent, shownHistoryOf } from "../explain/shown-history.ts";
+import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
 import { amountText } from "../html.ts";
 import { type Child, element, type Markup } from "../markup.ts";
 import { type Diagram, diagramOf, type Row, whenOf } from "./diagram.ts";

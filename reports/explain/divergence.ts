@@ -6,7 +6,7 @@
 import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
-import { type OperationPair, pairOperations } from "./pairs.ts";
+import { type OperationPair, pairOperations } from "./history/pairs.ts";
 
 /** A change that one member showed for a revision. */
 export interface Sighting {

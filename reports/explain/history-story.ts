@@ -12,10 +12,10 @@ import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
 import { changeText, type Divergence } from "./divergence.ts";
-import { idleFaultsOf } from "./fault-periods.ts";
 import { groupBy } from "./groups.ts";
-import { type OperationPair, pairOperations } from "./pairs.ts";
-import { withCredibleTerms } from "./polled-roles.ts";
+import { idleFaultsOf } from "./history/fault-periods.ts";
+import { type OperationPair, pairOperations } from "./history/pairs.ts";
+import { withCredibleTerms } from "./history/polled-roles.ts";
 
 /** A history has a time for each step. */
 type TimedStep = StoryStep & { readonly atMs: number };

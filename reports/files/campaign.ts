@@ -6,8 +6,8 @@
 import { existsSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import type { PicturedRun } from "../diagram/picture.ts";
-import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign.ts";
-import type { ListedRun } from "../explain/causes.ts";
+import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign/campaign.ts";
+import type { ListedRun } from "../explain/campaign/causes.ts";
 import { junitOfCampaign } from "../page/junit.ts";
 import { overviewOf } from "../page/overview.ts";
 import { picturesMax } from "../page/overview-causes.ts";

@@ -13,12 +13,12 @@ import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
-import { currentTest } from "../explain/current-test.ts";
-import { eventSteps } from "../explain/event-steps.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
-import { faultSteps } from "../explain/fault-steps.ts";
-import { concernSteps, operationSteps } from "../explain/operation-steps.ts";
-import { slowCallsText } from "../explain/slow-calls.ts";
+import { currentTest } from "../explain/program/current-test.ts";
+import { eventSteps } from "../explain/program/event-steps.ts";
+import { faultSteps } from "../explain/program/fault-steps.ts";
+import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
+import { slowCallsText } from "../explain/program/slow-calls.ts";
 import { fileNameOf, RunDirectory } from "./run-directory.ts";
 
 /** Events and operations fill the story up to this number of steps, before the error. Faults are never left out. */

@@ -3,8 +3,8 @@
  */
 import type { Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
+import { longestWriteGap } from "../explain/history/summary.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { longestWriteGap } from "../explain/summary.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { commandBox } from "./notes.ts";
 

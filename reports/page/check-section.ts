@@ -6,8 +6,8 @@ import { allChecks } from "../../scenarios/check/all.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { groupBy } from "../explain/groups.ts";
-import { pairOperations } from "../explain/pairs.ts";
-import { callerOf, type ShownEvent, watcherOf } from "../explain/shown-history.ts";
+import { pairOperations } from "../explain/history/pairs.ts";
+import { callerOf, type ShownEvent, watcherOf } from "../explain/history/shown-history.ts";
 import { amountText, countText, escapeHtml, htmlTable, secondsText } from "../html.ts";
 
 /** The page says how many it leaves out. */

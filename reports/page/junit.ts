@@ -12,10 +12,10 @@ import type { Problem } from "../../scenarios/findings/judgement.ts";
 import { skippedText } from "../../scenarios/history/figures.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { JudgedCampaign } from "../explain/campaign.ts";
+import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
+import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { runsIn } from "../explain/totals.ts";
 import { escapeXml } from "../html.ts";
 
 interface Suite {

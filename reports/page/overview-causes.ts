@@ -1,5 +1,5 @@
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
-import { type Cause, seedsText } from "../explain/causes.ts";
+import { type Cause, seedsText } from "../explain/campaign/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";

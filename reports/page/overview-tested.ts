@@ -6,9 +6,9 @@
 import { skippedText, sumSkipped } from "../../scenarios/history/figures.ts";
 import { isRepairName } from "../../scenarios/plan/faults.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
-import type { CampaignRuns } from "../explain/campaign.ts";
+import type { CampaignRuns } from "../explain/campaign/campaign.ts";
+import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
-import { runsIn } from "../explain/totals.ts";
 import { countText, escapeHtml, htmlTable, latencyText } from "../html.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 

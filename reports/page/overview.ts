@@ -4,11 +4,11 @@
 
 import type { VerdictWord } from "../../scenarios/check/verdict.ts";
 import { verdictBadge } from "../diagram/picture.ts";
-import { type JudgedCampaign, tallyText } from "../explain/campaign.ts";
-import type { ListedRun } from "../explain/causes.ts";
-import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/coverage.ts";
+import { type JudgedCampaign, tallyText } from "../explain/campaign/campaign.ts";
+import type { ListedRun } from "../explain/campaign/causes.ts";
+import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
+import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { type RunTotals, runsIn } from "../explain/totals.ts";
 import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";

@@ -4,9 +4,9 @@
  */
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
-import type { ShownPair } from "../explain/pairs.ts";
-import { figuresOf } from "../explain/summary.ts";
-import type { Timeline } from "../explain/timeline.ts";
+import type { ShownPair } from "../explain/history/pairs.ts";
+import { figuresOf } from "../explain/history/summary.ts";
+import type { Timeline } from "../explain/history/timeline.ts";
 import { countText, escapeHtml, htmlTable, latencyText, secondsText } from "../html.ts";
 import { dataElement, pack } from "./document.ts";
 

@@ -2,7 +2,7 @@
  * Counts the runs of each scope, and the runs that reach each coverage point.
  */
 import { coveragePoints } from "../../core/index.ts";
-import type { Coverage } from "../../reports/explain/coverage.ts";
+import type { Coverage } from "../../reports/explain/campaign/coverage.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { FinishedTask } from "./pool.ts";

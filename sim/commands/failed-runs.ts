@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { Progress } from "../../reports/cli/command.ts";
-import { causesOf, groupOf, type ListedRun, linesOfCause } from "../../reports/explain/causes.ts";
+import { causesOf, groupOf, type ListedRun, linesOfCause } from "../../reports/explain/campaign/causes.ts";
 import { explanationOf } from "../../reports/explain/explanation.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";

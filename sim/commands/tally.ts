@@ -4,8 +4,8 @@
 
 import { join } from "node:path";
 import { Progress } from "../../reports/cli/command.ts";
-import type { ListedRun } from "../../reports/explain/causes.ts";
-import { RunCounter, type RunTotals } from "../../reports/explain/totals.ts";
+import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
+import { RunCounter, type RunTotals } from "../../reports/explain/campaign/totals.ts";
 import { jsonOfRun, linesOfRun, linesOfTested } from "../../reports/explain/verdict.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";

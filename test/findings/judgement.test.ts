@@ -2,8 +2,8 @@
  * The verdict of a command, and its way to the exit code, the page, JUnit and the summary for CI.
  */
 import { expect, test } from "vitest";
-import { type CampaignRuns, judgeCampaign } from "../../reports/explain/campaign.ts";
-import { markdownOf } from "../../reports/explain/ci-texts.ts";
+import { type CampaignRuns, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
+import { markdownOf } from "../../reports/explain/campaign/ci-texts.ts";
 import { exitCodeOfJudgement } from "../../reports/explain/verdict.ts";
 import { junitOfCampaign } from "../../reports/page/junit.ts";
 import { overviewOf } from "../../reports/page/overview.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import { judgeCampaign } from "../../reports/explain/campaign.ts";
+import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { pageOf } from "../../reports/page/page.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { judgeCampaign } from "../../reports/explain/campaign.ts";
+import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { tellCi } from "../../reports/files/ci.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { syntheticRun } from "./synthetic.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { judgeCampaign } from "../../reports/explain/campaign.ts";
+import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { RunDirectory, summaryOf } from "../../reports/files/run-directory.ts";
 import { escapeXml } from "../../reports/html.ts";

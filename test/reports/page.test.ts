@@ -1,11 +1,11 @@
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import { judgeCampaign } from "../../reports/explain/campaign.ts";
-import { causesOf } from "../../reports/explain/causes.ts";
-import { memberLanes } from "../../reports/explain/members.ts";
-import { shownHistoryOf } from "../../reports/explain/shown-history.ts";
-import { longestWriteGap } from "../../reports/explain/summary.ts";
-import { operationsShownMax, type Timeline, timelineOf } from "../../reports/explain/timeline.ts";
+import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
+import { causesOf } from "../../reports/explain/campaign/causes.ts";
+import { memberLanes } from "../../reports/explain/history/members.ts";
+import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
+import { longestWriteGap } from "../../reports/explain/history/summary.ts";
+import { operationsShownMax, type Timeline, timelineOf } from "../../reports/explain/history/timeline.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { overviewOf } from "../../reports/page/overview.ts";
 import { pageOf } from "../../reports/page/page.ts";

@@ -2,7 +2,7 @@
  * What only a program in real time needs: shrinking with few repeats, and notes that blame the right side.
  */
 import { expect, test } from "vitest";
-import { slowCallsText } from "../../reports/explain/slow-calls.ts";
+import { slowCallsText } from "../../reports/explain/program/slow-calls.ts";
 import { findingOf } from "../../reports/explain/verdict.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";

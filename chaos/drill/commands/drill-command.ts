@@ -19,7 +19,7 @@ import {
   tellScenariosWithoutRun,
 } from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
-import { ToldCauses } from "../../../reports/explain/causes.ts";
+import { ToldCauses } from "../../../reports/explain/campaign/causes.ts";
 import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";

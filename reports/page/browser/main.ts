@@ -1,7 +1,7 @@
 /*
  * The script of every page. It starts the parts that the page has data for. Everything else on a page needs no script.
  */
-import type { Timeline } from "../../explain/timeline.ts";
+import type { Timeline } from "../../explain/history/timeline.ts";
 import { offerReplays } from "./replay/replay.ts";
 import { showTimeline } from "./timeline/timeline.ts";
 import { unpack } from "./unpack.ts";

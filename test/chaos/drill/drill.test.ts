@@ -9,7 +9,7 @@ import { probeMachine, type Target } from "../../../chaos/drill/targets/target.t
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { startCluster } from "../../../index.ts";
-import { longestWriteGap } from "../../../reports/explain/summary.ts";
+import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";

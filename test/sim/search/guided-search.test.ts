@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { mergeCoverage, missedPoints } from "../../../reports/explain/coverage.ts";
+import { mergeCoverage, missedPoints } from "../../../reports/explain/campaign/coverage.ts";
 import { Pool } from "../../../sim/campaign/pool.ts";
 import { Corpus, type Recipe } from "../../../sim/campaign/search/corpus.ts";
 import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";

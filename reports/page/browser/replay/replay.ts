@@ -8,7 +8,7 @@ import type { OfferedRun, ReplayedRun } from "../../../../scenarios/replay.ts";
 import { type RunEvent, runEventsOf } from "../../../diagram/events.ts";
 import { pictureOf, verdictHeading } from "../../../diagram/picture.ts";
 import { firstViolationOf } from "../../../explain/explanation.ts";
-import { shownHistoryOf } from "../../../explain/shown-history.ts";
+import { shownHistoryOf } from "../../../explain/history/shown-history.ts";
 import { type Child, element } from "../../../markup.ts";
 import { dataAt, elementOf, fill } from "../dom.ts";
 import { unpack } from "../unpack.ts";

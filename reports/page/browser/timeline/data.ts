@@ -2,8 +2,8 @@
  * The data of the page: gives names to the columns of the timeline's rows. All other
  * modules read these objects.
  */
-import type { MemberLane } from "../../../explain/members.ts";
-import type { OperationRow, OutcomeNumber, ReplyMark, Timeline, WatchRow } from "../../../explain/timeline.ts";
+import type { MemberLane } from "../../../explain/history/members.ts";
+import type { OperationRow, OutcomeNumber, ReplyMark, Timeline, WatchRow } from "../../../explain/history/timeline.ts";
 
 export interface Operation {
   readonly id: number;

@@ -2,8 +2,8 @@
  * The rows of the timeline from top to bottom: phases, faults, members, clients, watches.
  */
 
-import type { MemberLane } from "../../../explain/members.ts";
-import type { ProcessLane } from "../../../explain/timeline.ts";
+import type { MemberLane } from "../../../explain/history/members.ts";
+import type { ProcessLane } from "../../../explain/history/timeline.ts";
 import type { ClientRow, WatchRows } from "./data.ts";
 import type { View } from "./view.ts";
 

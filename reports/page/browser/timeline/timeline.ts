@@ -2,7 +2,7 @@
  * Draws the timeline and the charts below it, and draws them again after each change.
  */
 
-import type { Timeline } from "../../../explain/timeline.ts";
+import type { Timeline } from "../../../explain/history/timeline.ts";
 import { countCalls, drawAxis, drawOverview } from "./axis.ts";
 import { readColours } from "./canvas.ts";
 import { Charts } from "./charts.ts";

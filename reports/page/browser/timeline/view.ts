@@ -2,7 +2,7 @@
  * What the reader looks at: the visible part of the run, the selected item and the search. Converts between times and
  * positions on the canvas.
  */
-import type { MemberSpan } from "../../../explain/members.ts";
+import type { MemberSpan } from "../../../explain/history/members.ts";
 import type { Fault, Operation, PageData, Reply, Watch } from "./data.ts";
 
 /** Something on the timeline that has details. */

@@ -1,11 +1,11 @@
 /*
  * The runs of one command with their judgement. All reports about several runs show this value.
  */
-import { type Judgement, judge, type Work } from "../../scenarios/findings/judgement.ts";
-import { countText } from "../html.ts";
+import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
+import { countText } from "../../html.ts";
+import type { ExplainedSummary } from "../explanation.ts";
 import { type Cause, causesOf, type ListedRun, linesOfCause, seedsText } from "./causes.ts";
 import { type Coverage, missedPoints } from "./coverage.ts";
-import type { ExplainedSummary } from "./explanation.ts";
 import type { RunTotals } from "./totals.ts";
 
 export interface CampaignRuns extends Omit<Work, "runs" | "missedPoints"> {

@@ -1,7 +1,7 @@
 /*
  * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
  */
-import { countText, durationText } from "../html.ts";
+import { countText, durationText } from "../../html.ts";
 
 export interface Coverage {
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];

@@ -2,8 +2,8 @@
  * How long each fault lasts. A history records a fault and its repair as two events; the table of faults says which
  * repair ends which fault.
  */
-import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
-import { faultTable, isFaultName, isRepairName } from "../../scenarios/plan/faults.ts";
+import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
+import { faultTable, isFaultName, isRepairName } from "../../../scenarios/plan/faults.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
 interface NamedFault {

@@ -2,7 +2,7 @@
  * Figures of a history: outcomes and latencies by kind of operation, and the longest time without an acknowledged
  * write.
  */
-import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
+import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 
 export interface OperationFigures {

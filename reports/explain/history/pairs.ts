@@ -1,7 +1,7 @@
 /*
  * Joins each call of a history with its return.
  */
-import type { CallEvent, HistoryEvent, ReturnEvent } from "../../scenarios/history/history.ts";
+import type { CallEvent, HistoryEvent, ReturnEvent } from "../../../scenarios/history/history.ts";
 import type { ShownCall, ShownEvent, ShownReturn } from "./shown-history.ts";
 
 interface Pair<Call, Return> {

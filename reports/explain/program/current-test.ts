@@ -3,8 +3,8 @@
  */
 
 import { basename, relative } from "node:path";
-import { shellWord } from "../../core/text.ts";
-import { isRecord } from "../../scenarios/shape.ts";
+import { shellWord } from "../../../core/text.ts";
+import { isRecord } from "../../../scenarios/shape.ts";
 
 export interface CurrentTest {
   readonly name: string;

@@ -1,9 +1,9 @@
 /*
  * Selects the program's own events for the explanation of its failure.
  */
-import type { HistoryEvent, ProgramEvent } from "../../scenarios/history/history.ts";
-import { programCaller } from "../../scenarios/program/program-failure.ts";
-import type { StoryStep } from "../../scenarios/run.ts";
+import type { HistoryEvent, ProgramEvent } from "../../../scenarios/history/history.ts";
+import { programCaller } from "../../../scenarios/program/program-failure.ts";
+import type { StoryStep } from "../../../scenarios/run.ts";
 
 const textLengthMax = 100;
 

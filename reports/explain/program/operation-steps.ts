@@ -4,16 +4,16 @@
  * watches, expired leases, unknown outcomes and broken streams.
  */
 
-import { runBudget } from "../../scenarios/check/check-run.ts";
-import { CheckContext, defaultCheckOptions } from "../../scenarios/check/context.ts";
-import type { WatchOpenEvent } from "../../scenarios/history/history.ts";
-import { operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
-import { endOfProgram, operatorCaller } from "../../scenarios/program/program-failure.ts";
-import type { Concern } from "../../scenarios/program/rules/concern.ts";
-import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { durationText } from "../html.ts";
-import { groupBy } from "./groups.ts";
-import { type OperationPair, pairOperations } from "./pairs.ts";
+import { runBudget } from "../../../scenarios/check/check-run.ts";
+import { CheckContext, defaultCheckOptions } from "../../../scenarios/check/context.ts";
+import type { WatchOpenEvent } from "../../../scenarios/history/history.ts";
+import { operationText, quoteBytes, returnText, watchText } from "../../../scenarios/history/operation-text.ts";
+import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";
+import type { Concern } from "../../../scenarios/program/rules/concern.ts";
+import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
+import { durationText } from "../../html.ts";
+import { groupBy } from "../groups.ts";
+import { type OperationPair, pairOperations } from "../history/pairs.ts";
 
 /** A call that takes longer has waited for a fault. */
 const slowMs = 500;

@@ -1,12 +1,12 @@
 /*
  * Groups failed runs by their cause, so that each cause is told once.
  */
-import { causeOf, withViolationFirst } from "../../scenarios/findings/causes.ts";
-import type { RunCause, RunSummary } from "../../scenarios/run.ts";
-import { countText } from "../html.ts";
-import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "./explanation.ts";
-import { groupBy } from "./groups.ts";
-import { headlineOf, linesOfRun } from "./verdict.ts";
+import { causeOf, withViolationFirst } from "../../../scenarios/findings/causes.ts";
+import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
+import { countText } from "../../html.ts";
+import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "../explanation.ts";
+import { groupBy } from "../groups.ts";
+import { headlineOf, linesOfRun } from "../verdict.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {

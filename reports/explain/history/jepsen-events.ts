@@ -2,7 +2,7 @@
  * The calls of a Jepsen history as the events that a page shows. All calls go to one lane, because such a history does not
  * say which member answered.
  */
-import type { DescribedCall, JepsenCalls } from "../../scenarios/check/jepsen/calls.ts";
+import type { DescribedCall, JepsenCalls } from "../../../scenarios/check/jepsen/calls.ts";
 import { type ShownEvent, storeLane } from "./shown-history.ts";
 
 const outcomes = { ok: "ok", fail: "failed", info: "unknown" } as const;

@@ -2,11 +2,11 @@
  * Converts a history to the timeline that the page of a run draws. Its rows are arrays, not objects, because a large
  * run has a hundred thousand of them. `page/browser/timeline/data.ts` gives their columns names again.
  */
-import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { WatchOpenEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
-import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
+import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
+import { groupBy } from "../groups.ts";
 import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
-import { groupBy } from "./groups.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";

@@ -3,8 +3,8 @@
  * applied an entry of that term. So a new leader can appear with an old term, which would look like two leaders in one
  * term. Roles from the simulator or from a log stay as they are, because they are evidence.
  */
-import type { HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
-import { groupBy } from "./groups.ts";
+import type { HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
+import { groupBy } from "../groups.ts";
 
 /** Each event keeps its position. A doubtful role gets term 0, which means unknown. */
 export function withCredibleTerms(history: readonly HistoryEvent[]): readonly HistoryEvent[] {

@@ -10,8 +10,8 @@ import type {
   ReturnEvent,
   WatchOpenEvent,
   WatchReplyEvent,
-} from "../../scenarios/history/history.ts";
-import { operationText, quoteBytes, returnText } from "../../scenarios/history/operation-text.ts";
+} from "../../../scenarios/history/history.ts";
+import { operationText, quoteBytes, returnText } from "../../../scenarios/history/operation-text.ts";
 import { withCredibleTerms } from "./polled-roles.ts";
 
 export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "atMs" | "member" | "caller"> {

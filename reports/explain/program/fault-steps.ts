@@ -2,11 +2,11 @@
  * Describes the faults of a failed program, one sentence for each.
  */
 
-import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
-import { faultText } from "../../scenarios/plan/fault-text.ts";
-import type { MadeFault } from "../../scenarios/program/fault-driver.ts";
-import type { StoryStep } from "../../scenarios/run.ts";
-import { durationText } from "../html.ts";
+import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
+import { faultText } from "../../../scenarios/plan/fault-text.ts";
+import type { MadeFault } from "../../../scenarios/program/fault-driver.ts";
+import type { StoryStep } from "../../../scenarios/run.ts";
+import { durationText } from "../../html.ts";
 
 /** The history tells which member was the leader, which client was selected, and whether the fault was skipped. */
 export function faultSteps(faults: readonly MadeFault[], history: readonly HistoryEvent[]): StoryStep[] {

@@ -2,7 +2,7 @@
  * Sums over the passed runs that a large campaign does not list one by one. The summaries of a million runs would take
  * more than a gigabyte, in memory and in each result file.
  */
-import type { RunSummary } from "../../scenarios/run.ts";
+import type { RunSummary } from "../../../scenarios/run.ts";
 
 /** Passed runs that all shards of a campaign list together. Failed runs are always listed. */
 export const listedRunsMax = 10_000;

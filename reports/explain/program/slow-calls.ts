@@ -2,10 +2,10 @@
  * Finds calls of a program that were slow although no fault was active. On a busy machine, a timeout of the program can
  * fail a run in which the faults did no harm.
  */
-import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { operatorCaller } from "../../scenarios/program/program-failure.ts";
-import { durationText } from "../html.ts";
-import { pairOperations } from "./pairs.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { operatorCaller } from "../../../scenarios/program/program-failure.ts";
+import { durationText } from "../../html.ts";
+import { pairOperations } from "../history/pairs.ts";
 
 const slowMs = 1_000;
 /** After the healing, members may start, elect a leader and catch up for so long. */

@@ -3,11 +3,11 @@
  * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
  */
 import { createHash } from "node:crypto";
-import { amountText } from "../html.ts";
+import { amountText } from "../../html.ts";
+import { explanationOf, shortened } from "../explanation.ts";
+import { repeatLine } from "../repeat-line.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign, tallyText } from "./campaign.ts";
 import { type Cause, linesOfCause } from "./causes.ts";
-import { explanationOf, shortened } from "./explanation.ts";
-import { repeatLine } from "./repeat-line.ts";
 
 /** GitHub shows ten errors of a step, and a summary of at most 1 MiB. */
 const causesShownMax = 10;

@@ -3,7 +3,7 @@
  * member is "unseen" until its first event. In a drill it is also "unseen" from the start of its process until it has
  * answered.
  */
-import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
 export type MemberState =
