@@ -5,18 +5,18 @@
 import type { HistoryEvent } from "../history/history.ts";
 import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
-import { checkCorruption } from "./corruption.ts";
-import { checkDurable } from "./durable.ts";
 import { requireEvidence } from "./evidence.ts";
-import { checkLeases } from "./leases.ts";
-import { checkLocks } from "./locks.ts";
-import { checkProgress } from "./progress.ts";
-import { checkReplicas } from "./replicas.ts";
-import { checkRetention } from "./retention.ts";
-import { checkRights } from "./rights.ts";
-import { checkSerializable } from "./serializable.ts";
+import { checkCorruption } from "./guarantees/corruption.ts";
+import { checkDurable } from "./guarantees/durable.ts";
+import { checkLeases } from "./guarantees/leases.ts";
+import { checkLocks } from "./guarantees/locks.ts";
+import { checkProgress } from "./guarantees/progress.ts";
+import { checkReplicas } from "./guarantees/replicas.ts";
+import { checkRetention } from "./guarantees/retention.ts";
+import { checkRights } from "./guarantees/rights.ts";
+import { checkSerializable } from "./guarantees/serializable.ts";
+import { checkWatches } from "./guarantees/watch.ts";
 import type { Check, CheckBudget, CheckResult } from "./verdict.ts";
-import { checkWatches } from "./watch.ts";
 
 export type { CheckOptions } from "./context.ts";
 

@@ -3,10 +3,10 @@
  * must stay readable. The history contains each automatic compaction with its setting. The order of writes tells which
  * revision was current at which time, so the check requires a verified order.
  */
-import type { AutoCompactionEvent } from "../history/history.ts";
-import type { Op } from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+import type { AutoCompactionEvent } from "../../history/history.ts";
+import type { Op } from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 export function checkRetention(context: CheckContext): CheckResult {
   const violations: Violation[] = [];

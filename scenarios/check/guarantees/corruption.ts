@@ -2,10 +2,10 @@
  * Checks the CORRUPT alarm. It must be raised for every member whose stored data was changed by a fault, and for no
  * other member. Once a member reports it, no later write may be accepted.
  */
-import type { AlarmsEvent } from "../history/history.ts";
-import { type ClusterEvent, compareText, mayWrite } from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+import type { AlarmsEvent } from "../../history/history.ts";
+import { type ClusterEvent, compareText, mayWrite } from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 export function checkCorruption(context: CheckContext): CheckResult {
   const { events, history } = context;

@@ -3,9 +3,9 @@
  * hash. At the end of a run all members must have the same revision.
  */
 
-import { compareText } from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+import { compareText } from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 interface Sample {
   readonly member: string;

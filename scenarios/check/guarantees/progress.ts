@@ -3,9 +3,9 @@
  * or no client tried to write.
  */
 
-import { answerWrote, mayWrite } from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+import { answerWrote, mayWrite } from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 export function checkProgress(context: CheckContext): CheckResult {
   const name = "progress";

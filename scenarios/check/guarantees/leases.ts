@@ -5,9 +5,11 @@
  * Requires a verified order of operations. Without one, only renewals after a revoke are checked.
  */
 
-import { mayWrite, never, type Op, type Step } from "../history/operations.ts";
-import { type LeaseEvent, leaseWindow } from "../model/lease.ts";
-import type { CheckContext } from "./context.ts";
+import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
+import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
+import type { CheckContext } from "../context.ts";
+import { firstIndex } from "../order/binary-search.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 import {
   clockFaultOf,
   guaranteesAt,
@@ -20,8 +22,6 @@ import {
   touchedRevisions,
   ttlMsOf,
 } from "./lease-operations.ts";
-import { firstIndex } from "./order/binary-search.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
 
 export function checkLeases(context: CheckContext): CheckResult {
   const { history, log } = context;

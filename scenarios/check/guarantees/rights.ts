@@ -8,10 +8,10 @@
  * A put on a lease also requires write access to the other keys of the lease. The check counts keys that were certainly
  * attached and that no later operation may have detached.
  */
-import { unreachable } from "../../core/index.ts";
-import type { KvOperation } from "../history/history.ts";
-import { opText } from "../history/operation-text.ts";
-import type { Op } from "../history/operations.ts";
+import { unreachable } from "../../../core/index.ts";
+import type { KvOperation } from "../../history/history.ts";
+import { opText } from "../../history/operation-text.ts";
+import type { Op } from "../../history/operations.ts";
 import {
   intervalOf,
   type KeyInterval,
@@ -20,9 +20,9 @@ import {
   requiredRights,
   unanswered,
   type Window,
-} from "../model/rights.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+} from "../../model/rights.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 const deniedText = "etcdserver: permission denied";
 

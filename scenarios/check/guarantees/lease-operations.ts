@@ -3,12 +3,12 @@
  * answers show to be attached, and the events that may have stopped its clock. leases.ts checks the rules.
  */
 
-import type { OperationAnswer } from "../history/history.ts";
-import { answerWrote, compareText, type Op, type Step } from "../history/operations.ts";
-import type { LeaseEvent } from "../model/lease.ts";
-import type { FaultName } from "../plan/faults.ts";
-import type { CheckContext } from "./context.ts";
-import type { RevisionLog } from "./revision-log.ts";
+import type { OperationAnswer } from "../../history/history.ts";
+import { answerWrote, compareText, type Op, type Step } from "../../history/operations.ts";
+import type { LeaseEvent } from "../../model/lease.ts";
+import type { FaultName } from "../../plan/faults.ts";
+import type { CheckContext } from "../context.ts";
+import type { RevisionLog } from "../revision-log.ts";
 
 /** The calls of a history that concern one lease. */
 export interface LeaseOperations {

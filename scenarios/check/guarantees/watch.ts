@@ -2,8 +2,8 @@
  * Checks watches. watch-reader.ts has the rules, and linearizable/fit-order.ts selects the log if several orders are
  * legal.
  */
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf } from "./verdict.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf } from "../verdict.ts";
 
 export function checkWatches(context: CheckContext): CheckResult {
   const { history, log, fit } = context;

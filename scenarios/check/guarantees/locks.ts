@@ -5,11 +5,11 @@
  * If a client learns that a key holds the lock, no later revision may show an older key as the holder. Otherwise two
  * clients held the lock at once. Needs no verified order, because revisions order the observations.
  */
-import type { HistoryKeyValue } from "../history/history.ts";
-import { opText } from "../history/operation-text.ts";
-import type { Op, Step } from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+import type { HistoryKeyValue } from "../../history/history.ts";
+import { opText } from "../../history/operation-text.ts";
+import type { Op, Step } from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 /** At `revision` a client observed the key with that create revision: as the oldest one, or only that it existed. */
 interface HolderObservation {

@@ -2,8 +2,8 @@
  * Checks that every acknowledged write is in the final reads, unless a later write replaced it. The linearizability
  * check also detects a lost write; this one names it.
  */
-import type { HistoryKeyValue, OperationAnswer } from "../history/history.ts";
-import { kvText, opText } from "../history/operation-text.ts";
+import type { HistoryKeyValue, OperationAnswer } from "../../history/history.ts";
+import { kvText, opText } from "../../history/operation-text.ts";
 import {
   answerWrote,
   type CompactHistory,
@@ -12,9 +12,9 @@ import {
   mayWrite,
   type Op,
   type Step,
-} from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+} from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 /**
  * No correct history reaches this revision. The limit prevents a wrong revision from creating an array of that size.

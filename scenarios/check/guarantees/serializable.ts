@@ -2,12 +2,12 @@
  * Checks serializable reads. Each returns the state at the revision it reports, which may be old but must exist
  * already. Within one incarnation, a member never goes back to an older revision.
  */
-import type { HistoryEvent } from "../history/history.ts";
-import { opText } from "../history/operation-text.ts";
-import type { Op } from "../history/operations.ts";
-import type { CheckContext } from "./context.ts";
-import { staleReadsOf } from "./stale-reads.ts";
-import { type CheckResult, resultOf, type Violation } from "./verdict.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import { opText } from "../../history/operation-text.ts";
+import type { Op } from "../../history/operations.ts";
+import type { CheckContext } from "../context.ts";
+import { staleReadsOf } from "../stale-reads.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 
 export function checkSerializable(context: CheckContext): CheckResult {
   const { history, log } = context;
