@@ -97,6 +97,24 @@ export function* slowClient(choose: Choices, other: () => Iterable<StoreStep>): 
   yield* [{ step: "resume", ...stream }, tick];
 }
 
+/** The member or the client ends a watch. The client then uses its id again, and goes on with the stream. */
+export function* endedWatch(choose: Choices): Iterable<StoreStep> {
+  const stream = { member: choose.member(), stream: oneOf(choose.random, [1, 2]) };
+  const id = 1 + choose.random.below(3);
+  const watch = { step: "watch", ...stream, ...allKeys, id, ...choose.caller(100) } as const;
+  const cancel = { step: "cancel", ...stream, id } as const;
+  const end = oneOf(choose.random, ["compacted", "compacted", "cancelled", "refused"]);
+  if (end === "compacted") {
+    yield* writes(choose);
+    yield callOf(choose, { op: "compact", revisionBack: 0 }, 100);
+    yield* [{ ...watch, revisionBack: 1 }, tick];
+  } else if (end === "cancelled") yield* [watch, cancel];
+  else yield { ...watch, key: "b", rangeEnd: "a" };
+  do yield oneOf(choose.random, [cancel, cancel, watch]);
+  while (choose.percent(30));
+  yield* [{ ...watch, id: id + 1 }, { step: "progress", ...stream }, tick];
+}
+
 /** Lets the time of a lease pass in parts, with renewals and new leaders between them. */
 export function* agingLease(choose: Choices): Iterable<StoreStep> {
   const lease = choose.lease(100);

@@ -25,7 +25,10 @@ const features: readonly Feature<Choices, StoreStep>[] = [
   { percent: 45, actions: [[2, act.compaction]] },
   {
     percent: 45, isDeep: true, first: act.writes,
-    actions: [[2, (choose) => act.watches(choose)], [3, act.streamStep], [1, act.slowClient], [2, act.shortTick]],
+    actions: [
+      [2, (choose) => act.watches(choose)], [3, act.streamStep], [1, act.slowClient], [1, act.endedWatch],
+      [2, act.shortTick],
+    ],
   },
   {
     percent: 35, isDeep: true, first: act.grantLeases,
