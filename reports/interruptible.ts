@@ -1,17 +1,15 @@
 /*
- * Lets Ctrl-C stop a long computation. A command that cleans up on SIGINT has a handler, and Node calls handlers only
- * between two computations. Without this, a long run or check would have to end first.
+ * Stops a long computation, at Ctrl-C or at a time limit. Node calls signal handlers and timers only between two
+ * computations. Without this, a long run or check would have to end first.
+ *
+ * The work stops at any instruction, without its `finally` blocks, so it must hold no resource.
  */
 import { setImmediate } from "node:timers/promises";
-import { createContext, Script } from "node:vm";
+import { createContext, type RunningScriptOptions, Script } from "node:vm";
 
 let caller: { readonly script: Script; readonly context: { work?: () => unknown } } | undefined;
 
-/**
- * Returns the result of `work`, or undefined if SIGINT stopped it. The handlers of the signal have run by then.
- *
- * @param work stops at any instruction, without its `finally` blocks, so it must hold no resource
- */
+/** Returns the result of `work`, or undefined if SIGINT stopped it. The handlers of the signal have run by then. */
 export async function unlessInterrupted<Result>(work: () => Result): Promise<Result | undefined> {
   // Node removes the handlers during the computation, and drops a signal that it has not handled by then. The first
   // immediate may run in this turn of the event loop. Before the second one, Node has read the waiting signals.
@@ -19,14 +17,24 @@ export async function unlessInterrupted<Result>(work: () => Result): Promise<Res
   await setImmediate();
   // Without a handler, the signal ends the process.
   if (process.listenerCount("SIGINT") === 0) return work();
+  const done = stoppable(work, { breakOnSigint: true }, "ERR_SCRIPT_EXECUTION_INTERRUPTED");
+  if (done === undefined) process.emit("SIGINT");
+  return done?.result;
+}
+
+/** Returns undefined if `work` takes longer than this real time. */
+export const withinMs = <Result>(limitMs: number, work: () => Result): { readonly result: Result } | undefined =>
+  stoppable(work, { timeout: Math.ceil(limitMs) }, "ERR_SCRIPT_EXECUTION_TIMEOUT");
+
+function stoppable<Result>(work: () => Result, options: RunningScriptOptions, stopCode: string) {
   caller ??= { script: new Script("work()"), context: createContext({}) };
   const { script, context } = caller;
   context.work = work;
   try {
-    return script.runInContext(context, { breakOnSigint: true, displayErrors: false });
+    const result: Result = script.runInContext(context, { ...options, displayErrors: false });
+    return { result };
   } catch (error) {
-    if ((error as NodeJS.ErrnoException | undefined)?.code !== "ERR_SCRIPT_EXECUTION_INTERRUPTED") throw error;
-    process.emit("SIGINT");
+    if ((error as NodeJS.ErrnoException | undefined)?.code !== stopCode) throw error;
     return undefined;
   } finally {
     delete context.work;

@@ -53,7 +53,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "two leaders can accept writes": `voted-twice vote-not-durable term-not-durable term-fell elected-without-quorum
     candidate-without-vote candidate-with-old-configuration two-changes-at-once leader-without-quorum vote-during-lease
     sole-voter-interferes snapshot-of-follower snapshot-without-leadership`,
-  "no progress after healing": "no-progress messages-never-end run-ended",
+  "no progress after healing": "no-progress messages-never-end run-ended endless-loop",
   "a member does not serve after healing": `final-read-missing final-reads replica-behind learner-behind hello-unanswered
     member-not-asked loss-imagined`,
   "a call is never answered": `read-unanswered write-unanswered stream-request-unanswered response-stuck work-never-ends

@@ -39,7 +39,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "A planned fault was made, and no killed or paused member kept answering.",
     addedBy: ["etcd simulator", "drill"],
   },
-  "run-complete": { meaning: "The run reached the end of its plan.", addedBy: ["etcd simulator", "drill", "runbook"] },
+  "run-complete": {
+    meaning: "The run reached the end of its plan.",
+    addedBy: ["simulator", "etcd simulator", "drill", "runbook"],
+  },
   flags: { meaning: "The members had all flags that the user gave.", addedBy: ["drill"] },
   "faults-take-effect": { meaning: "The commands of a nodes file have their effect.", addedBy: ["drill"] },
   situations: { meaning: "The run met the situations that its scenario is about.", addedBy: ["drill"] },

@@ -7,6 +7,7 @@ import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import type { RunMode } from "../scope.ts";
+import { cpuMsMaxOf } from "./endless-run.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 
@@ -48,7 +49,8 @@ export class Pool {
       while (queue.length < batchesAhead(finished)) {
         const next = source.next();
         if (next.done === true) break;
-        queue.push({ tasks: next.value, outcome: this.#submit({ tasks: next.value, mode }) });
+        const tasks = next.value;
+        queue.push({ tasks, outcome: this.#submit({ tasks, mode, cpuMsMax: cpuMsMaxOf(tasks, jobs) }) });
       }
       const first = queue.shift();
       if (first === undefined) return;

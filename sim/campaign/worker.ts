@@ -2,6 +2,7 @@
  * Executes a batch of runs, usually on a worker thread. A task names only the scenario and the seeds, and a run whose
  * checks hold returns without its plan and history, so that little data crosses between threads.
  */
+
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
@@ -16,8 +17,9 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
 import { runOnEtcd } from "../guest/etcd/scope.ts";
 import { type Build, etcdPlanOf, targetNameOf } from "../guest/etcd/target.ts";
-import type { RunMode } from "../scope.ts";
+import type { RunMode, SimulatedRun } from "../scope.ts";
 import { scopes } from "../scopes.ts";
+import { endlessRunOf, withinCpuMs } from "./endless-run.ts";
 import type { ScenarioRecipe } from "./search/guided-search.ts";
 import { type Recording, record } from "./search/point-recorder.ts";
 import { pointsOf, type ReachedPoints } from "./search/points.ts";
@@ -36,6 +38,8 @@ export interface Batch {
   /** All of one scope. */
   readonly tasks: readonly RunTask[];
   readonly mode: RunMode;
+  /** A run that takes longer is endless. Absent: no limit. */
+  readonly cpuMsMax?: number | undefined;
 }
 export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
@@ -52,13 +56,18 @@ export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: strin
  *
  * @throws an error that names the scenario and the seed
  */
-export function runBatch({ tasks, mode }: Batch): BatchOutcome {
+export function runBatch({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
   try {
     if (tasks[0]?.builds !== undefined) return tasks.map((task) => forTask(task, () => runEtcdTask(task, mode)));
     const planned = tasks.map((task) => ({ task, plan: forTask(task, () => planOfTask(task, mode)) }));
-    return [...simulateAll(planned, mode)].map(({ task, run, reached }) => {
+    const { runs, endless } = simulateWithin(cpuMsMax, planned, mode);
+    const outcomes = runs.map(({ task, run, reached }) => {
       return { result: resultToSend(task, mode, forTask(task, run.check)), reached };
     });
+    if (endless === undefined) return outcomes;
+    const result = { ...endlessRunOf(endless), ...originOf(endless, mode) };
+    const rest = scopes[endless.scope].isSmall ? [] : runBatch({ tasks: tasks.slice(runs.length + 1), mode, cpuMsMax });
+    return "usageError" in rest ? rest : [...outcomes, { result, reached: { points: [], moments: [] } }, ...rest];
   } catch (error) {
     if (error instanceof UsageError) return { usageError: error.message };
     throw error;
@@ -74,8 +83,31 @@ function runEtcdTask(task: RunTask, mode: RunMode): TaskOutcome {
   return { result: resultToSend(task, mode, result), reached: { points: [], moments: [] }, feedback };
 }
 
+type Planned = readonly { readonly task: RunTask; readonly plan: object }[];
+
+/** @returns the runs that have ended, and the task after them if it never ends */
+function simulateWithin(cpuMsMax: number | undefined, planned: Planned, mode: RunMode) {
+  const runs: Simulated[] = [];
+  const simulateRest = (): true => {
+    for (const run of simulateAll(planned.slice(runs.length), mode)) runs.push(run);
+    return true;
+  };
+  // One limit covers all runs, because each limit starts a thread. Only a run that has used it alone is endless.
+  for (;;) {
+    const before = runs.length;
+    if (cpuMsMax === undefined ? simulateRest() : withinCpuMs(cpuMsMax, simulateRest)) return { runs };
+    if (runs.length === before) return { runs, endless: planned[before]?.task };
+  }
+}
+
+interface Simulated {
+  readonly task: RunTask;
+  readonly run: SimulatedRun<AnyPlan>;
+  readonly reached: ReachedPoints;
+}
+
 /** A failure in a small scope ends the batch, because it also ends that scope. */
-function* simulateAll(planned: readonly { readonly task: RunTask; readonly plan: object }[], mode: RunMode) {
+function* simulateAll(planned: Planned, mode: RunMode): Generator<Simulated> {
   for (const { task, plan } of planned) {
     const scope = scopes[task.scope];
     const recording: Recording = { moments: new Map(), now: () => 0 };

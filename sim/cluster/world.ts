@@ -68,6 +68,8 @@ export type MessageObserver = (
 const overtimeMs = 300_000;
 /** Events between two runs of the expensive invariants. */
 const sweepEvery = 4_096;
+/** So many events at one simulated time are an exchange that never ends. */
+const eventsAtOnceMax = 262_144;
 
 /** One simulated cluster with its clients. It handles one event at a time, in the order of simulated time. */
 export class World implements HostWorld<MemberHost> {
@@ -98,6 +100,7 @@ export class World implements HostWorld<MemberHost> {
   readonly #endUs: number;
   #broken: BrokenRule | undefined;
   #over = false;
+  #checkedTimeUs = -1;
   #lastEvent: ScheduledEvent | undefined;
 
   constructor(plan: Plan, options: WorldOptions) {
@@ -208,6 +211,7 @@ export class World implements HostWorld<MemberHost> {
     digest.add(event.processNumber * 65_536 + event.number);
     this.#handle(event);
     if (this.events % sweepEvery === 0) this.#sweep({ whole: false });
+    if (this.events % eventsAtOnceMax === 0) this.#checkTimePasses();
     if (this.broken !== undefined) this.#over = true;
   }
 
@@ -392,6 +396,13 @@ export class World implements HostWorld<MemberHost> {
           unreachable(output);
       }
     }
+  }
+
+  #checkTimePasses(): void {
+    if (this.timeUs === this.#checkedTimeUs) {
+      this.#broken ??= { rule: "messages-never-end", text: `no time has passed in ${eventsAtOnceMax} events` };
+    }
+    this.#checkedTimeUs = this.timeUs;
   }
 
   #sweep(how: { readonly whole: boolean }): void {

@@ -43,7 +43,16 @@ export class FailedRuns {
   }
 
   /** @param isLast no run follows, so the failure needs no early notice */
-  add(given: RunResult<AnyPlan>, isLast: boolean): ListedRun {
+  add(run: RunResult<AnyPlan | undefined>, isLast: boolean): ListedRun {
+    const { plan } = run;
+    if (plan !== undefined) return this.#addWithPlan({ ...run, plan }, isLast);
+    // A run that never ended leaves no plan to keep or to shrink.
+    const listed = { summary: summaryOf(run), directory: undefined };
+    this.runs.push(listed);
+    return listed;
+  }
+
+  #addWithPlan(given: RunResult<AnyPlan>, isLast: boolean): ListedRun {
     // A bug that shows in most runs must not hide a rare one.
     const failed = scopeOf(given.plan).focus?.(given, (cause) => this.#groups.get(cause)?.count ?? 0) ?? given;
     const path = join(this.#out, runNameOf(failed));

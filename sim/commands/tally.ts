@@ -69,10 +69,8 @@ export class Tally {
   }
 
   #report(run: RunResult<AnyPlan | undefined>): void {
-    const { plan } = run;
     const isLast = this.#done >= this.planned;
-    const hasFailed = run.verdict !== "holds" && plan !== undefined;
-    const { directory } = hasFailed ? this.failed.add({ ...run, plan }, isLast) : this.#addPassed(run);
+    const { directory } = run.verdict === "holds" ? this.#addPassed(run) : this.failed.add(run, isLast);
     if (this.#options.json) process.stdout.write(`${JSON.stringify(jsonOfRun(run, directory))}\n`);
   }
 

@@ -2,6 +2,7 @@
  * Copies the backend of a member: to a member that is behind, or into a new cluster.
  */
 import {
+  type BackendView,
   type Bucket,
   buckets,
   emptyBytes,
@@ -23,12 +24,10 @@ import { fail } from "./rules/expect.ts";
 /** Sends all chunks, without loss. The sender may be in the middle of a write or of a compaction. */
 export function sendSnapshot({ from, to }: { readonly from: StoreMember; readonly to: StoreMember }): void {
   const { appliedIndex: index, appliedTerm: term, membership } = from.machine;
-  const openView = () => ({
-    view: openAppliedView(from.host.backend),
-    index,
-    term,
-    configuration: membership.configuration,
-  });
+  const view = openAppliedView(from.host.backend);
+  // Each chunk but the last has at least one entry.
+  const chunksMax = entriesOf(view) + 1;
+  const openView = () => ({ view, index, term, configuration: membership.configuration });
   const outbox = new SnapshotOutbox({ config: from.config, id: idOfMember(1), openView });
   const inbox = new SnapshotInbox({ backend: to.host.backend, id: idOfMember(2) });
   const chunks = outbox.start(idOfMember(2), term);
@@ -41,9 +40,15 @@ export function sendSnapshot({ from, to }: { readonly from: StoreMember; readonl
       to.reload(index);
       return;
     }
-    if (reply !== undefined) chunks.push(...outbox.handleReply(reply, term));
+    if (reply !== undefined && chunks.length < chunksMax) chunks.push(...outbox.handleReply(reply, term));
   }
   fail(to, "work-never-ends", `the snapshot of ${from.name} is incomplete after ${chunks.length} chunks`);
+}
+
+function entriesOf(view: BackendView): number {
+  let entries = 0;
+  for (const bucket of buckets) view.scan(bucket, { from: emptyBytes, to: undefined }, () => ++entries > 0);
+  return entries;
 }
 
 export interface Restored {

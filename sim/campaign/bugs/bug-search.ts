@@ -8,6 +8,7 @@ import { causeOf } from "../../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { scopes } from "../../scopes.ts";
+import { type RunTask, runBatch } from "../worker.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
@@ -15,6 +16,8 @@ import type { SearchOrder, SearchStatus } from "./search-process.ts";
 
 /** What random seeds found of one planted bug, and what that cost. */
 export type SeedResult = Omit<BugReport, "bug" | "found" | "isHeldOut" | "exhaustive">;
+
+type Failure = NonNullable<SearchStatus["failure"]>;
 
 export const noSeeds: SeedResult = {
   seeds: 0,
@@ -51,14 +54,13 @@ export async function searchSeeds(
   const cost = { ...noSeeds, seeds: runs, wallMs, cpuMs };
   const check = failure?.checks.find(({ verdict }) => verdict === "violated");
   if (failure === undefined || check === undefined) return cost;
-  const { scope, plan } = failure;
-  if (causeOf(scopes[scope].run(plan, order.mode)) === causeOf(failure)) {
-    const folder = join(checkout, "reports", "out", `without-${bug.name}`);
-    mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, "plan.json"), serialisePlan(plan));
-    throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
+  const { task, plan } = failure;
+  const { scope } = task;
+  if (plan === undefined) requireEndWithoutBug(task, order);
+  else {
+    requirePassWithoutBug(bug, { ...failure, plan }, order);
+    await onFailure?.(plan);
   }
-  await onFailure?.(plan);
   const rule = check.violations[0]?.rule ?? null;
   return {
     ...cost,
@@ -66,9 +68,25 @@ export async function searchSeeds(
     check: check.name,
     rule,
     detail: check.detail,
-    planSize: scopes[scope].sizeOf(plan),
+    planSize: plan === undefined ? null : scopes[scope].sizeOf(plan),
     shrinkCpuMs: status.shrinkCpuMs,
   };
+}
+
+function requireEndWithoutBug(task: RunTask, { mode }: SearchOrder): void {
+  const outcomes = runBatch({ tasks: [task], mode });
+  if ("usageError" in outcomes || outcomes[0]?.result.verdict !== "holds") {
+    throw new Error(`the search found a run that also fails without the bug: ${task.scenario} seed ${task.seed}`);
+  }
+}
+
+function requirePassWithoutBug(bug: PlantedBug, failure: Failure & { readonly plan: AnyPlan }, { mode }: SearchOrder) {
+  const { task, plan } = failure;
+  if (causeOf(scopes[task.scope].run(plan, mode)) !== causeOf(failure)) return;
+  const folder = join(checkout, "reports", "out", `without-${bug.name}`);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, "plan.json"), serialisePlan(plan));
+  throw new Error(`the search found a plan that also fails without the bug; see: faultline replay ${folder}`);
 }
 
 /**

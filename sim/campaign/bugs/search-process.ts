@@ -4,12 +4,12 @@
  */
 
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { RunMode } from "../../scope.ts";
 import { Pool } from "../pool.ts";
 import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";
 import { shrinkFailure } from "../shrink-failure.ts";
+import type { RunTask } from "../worker.ts";
 
 /** What `faultline bugs` asks of the program with the planted bug. */
 export interface SearchOrder {
@@ -30,7 +30,8 @@ export interface SearchStatus {
   readonly cpuMs: number;
   /** CPU time of the shrinking. */
   readonly shrinkCpuMs?: number;
-  readonly failure?: Pick<RunResult<AnyPlan>, "plan" | "checks"> & { readonly scope: ScopeName };
+  /** A run that never ended has no plan. */
+  readonly failure?: Pick<RunResult<AnyPlan | undefined>, "plan" | "checks"> & { readonly task: RunTask };
 }
 
 /** @param argv one argument: a SearchOrder as JSON */
@@ -46,9 +47,11 @@ export async function run([text = ""]: readonly string[]): Promise<number> {
     search.learn(task, reached, result.events ?? 0);
     status = { runs: status.runs + 1, ...elapsed() };
     const { verdict, checks, plan } = result;
-    if (verdict === "violated" && plan !== undefined) {
-      const failure = { scope: task.scope, checks, plan };
-      await print({ ...status, failure });
+    if (verdict === "violated") {
+      const failure = { task, checks, plan };
+      status = { ...status, failure };
+      if (plan === undefined) break;
+      await print(status);
       const shrinking = stopwatch();
       const mayGoOn = timeLimit(order.shrinkMs, () => shrinking()[order.cpuMs === undefined ? "wallMs" : "cpuMs"]);
       const shrunk = await shrinkFailure({ ...result, plan }, { mode, mayGoOn });
