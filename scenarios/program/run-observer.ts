@@ -14,6 +14,7 @@ import type { Operator } from "./operator.ts";
 import { Activity } from "./rules/activity.ts";
 import type { Concern, Evidence } from "./rules/concern.ts";
 import { finalConcerns, openConcerns } from "./rules/concerns.ts";
+import { mayRenewExpired } from "./rules/lease-rules.ts";
 import type { ProgramFaultKind } from "./seeds/program-faults.ts";
 
 /** "seed": the faults of a plan. "calm": no faults, to learn which of the situations with these kinds apply. */
@@ -192,8 +193,10 @@ export class RunObserver {
     const [instances, nowMs] = [this.#scene.instances(), this.#scene.nowMs()];
     const isRunning = instances.length > 0 || [...targets.processes.keys()].some(this.#isRunning);
     if (!isRunning || faults.made.length === 0 || !faults.isHealed || nowMs >= endMs) return true;
-    const concerns = this.#wanted(openConcerns({ activity, instances, nowMs, recoverMs }));
+    const evidence = { activity, instances, nowMs, recoverMs };
+    const concerns = this.#wanted(openConcerns(evidence));
     if (concerns.some(({ dueMs }) => dueMs <= nowMs)) return true;
+    if (!settings.ignored.includes("expired-lease-renewed") && mayRenewExpired(evidence)) return false;
     const isObserved =
       nowMs - (activity.healedMs ?? nowMs) >= Math.min(observationMsMin, recoverMs ?? observationMsMin);
     return isObserved && concerns.every(({ dueMs }) => Number.isFinite(dueMs) && dueMs > endMs);

@@ -31,8 +31,8 @@ export class SituationMaker {
 
   /** Whether the faults can be repaired. */
   get isOver(): boolean {
-    const heldMs = this.#scene.nowMs() - (this.#reachedMs ?? Number.POSITIVE_INFINITY);
-    return this.#isLate || heldMs >= (this.#opening?.holdMs ?? 0);
+    const healsMs = this.#reachedMs === undefined ? undefined : this.#opening?.healsAt(this.#reachedMs);
+    return this.#isLate || this.#scene.nowMs() >= (healsMs ?? Number.POSITIVE_INFINITY);
   }
 
   get result(): SituationResult {

@@ -6,7 +6,7 @@
 import type { ProgramFault } from "../faults.ts";
 import type { Operator } from "../operator.ts";
 import type { Activity } from "../rules/activity.ts";
-import { accessesOf, overlaps } from "../rules/key-ranges.ts";
+import { accessesOf, directoryOf, overlaps } from "../rules/key-ranges.ts";
 import type { LeasedKey } from "../rules/leases.ts";
 import type { Instance, Watch } from "../rules/records.ts";
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
@@ -33,9 +33,10 @@ export interface Opening {
   /** Called periodically after the faults, with the calls and further faults that the situation needs. */
   readonly proceed?: () => void;
   readonly isReached: () => boolean;
-  /** The longest wait for `isReached`, and the time from then to the healing. */
+  /** The longest wait for `isReached`. */
   readonly waitMs: number;
-  readonly holdMs: number;
+  /** Returns the time of the healing. */
+  readonly healsAt: (reachedMs: number) => number;
 }
 
 interface Situation {
@@ -46,11 +47,15 @@ interface Situation {
   readonly lack: string;
   /** It needs something that goes on, and not only happens during the start of the program. */
   readonly needsRoutine?: true;
+  /** It rarely finds a bug that the others miss, so it is made only for a verdict. */
+  readonly isVariant?: true;
   readonly findOpening: (scene: Scene) => Opening | undefined;
 }
 
 /** The time for a successor to act after a lease has expired. */
 const successionMs = 3_000;
+/** An instance that polls for a lock asks again within this time. */
+const pollMsMax = 12_000;
 /** The longest wait for a call of Faultline or of the program, beyond the time that it needs without load. */
 const patienceMs = 20_000;
 const recentMs = 1_000;
@@ -77,7 +82,7 @@ export const situations = {
     findOpening(scene) {
       if (scene.instances().length === 0) return undefined;
       const faults = [{ fault: { fault: "killAll", powerLoss: false } }] as const;
-      return { faults, isReached: () => wasMade(scene, "killAll"), waitMs: patienceMs, holdMs: scene.outageMs };
+      return { faults, isReached: () => wasMade(scene, "killAll"), waitMs: patienceMs, healsAt: after(scene.outageMs) };
     },
   },
   "watcher-away": {
@@ -91,12 +96,14 @@ export const situations = {
     meaning: "a write takes effect, but its reply is lost",
     kinds: ["lostReplies"],
     lack: "no instance writes",
+    isVariant: true,
     findOpening: loseReplies,
   },
   "holder-paused": {
     meaning: "the holder of a lock or a leased key is paused until its lease has expired",
     kinds: ["processPauses"],
     lack: "no process holds a leased key",
+    isVariant: true,
     findOpening(scene) {
       const held = leasedKeys(scene).holding.find(({ instance }) => scene.isProcess(instance.name));
       return held && untilExpired(scene, held, [{ fault: { fault: "pauseProcess", process: held.instance.name } }]);
@@ -106,6 +113,7 @@ export const situations = {
     meaning: "an instance and its member are cut off from the other members, until its lease has expired if it has one",
     kinds: ["partitions"],
     lack: "the cluster has fewer than three members",
+    isVariant: true,
     findOpening(scene) {
       const [held] = leasedKeys(scene).holding;
       const instances = scene.instances();
@@ -117,7 +125,7 @@ export const situations = {
         { fault: { fault: "isolate", target: member } },
       ] as const;
       if (held !== undefined) return untilExpired(scene, held, faults);
-      return { faults, isReached: () => wasMade(scene, "isolate"), waitMs: patienceMs, holdMs: scene.outageMs };
+      return { faults, isReached: () => wasMade(scene, "isolate"), waitMs: patienceMs, healsAt: after(scene.outageMs) };
     },
   },
 } satisfies { readonly [name: string]: Situation };
@@ -126,18 +134,28 @@ export type SituationName = keyof typeof situations;
 export const isSituationName = (name: string): name is SituationName => Object.hasOwn(situations, name);
 export const situationNames = Object.keys(situations).filter(isSituationName);
 
+const after = (holdMs: number) => (reachedMs: number) => reachedMs + holdMs;
 const wasMade = ({ activity }: Scene, name: string): boolean => activity.faults.some(({ fault }) => fault === name);
 
 /** `holding` has the holders of locks first. */
 function leasedKeys(scene: Scene): { readonly holding: readonly LeasedKey[]; readonly waiting: readonly LeasedKey[] } {
   const instances = scene.instances();
   const all = scene.activity.leases.heldAt(scene.nowMs()).toSorted((a, b) => a.write.revision - b.write.revision);
-  const holders = new Map(all.toReversed().map((held) => [held.lock, held]));
+  const holders = scene.activity.leases.holdersAt(scene.nowMs());
   const usable = all.filter(({ lease, instance }) => lease.ttlMs <= scene.ttlMsMax && instances.includes(instance));
   const ofLocks = usable.filter(({ lock }) => lock !== undefined);
+  // The keys of some queues have the names of their instances, so each looks like a lock. A waiter watches an older one.
+  const watchesOlder = ({ key, instance, write }: LeasedKey): boolean =>
+    holders.some(
+      (older) =>
+        older.instance !== instance &&
+        older.write.revision < write.revision &&
+        directoryOf(older.key) === directoryOf(key) &&
+        instance.watches.some(({ open, end }) => end === undefined && overlaps(open, older)),
+    );
   return {
-    holding: [...ofLocks.filter((held) => holders.get(held.lock) === held), ...usable.filter(({ lock }) => !lock)],
-    waiting: ofLocks.filter((held) => holders.get(held.lock) !== held),
+    holding: [...ofLocks.filter((held) => holders.includes(held)), ...usable.filter(({ lock }) => !lock)],
+    waiting: ofLocks.filter((held) => !holders.includes(held) || watchesOlder(held)),
   };
 }
 
@@ -147,7 +165,8 @@ function cutOff(scene: Scene, held: LeasedKey | undefined): Opening | undefined 
   return untilExpired(scene, held, [{ fault: { fault: "cutOff", client } }]);
 }
 
-function untilExpired({ nowMs, operator }: Scene, { lease }: LeasedKey, faults: Opening["faults"]): Opening {
+function untilExpired({ nowMs, operator, instances }: Scene, held: LeasedKey, faults: Opening["faults"]): Opening {
+  const { lease } = held;
   let askedMs = Number.NEGATIVE_INFINITY;
   const proceed = (): void => {
     if (nowMs() < Math.max(lease.renewedMs + lease.ttlMs, askedMs + recentMs)) return;
@@ -155,8 +174,14 @@ function untilExpired({ nowMs, operator }: Scene, { lease }: LeasedKey, faults: 
     operator.askForLease(lease.id);
   };
   const isReached = (): boolean => lease.goneBy !== undefined;
+  // The next instance in a queue holds the lock at once, but a lock with one key must be taken.
+  const awaitsSuccessor = held.lock === held.key && instances().length > 1;
+  const healsAt = (reachedMs: number): number => {
+    const takenMs = awaitsSuccessor ? (held.replacedBy?.call.returned?.atMs ?? reachedMs + pollMsMax) : reachedMs;
+    return Math.max(reachedMs, takenMs) + successionMs;
+  };
   // A new leader gives the lease its whole time again.
-  return { faults, proceed, isReached, waitMs: 2 * lease.ttlMs + patienceMs, holdMs: successionMs };
+  return { faults, proceed, isReached, waitMs: 2 * lease.ttlMs + patienceMs, healsAt };
 }
 
 /** A compaction ends a watch only if it removes a revision that the watch needs, so the range must be written twice. */
@@ -185,7 +210,7 @@ function sendWatcherAway(scene: Scene): Opening | undefined {
     proceed,
     isReached,
     waitMs: 2 * patienceMs,
-    holdMs: 0,
+    healsAt: after(0),
   };
 }
 
@@ -200,5 +225,5 @@ function loseReplies(scene: Scene): Opening | undefined {
   const faults = writeCalls.map(
     (call) => ({ fault: { fault: "loseReply", client }, when: { before: "reply", call, client } }) as const,
   );
-  return { faults, isReached: () => wasMade(scene, "loseReply"), waitMs: patienceMs, holdMs: successionMs };
+  return { faults, isReached: () => wasMade(scene, "loseReply"), waitMs: patienceMs, healsAt: after(successionMs) };
 }

@@ -2,7 +2,14 @@
  * What the instances of a program do, as its history shows it: their calls, leases, locks and watches. It reads the
  * history while it grows. The rules judge this state, and aimed faults choose their targets from it.
  */
-import type { CallEvent, FaultEvent, HistoryEvent, ReturnEvent, WatchOpenEvent } from "../../history/history.ts";
+import type {
+  CallEvent,
+  FaultEvent,
+  HistoryEvent,
+  ReturnEvent,
+  RoleEvent,
+  WatchOpenEvent,
+} from "../../history/history.ts";
 import { accessesOf, directoryOf } from "./key-ranges.ts";
 import { Leases } from "./leases.ts";
 import type { Call, Change, Instance, Watch } from "./records.ts";
@@ -26,6 +33,8 @@ export class Activity {
   readonly #watches = new Map<number, Watch>();
   /** For each habit, the names of the instances that have it. */
   readonly #havingHabit = new Map<string, Set<string>>();
+  /** The last term in which each member has led. */
+  readonly #terms = new Map<string, number>();
   #position = 0;
 
   constructor(instanceOf: InstanceOf) {
@@ -54,7 +63,7 @@ export class Activity {
     else if (event.type === "watchOpen") this.#opened(event);
     else if (event.type === "watchReply" || event.type === "watchEnd") this.#onWatch(event);
     else if (event.type === "fault" && event.result === "done") this.#onFault(event);
-    else if (event.type === "role" && event.role === "leader") this.leases.extendAll(event.atMs);
+    else if (event.type === "role" && event.role === "leader") this.#onLeader(event);
     else if (event.type === "program" && (event.kind === "killed" || event.kind === "exited")) {
       const instance = this.#instances.get(event.caller);
       if (instance !== undefined) instance.hasEnded = true;
@@ -109,7 +118,8 @@ export class Activity {
     const instance = this.#instanceAt(open);
     if (instance === undefined) return;
     const { startRevision = 0 } = open;
-    const watch = { open, instance, isEstablished: false, startRevision, nextRevision: startRevision };
+    const locks = this.leases.locksOf(instance, open.atMs);
+    const watch = { open, instance, locks, isEstablished: false, startRevision, nextRevision: startRevision };
     instance.watches.push(watch);
     this.#watches.set(open.watch, watch);
     this.#noteHabit(`watches ${directoryOf(open.key)}`, instance, open.atMs);
@@ -130,6 +140,12 @@ export class Activity {
     }
     const covered = event.progress ? event.revision : (event.events.at(-1)?.kv.modRevision ?? -1);
     watch.nextRevision = Math.max(watch.nextRevision, watch.startRevision, covered + 1);
+  }
+
+  /** A busy leader misses requests for its status, and then appears again with the same term. */
+  #onLeader({ member, term, atMs }: RoleEvent): void {
+    if (this.#terms.get(member) !== term) this.leases.extendAll(atMs);
+    this.#terms.set(member, term);
   }
 
   #onFault(event: FaultEvent): void {

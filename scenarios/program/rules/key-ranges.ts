@@ -11,8 +11,8 @@ export interface Keys {
 
 export type Access = Exclude<KvOperation, TxnOperation>;
 
-/** Keys of one kind, such as `svc/17` and `svc/18`, have the same directory. Without a slash, only digits differ. */
-export const directoryOf = (key: string): string => key.replace(/(?<=.)\/[^/]*$|\d+/g, "");
+/** Keys of one kind, such as `svc/a` and `svc/b`, have the same directory. Numbers and ids in hex do not count. */
+export const directoryOf = (key: string): string => key.replace(/(?<=.)\/[^/]*$|[\da-f][\da-f-]{7,}|\d+/gi, "");
 
 export const overlaps = (a: Keys, b: Keys): boolean => isInside(a.key, b) || isInside(b.key, a);
 

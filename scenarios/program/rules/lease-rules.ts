@@ -13,7 +13,8 @@ const staleRenewalsMs = 5_000;
 
 /**
  * A key counts if its instance kept the lease alive until a fault, and has not renewed it since the healing. A key that
- * another instance has taken over does not count: its former holder may watch it and wait.
+ * another instance has taken over does not count: its former holder may watch it and wait. Nor does a key that the
+ * instance wrote as the holder of a lock that it has lost.
  */
 export function lostKeys({ activity, instances, nowMs, recoverMs }: Evidence): Concern[] {
   const { leases, healedMs, faults } = activity;
@@ -22,7 +23,8 @@ export function lostKeys({ activity, instances, nowMs, recoverMs }: Evidence): C
   return [...leases.keys.values()].flatMap((held): Concern[] => {
     const { key, lease, instance, write } = held;
     const metFault = lease.renewedMs <= healedMs && lease.renewedMs + lease.ttlMs > firstFault.atMs;
-    if (!lease.isKept || !metFault || !instances.includes(instance) || hasTriedAgain(held)) return [];
+    if (!lease.isKept || !metFault || !instances.includes(instance) || hasTriedAgain(held, leases)) return [];
+    if (leases.hasLostAny(held.locks, instance, nowMs)) return [];
     const sinceMs = Math.max(healedMs, leases.expiryMsOf(lease));
     const state =
       nowMs < sinceMs
@@ -44,10 +46,13 @@ export function lostKeys({ activity, instances, nowMs, recoverMs }: Evidence): C
 }
 
 /** An attempt counts even if its comparison fails, because another instance may hold the lock. */
-function hasTriedAgain({ key, lease, instance }: LeasedKey): boolean {
+function hasTriedAgain({ key, lease, instance }: LeasedKey, leases: Leases): boolean {
+  const current = leases.all.get(lease.id) ?? lease;
+  const isOtherLease = (id: string | undefined, call: number): boolean =>
+    id !== undefined && (id !== lease.id || (current !== lease && call > current.grant.event.id));
   const isSuchWrite = ({ event }: Call): boolean =>
     accessesOf(event.operation).some(
-      (it) => it.op === "put" && (it.lease ?? lease.id) !== lease.id && directoryOf(it.key) === directoryOf(key),
+      (it) => it.op === "put" && isOtherLease(it.lease, event.id) && directoryOf(it.key) === directoryOf(key),
     );
   return instance.calls.some(
     (call) => call.returned?.outcome === "ok" && call.returned.atMs > lease.renewedMs && isSuchWrite(call),
@@ -78,6 +83,20 @@ export function staleRenewals({ activity: { leases }, instances, nowMs }: Eviden
         expiry: expiryOf(lease, leases),
       },
     ];
+  });
+}
+
+/**
+ * Whether an instance may still renew a lease that has expired: it has not replaced or revoked it, and a program may wait
+ * for almost a TTL between two renewals.
+ */
+export function mayRenewExpired({ activity: { leases, healedMs = 0 }, instances, nowMs }: Evidence): boolean {
+  return [...leases.all.values()].some(({ id, isKept, goneBy, keys, touchedMs, renewedMs, ttlMs }) => {
+    const held = keys.findLast(({ releasedBy }) => releasedBy === undefined);
+    if (!isKept || goneBy === undefined || held === undefined || !instances.includes(held.instance)) return false;
+    const movesOn = ({ event: { operation, atMs } }: Call): boolean =>
+      atMs > renewedMs && (operation.op === "leaseGrant" || (operation.op === "leaseRevoke" && operation.lease === id));
+    return nowMs < Math.max(touchedMs, healedMs) + ttlMs && !held.instance.calls.some(movesOn);
   });
 }
 

@@ -13,6 +13,8 @@ export interface Lease {
   readonly id: string;
   readonly ttlMs: number;
   readonly keys: LeasedKey[];
+  /** A program may grant an expired lease again. That is a new lease with the same id. */
+  readonly grant: Call;
   /** The last time at which a member granted or renewed it. */
   renewedMs: number;
   /** The last call or reply that may have renewed it. */
@@ -32,6 +34,8 @@ export interface LeasedKey {
   readonly write: Change;
   /** The key of a lock, or the prefix of its queue. */
   readonly lock: string | undefined;
+  /** The locks that its instance held when it wrote it. */
+  readonly locks: readonly string[];
   /** The call with which its instance gave it up. */
   releasedBy?: Call;
   /** The next put or delete of the key. */
@@ -66,6 +70,27 @@ export class Leases {
     );
   }
 
+  /** For each lock, the key that holds it now. */
+  holdersAt(nowMs: number): readonly LeasedKey[] {
+    const holders = new Map<string, LeasedKey>();
+    for (const held of this.ofLocks.length === 0 ? [] : this.heldAt(nowMs)) {
+      if (held.lock === undefined) continue;
+      const isOlder = held.write.revision <= (holders.get(held.lock) ?? held).write.revision;
+      if (isOlder) holders.set(held.lock, held);
+    }
+    return [...holders.values()];
+  }
+
+  /** The locks that the instance holds now. */
+  locksOf(instance: Instance, nowMs: number): readonly string[] {
+    return this.holdersAt(nowMs).flatMap((held) => (held.instance === instance ? (held.lock ?? []) : []));
+  }
+
+  /** Whether the instance lacks one of these locks now. What it did as their holder is then the job of its successor. */
+  hasLostAny(locks: readonly string[], instance: Instance, nowMs: number): boolean {
+    return locks.some((lock) => !this.locksOf(instance, nowMs).includes(lock));
+  }
+
   called(call: Call): void {
     const { operation, atMs } = call.event;
     for (const access of accessesOf(operation)) {
@@ -78,6 +103,9 @@ export class Leases {
       lease.isKept = true;
       lease.touchedMs = atMs;
       if (lease.staleRenewals.length > 0) lease.staleRenewals.push(call);
+    } else if (operation.op === "leaseGrant") {
+      // The reply may be lost, and the next attempt is then refused because the lease exists.
+      if (atMs >= this.expiryMsOf(lease)) this.#granted(call, operation, atMs);
     } else if (operation.op === "leaseRevoke") {
       // A program may give up a lock that it has lost. For a lost registration, a revoke only cleans up.
       const hasExpired = atMs >= this.expiryMsOf(lease);
@@ -92,10 +120,8 @@ export class Leases {
     if (lease !== undefined && operation.op === "leaseKeepAlive") lease.touchedMs = atMs;
     if (returned.outcome !== "ok") return;
     const { answer } = returned;
-    if (answer.op === "leaseGrant") {
-      const times = { ttlMs: answer.ttlSeconds * 1_000, renewedMs: atMs, touchedMs: atMs };
-      this.all.set(answer.lease, { id: answer.lease, ...times, keys: [], isKept: false, staleRenewals: [] });
-    } else if (lease !== undefined && answer.op === "leaseKeepAlive") {
+    if (answer.op === "leaseGrant") this.#granted(call, answer, atMs);
+    else if (lease !== undefined && answer.op === "leaseKeepAlive") {
       if (answer.ttlSeconds > 0) lease.renewedMs = atMs;
       else {
         lease.goneBy ??= call;
@@ -109,18 +135,26 @@ export class Leases {
   changed(write: Change): void {
     const { access, call } = write;
     const [before] = access.op === "put" ? this.#keysIn(access) : [];
+    const lease = access.op === "put" ? this.all.get(access.lease ?? "") : undefined;
     // A holder that updates the value of its key keeps its place in the queue.
-    if (access.op === "put" && before !== undefined && (access.ignoreLease || access.lease === before.lease.id)) return;
+    if (access.op === "put" && before !== undefined && (access.ignoreLease || lease === before.lease)) return;
     for (const held of this.#keysIn(access)) {
       held.replacedBy = write;
       this.keys.delete(held.key);
     }
-    const lease = access.op === "put" ? this.all.get(access.lease ?? "") : undefined;
     if (access.op !== "put" || lease === undefined || call.instance === undefined) return;
-    const held = { key: access.key, lease, instance: call.instance, write, lock: lockOf(call.event.operation, access) };
+    const { instance, event } = call;
+    const lock = lockOf(event.operation, access);
+    const locks = lock === undefined ? this.locksOf(instance, event.atMs) : [];
+    const held = { key: access.key, lease, instance, write, lock, locks };
     this.keys.set(held.key, held);
     lease.keys.push(held);
     if (held.lock !== undefined) this.ofLocks.push(held);
+  }
+
+  #granted(grant: Call, { lease: id, ttlSeconds }: { lease: string; ttlSeconds: number }, atMs: number): void {
+    const times = { ttlMs: ttlSeconds * 1_000, renewedMs: atMs, touchedMs: atMs };
+    this.all.set(id, { id, grant, ...times, keys: [], isKept: false, staleRenewals: [] });
   }
 
   #leaseOf(operation: Operation): Lease | undefined {

@@ -24,6 +24,8 @@ export interface Call {
 export interface Watch {
   readonly open: WatchOpenEvent;
   readonly instance: Instance;
+  /** The locks that its instance held when it opened it. */
+  readonly locks: readonly string[];
   isEstablished: boolean;
   /** It has delivered the revisions from `startRevision` to before `nextRevision`. Both are 0 until they are known. */
   startRevision: number;

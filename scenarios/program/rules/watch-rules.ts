@@ -20,6 +20,7 @@ export function lostWatches({ activity, instances, nowMs, recoverMs = recoveryMs
     const { open, instance, end } = watch;
     if (end === undefined || instance.watches.some((other) => replaces(other, watch))) return [];
     if (isTemporary(watch, activity) || readsOf(instance, open, end.atMs).length >= pollsMin) return [];
+    if (belongsToFormerRole(watch, activity, nowMs)) return [];
     const sinceMs = Math.max(healedMs, end.atMs);
     const how = end.how === "refused" ? "the member canceled it" : "its stream broke";
     const attempt = instance.watches.findLast((other) => isSameRange(other.open, open)) ?? watch;
@@ -55,6 +56,12 @@ function isTemporary({ open, instance, end }: Watch, { leases }: Activity): bool
   const looksAgain = ({ event }: Call): boolean =>
     event.atMs >= (end?.atMs ?? 0) && accessesOf(event.operation).some(isSuchKey);
   return leases.ofLocks.some(({ key }) => key === open.key) && instance.calls.some(looksAgain);
+}
+
+/** A former holder of a lock needs no watch that it opened as the holder, and a new holder need not watch its lock. */
+function belongsToFormerRole({ open, instance, locks }: Watch, { leases }: Activity, nowMs: number): boolean {
+  const isNewLock = (lock: string): boolean => !locks.includes(lock) && open.key.startsWith(lock);
+  return leases.hasLostAny(locks, instance, nowMs) || leases.locksOf(instance, nowMs).some(isNewLock);
 }
 
 /** The revisions at which the instance has read a part of the range since that time. */

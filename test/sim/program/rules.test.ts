@@ -6,7 +6,17 @@ import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Program, type ProgramFault, simulate } from "../../../sim.ts";
 import { failureOf, temporaryOut } from "./kit.ts";
-import { candidate, follower, leader, registration, running, writer } from "./services.ts";
+import {
+  candidate,
+  controller,
+  deafHolder,
+  follower,
+  leader,
+  registration,
+  running,
+  withFixedLease,
+  writer,
+} from "./services.ts";
 
 const checked = { checks: "all", progress: false } as const;
 const twice = <Item>(item: Item): [Item, Item] => [item, item];
@@ -14,12 +24,15 @@ const twice = <Item>(item: Item): [Item, Item] => [item, item];
 test.each([
   ["leased-key-lost", "holder-cut-off", running(registration("stops"))],
   ["leased-key-lost", "waiter-cut-off", running(...twice(candidate({ isRepaired: false })))],
+  ["leased-key-lost", "waiter-cut-off", running(...twice(withFixedLease({ writesAgain: false })))],
   ["expired-lease-renewed", "holder-cut-off", running(registration("renews"))],
   ["endless-retry", "holder-cut-off", running(registration("reuses"))],
   ["watch-lost", "members-down", running(follower("stops"))],
   ["watch-skips-changes", "(?:members-down|watcher-away)", running(follower("continuesFromNow"), writer)],
   ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false })))],
+  ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false, everyMs: 10_000 })))],
+  ["expired-lease-renewed", "holder-cut-off", running(...twice(deafHolder))],
 ])("%s is found in the situation %s, with evidence of the instance that it names", async (rule, situation, program) => {
   const { message, faults } = await failureOf(checked, program);
   const [, instance] = new RegExp(`^${rule}: (p\\d) .*\nusual repair: `).exec(message) ?? [];
@@ -54,6 +67,27 @@ test("a lease that the program never renews may expire, and a watch that it clos
   });
   const runs = await simulate({ ...checked, ignore: ["reply-lost"] }, program);
   expect(runs.map(({ situation }) => situation)).toContain("holder-cut-off");
+});
+
+test("a lease that is granted again with the same id is a new lease", async () => {
+  const ignore = ["members-down", "reply-lost", "holder-paused", "cut-off-with-member"];
+  const runs = await simulate({ ...checked, ignore }, running(withFixedLease({ writesAgain: true })));
+  expect(runs.map(({ situation }) => situation)).toEqual(["calm", "holder-cut-off", undefined]);
+});
+
+test("a former holder of a lock needs neither the key nor the watch that it had as the holder", async () => {
+  const faults: ProgramFault[] = ["p1", "p2"].map((client, position) => ({
+    // p2 is away at first, so that p1 takes the lock.
+    atMs: position === 0 ? 5_000 : 0,
+    fault: { fault: "disconnect", client },
+    forMs: position === 0 ? 70_000 : 3_000,
+  }));
+  const runs = await simulate({ ...checked, ignore: ["situations"], faults }, async (simulation) => {
+    const heal = () => simulation.sleep(60_000).then(simulation.heal);
+    await running(...twice(controller))({ ...simulation, heal }, undefined);
+    return new Etcd3(simulation.connect()).getAll().prefix("active/").keys();
+  });
+  expect(runs).toMatchObject([{ result: ["active/p2"], warnings: [] }]);
 });
 
 test("the name of a situation repeats its failure, and so do the faults of the error", async () => {

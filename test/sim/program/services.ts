@@ -52,6 +52,21 @@ export const registration =
     }
   };
 
+/** Grants its lease again with the same id, and watches the keys of its rivals. */
+export const withFixedLease =
+  ({ writesAgain }: { readonly writesAgain: boolean }): Service =>
+  async (etcd, name, sleep) => {
+    const [ID, own] = [name.slice(1), `election/${name}`];
+    await etcd.watch().prefix("election/").create();
+    for (let hasWritten = false; ; await sleep(1_000)) {
+      await etcd.leaseClient.leaseGrant({ ID, TTL: ttlSeconds }, deadline()).catch(nothing);
+      const queued = etcd.if(own, "Version", "==", 0).then(etcd.put(own).value("").lease(ID));
+      if ((writesAgain || !hasWritten) && !(await queued.commit().catch(nothing))) continue;
+      hasWritten = true;
+      while (await renew(etcd, ID)) await sleep(4_000);
+    }
+  };
+
 export const writer: Service = async (etcd, _name, sleep) => {
   for (let count = 0; ; count++) {
     await etcd.kv.put({ key: key(`config/${count}`) }, deadline()).catch(nothing);
@@ -84,24 +99,58 @@ export const follower =
     }
   };
 
+interface Leading {
+  readonly isFenced: boolean;
+  /** The pause between two attempts to take the lock. */
+  readonly everyMs?: number;
+}
+
+/** Returns the revision at which it has taken the lock "leader". */
+async function claim(etcd: Etcd3, name: string, lease: string): Promise<string | undefined> {
+  const ifFree = etcd.if("leader", "Create", "==", 0).then(etcd.put("leader").value(name).lease(lease));
+  const taken = await ifFree.commit().catch(nothing);
+  return taken?.succeeded ? taken.header.revision : undefined;
+}
+
 /** Takes the lock "leader", and writes "state" for as long as it believes that it holds it. */
 export const leader =
-  ({ isFenced }: { readonly isFenced: boolean }): Service =>
+  ({ isFenced, everyMs = 500 }: Leading): Service =>
   async (etcd, name, sleep) => {
-    for (; ; await sleep(500)) {
+    for (; ; await sleep(everyMs)) {
       const lease = await grant(etcd);
-      if (lease === undefined) continue;
-      const claim = etcd.if("leader", "Create", "==", 0).then(etcd.put("leader").value(name).lease(lease));
-      const taken = await claim.commit().catch(nothing);
-      if (!taken?.succeeded) continue;
+      const revision = lease && (await claim(etcd, name, lease));
+      if (!lease || !revision) continue;
       do {
         await sleep(500);
         const write = etcd.put("state").value(name);
-        const fenced = etcd.if("leader", "Create", "==", taken.header.revision).then(write);
+        const fenced = etcd.if("leader", "Create", "==", revision).then(write);
         await (isFenced ? fenced.commit() : write.exec()).catch(nothing);
       } while (await renew(etcd, lease));
     }
   };
+
+/** Takes the lock "leader", and renews its lease three times in a TTL without reading the reply. */
+export const deafHolder: Service = async (etcd, name, sleep) => {
+  for (; ; await sleep(500)) {
+    const lease = await grant(etcd);
+    if (lease === undefined || !(await claim(etcd, name, lease))) continue;
+    for (; ; await sleep((ttlSeconds * 1_000) / 3)) await Promise.race([renew(etcd, lease), sleep(1_000)]);
+  }
+};
+
+/** Has a key of its own and a watch only while it holds the lock "leader". */
+export const controller: Service = async (etcd, name, sleep) => {
+  for (; ; await sleep(500)) {
+    const lease = await grant(etcd);
+    if (lease === undefined || !(await claim(etcd, name, lease))) continue;
+    await etcd.kv.put({ key: key(`active/${name}`), lease }).catch(nothing);
+    const stream = await etcd.watchClient.watch().catch(nothing);
+    stream?.on("data", nothing).on("error", nothing);
+    stream?.write({ create_request: { key: key("jobs/"), range_end: key("jobs0") } });
+    while (await renew(etcd, lease)) await sleep(4_000);
+    stream?.cancel();
+  }
+};
 
 /** Joins the queue of an election. Unless it is repaired, a candidate that is not the first waits on after its lease has expired. */
 export const candidate =
