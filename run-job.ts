@@ -12,7 +12,9 @@ import { type RunFlags, seedsDefault, withRunOptions } from "./chaos/program/com
 import { RunPrinter } from "./chaos/program/commands/printer.ts";
 import { nameOf } from "./chaos/program/processes/commands.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
+import { unfilledPlaceholder } from "./chaos/program/processes/launch.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
+import { RunPool } from "./chaos/program/run-pool.ts";
 import { runVerb } from "./reports/cli/command.ts";
 import { countOf, requireAtMost, seedsOf } from "./reports/cli/seeds.ts";
 import { faultlineLine } from "./reports/command-line.ts";
@@ -21,12 +23,15 @@ import { requireWritableDirectory } from "./reports/files/output.ts";
 import { MisuseError } from "./scenarios/program/misuse.ts";
 import { allSituations, linesOfSituations } from "./scenarios/program/program-checks.ts";
 import { asksForFaults, hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
+import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { settingsOf } from "./sim/program/options.ts";
 import { seedsMax } from "./sim/program/seeds.ts";
 
 /** A situation waits for leases with this time to live, or with that of --faults-s. */
 const ttlMsMax = 120_000;
 const jobsMax = 64;
+/** One thread carries the proxies of all runs. */
+const jobsDefaultMax = 8;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
@@ -40,7 +45,7 @@ export function run(argv: readonly string[]): Promise<number> {
 async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {
   const target = parseTarget(flags.target);
   if ("problem" in target) throw new UsageError(target.problem);
-  if (flags.jobs > jobsMax)
+  if ((flags.jobs ?? 1) > jobsMax)
     throw new UsageError(`--jobs ${flags.jobs}: each run has a cluster of its own; give at most ${jobsMax}`);
   requireWritableDirectory("--out", flags.out);
   const interruption = new Interruption();
@@ -48,11 +53,11 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
   try {
     const printer = new RunPrinter(flags, { name: nameOf(words), command: faultlineLine(["run", ...argv]) });
     const scratch = supervisor.temporaryDirectory("faultline-run-");
-    return await runCampaign(await jobOf(words, flags, scratch), flags, {
-      printer,
-      scratch,
-      signal: interruption.signal,
-    });
+    const job = await jobOf(words, flags, scratch);
+    // In a script for an earlier release, such a word is plain text.
+    const unfilled = (flags.checks ?? flags.freePorts ?? flags.ready) && unfilledPlaceholder(job);
+    if (unfilled) throw new UsageError(unfilled);
+    return await runCampaign(job, flags, { printer, scratch, signal: interruption.signal });
   } catch (error) {
     if (interruption.signal.aborted) return exitCodes.interrupted;
     if (error instanceof MisuseError) throw new UsageError(error.message);
@@ -88,11 +93,15 @@ async function runCampaign(
   const checks = { enforced, ignored };
   const plans = { ...settings, memberFlags: flags.memberFlag ?? [] };
   if (hidesWrites(plans)) {
-    process.stderr.write(
-      "note     the history lacks the writes of API v2, so only replicas and progress are checked\n",
-    );
+    printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
   }
   const namesSeed = flags.seed !== undefined || settings.isRepeat;
+  const pool = new RunPool({
+    jobs,
+    cores: Math.min(defaultJobs(), jobsDefaultMax),
+    onSharing: (what) =>
+      printer.printNote(`one run at a time, because the command ${what}; see --free-ports, {dir} and --jobs`),
+  });
   const campaign = new Campaign({
     job,
     plans,
@@ -106,17 +115,21 @@ async function runCampaign(
       outageMs: 1.5 * faultsMs,
     },
     world: await realWorld(settings),
-    jobs,
+    pool,
     shrinkMs: shrinkS * 1_000,
     scratch,
     signal,
     onRun: printer.printRun,
+    onNote: printer.printNote,
     onShrinking: ({ run, text }) => {
       const [reason] = text.split("\n");
       process.stderr.write(`seed ${run.seed} fails: ${reason}\ntrying fewer faults for at most ${shrinkS} s\n`);
     },
   });
   const failure = await campaign.run();
+  // A rule or a check of the store judges only the history of its own run.
+  if (pool.hasOverlapped && failure?.cause !== undefined)
+    printer.printNote("runs overlapped; if their commands share a port or a file, give --jobs 1");
   const { lessons, situations } = campaign;
   const lines = lessons === undefined ? [] : linesOfSituations(lessons, situations, checks);
   return printer.printEnd(failure, lines, asksForFaults(settings) && settings.aimed === undefined);

@@ -3,7 +3,8 @@
  * fails. A failed seed is repeated with fewer faults for a limited time. Timing is real, so a repeat can pass by chance:
  * the result is a plan that failed, and not the shortest one.
  *
- * Without --checks, only the seeds decide the verdict. They run first, and whatever the aimed runs find is a warning.
+ * Without --checks, only the seeds decide the verdict. They run first. The main situations follow until the first
+ * finding, which is a warning.
  */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
@@ -38,6 +39,7 @@ import { ClusterError } from "../cluster/cluster-error.ts";
 import { CommandRun } from "./command-run.ts";
 import { CommandFailed, type Job } from "./processes/job.ts";
 import { discardLogs, type RealWorld } from "./real-world.ts";
+import type { PooledRun, RunPool } from "./run-pool.ts";
 
 export interface CampaignOptions {
   readonly job: Job;
@@ -48,8 +50,7 @@ export interface CampaignOptions {
   readonly checks: ProgramChecks;
   readonly observing: ObserverSettings;
   readonly world: RealWorld;
-  /** The number of runs at a time. */
-  readonly jobs: number;
+  readonly pool: RunPool;
   /** No further repeat of a failed seed begins after this time. */
   readonly shrinkMs: number;
   /** Each run gets a directory in this one. */
@@ -57,6 +58,8 @@ export interface CampaignOptions {
   readonly signal: AbortSignal;
   /** Receives each run but the failed one. The logs of its members are removed afterwards. */
   readonly onRun: (finished: FinishedRun) => void;
+  /** Receives sentences about the progress. */
+  readonly onNote: (text: string) => void;
   readonly onShrinking: (failure: Failure) => void;
 }
 
@@ -67,18 +70,18 @@ export interface FinishedRun {
   readonly selection: string;
   /** False: the verdict does not depend on it. */
   readonly counts: boolean;
+  /** False: its faults came after the last call of the command, so they tested nothing. */
+  readonly metFaults: boolean;
   readonly warnings: readonly ProgramFailure[];
 }
 
-type Trial = JudgedTrial & { readonly observation: Observation };
+type Trial = JudgedTrial & { readonly observation: Observation; readonly metFaults: boolean };
 
 export class Campaign {
   /** Undefined until a calm run has passed. */
   lessons: Lessons | undefined;
   readonly situations: SituationResult[] = [];
   readonly #options: CampaignOptions;
-  /** Ends the other runs when one has failed. */
-  readonly #decided = new AbortController();
   #failed: { readonly failure: Failure; readonly aimed: AimedRunName | undefined } | undefined;
   #hasLeasesOrWatches = false;
 
@@ -87,15 +90,9 @@ export class Campaign {
   }
 
   /** Returns undefined if no run fails. @throws MisuseError for a command that cannot be tested */
-  async run(): Promise<ProgramFailure | undefined> {
-    const { aims, seeds, checks, plans, shrinkMs } = this.#options;
-    const seedRuns = seeds.map((seed) => () => this.#runSeed(seed));
-    if (typeof aims === "string") await this.#all(await this.#aimedRuns(aims));
-    else if (aims && checks.enforced.length > 0) await this.#all([...(await this.#aimedRuns()), ...seedRuns]);
-    else {
-      await this.#all(seedRuns);
-      if (aims && this.#hasLeasesOrWatches && this.#failed === undefined) await this.#all(await this.#aimedRuns());
-    }
+  async run(): Promise<(ProgramFailure & Failure) | undefined> {
+    const { plans, shrinkMs } = this.#options;
+    await this.#runAll();
     if (this.#failed === undefined) return undefined;
     const { failure: first, aimed } = this.#failed;
     const whole = unshrunk(first, aimed ?? selectionOf(plans, first.run.seed, undefined), aimed);
@@ -107,21 +104,28 @@ export class Campaign {
     return { ...shrunk, faultsBefore: first.faults.length, shrinking: "done", selection };
   }
 
-  /** Waits for all runs that have begun, also after an error, so that no process is left. */
-  async #all(runs: readonly (() => Promise<void>)[]): Promise<void> {
-    const waiting = runs.values();
-    const errors: unknown[] = [];
-    const work = async (): Promise<void> => {
-      for (const run of waiting) {
-        if (this.#decided.signal.aborted) return;
-        await run().catch((error: unknown) => {
-          if (!this.#decided.signal.aborted) errors.push(error);
-          this.#decided.abort();
-        });
-      }
-    };
-    await Promise.all(Array.from({ length: this.#options.jobs }, work));
-    if (errors.length > 0) throw errors[0];
+  async #runAll(): Promise<void> {
+    const { aims, seeds, checks, job, pool } = this.#options;
+    const seedRuns = seeds.map((seed) => () => this.#runSeed(seed));
+    if (typeof aims === "string") return pool.all(await this.#aimedRuns(aims), { mayOverlap: false });
+    if (checks.enforced.length > 0) {
+      return pool.all([...(aims ? await this.#aimedRuns() : []), ...seedRuns], { mayOverlap: true });
+    }
+    // A script for an earlier release may share a file that no probe finds, and its exit code must not change.
+    await pool.all(seedRuns, { mayOverlap: job.portNames.length > 0 });
+    if (aims && this.#hasLeasesOrWatches && this.#failed === undefined) await this.#seekWarnings();
+  }
+
+  /** The seeds have decided the verdict, so an error of a further run must not change it. */
+  async #seekWarnings(): Promise<void> {
+    const { pool, onNote } = this.#options;
+    onNote("the seeds hold. Runs with aimed faults follow, which can only warn; --ignore situations saves their time");
+    try {
+      await pool.all(await this.#aimedRuns(), { mayOverlap: true });
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      onNote(`the runs with aimed faults ended early: ${error.message}`);
+    }
   }
 
   async #runSeed(seed: number): Promise<void> {
@@ -131,7 +135,7 @@ export class Campaign {
   }
 
   /** Makes the calm run, and returns the runs that follow from it. */
-  async #aimedRuns(only?: AimedRunName): Promise<readonly (() => Promise<void>)[]> {
+  async #aimedRuns(only?: AimedRunName): Promise<readonly PooledRun[]> {
     const { plans, checks } = this.#options;
     const calm = await this.#runTrial(aimedSeed, [], { type: "calm", kinds: plans.kinds });
     this.#finish(calm, calmRun);
@@ -143,7 +147,8 @@ export class Campaign {
       const run = (): Promise<Trial> => this.#runTrial(aimedSeed, [], { type: "situation", ...aim });
       let trial = await run();
       // Real timing can make a run miss its situation by chance.
-      if (trial.failure === undefined && trial.warnings.length === 0 && trial.run.verdict === "unknown") {
+      const hasMissed = trial.failure === undefined && trial.warnings.length === 0 && trial.run.verdict === "unknown";
+      if (hasMissed && checks.enforced.length > 0) {
         discardLogs(trial.run);
         trial = await run();
       }
@@ -155,20 +160,22 @@ export class Campaign {
     });
   }
 
-  #finish({ run, failure, warnings }: Trial, aimed: AimedRunName | undefined): void {
-    const { checks, plans, onRun } = this.#options;
+  #finish({ run, failure, warnings, metFaults }: Trial, aimed: AimedRunName | undefined): void {
+    const { checks, plans, pool, onRun } = this.#options;
     const counts = aimed === undefined || checks.enforced.length > 0;
     if (failure !== undefined && counts) {
       if (failure.cause instanceof MisuseError || this.#failed !== undefined) discardLogs(run);
       if (failure.cause instanceof MisuseError) throw failure.cause;
       this.#failed ??= { failure, aimed };
-      this.#decided.abort();
+      pool.end();
       return;
     }
     const selection = aimed ?? selectionOf(plans, run.seed, undefined);
     const found = failure === undefined ? warnings : [failure];
-    onRun({ run, aimed, selection, counts, warnings: found.map((warning) => unshrunk(warning, selection, aimed)) });
+    const explained = found.map((warning) => unshrunk(warning, selection, aimed));
+    onRun({ run, aimed, selection, counts, metFaults, warnings: explained });
     discardLogs(run);
+    if (!counts && (failure !== undefined || warnings.some(({ concern }) => concern !== undefined))) pool.end();
   }
 
   async #shrink(first: Failure): Promise<Failure> {
@@ -199,12 +206,13 @@ export class Campaign {
     seed: number,
     faults: readonly ProgramFault[],
     purpose: Purpose,
-    signal = AbortSignal.any([this.#options.signal, this.#decided.signal]),
+    signal = AbortSignal.any([this.#options.signal, this.#options.pool.signal]),
   ): Promise<Trial> {
-    const { job, plans, checks, observing, world, scratch } = this.#options;
+    const { job, plans, checks, observing, world, scratch, pool } = this.#options;
     const directory = mkdtempSync(join(scratch, "seed-"));
     const awaitsRecovery = purpose.type === "situation" || checks.enforced.length > 0;
-    const trial = { job, purpose, observing, awaitsRecovery, faults, directory, signal, random: plans.randomOf(seed) };
+    const [probes, random] = [pool.needsProbe, plans.randomOf(seed)];
+    const trial = { job, purpose, observing, awaitsRecovery, probes, faults, directory, signal, random };
     const plan = planOf(plans, seed, faults);
     let commandRun: CommandRun | undefined;
     const memberFaults = plan.faults.map(({ fault }) => fault);
@@ -214,6 +222,7 @@ export class Campaign {
       return false;
     });
     assert(commandRun !== undefined, "a world that returns a result has run the command");
+    pool.learn(commandRun.shares);
     const done = commandRun.resultWith(run);
     const error = "error" in done.outcome ? done.outcome.error : undefined;
     // A failure of Faultline or of the machine says nothing about the program.
@@ -222,7 +231,7 @@ export class Campaign {
       throw signal.aborted ? signal.reason : error;
     }
     const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
-    return { ...judged, observation: done.observation };
+    return { ...judged, observation: done.observation, metFaults: commandRun.faultsMet > 0 };
   }
 }
 

@@ -23,6 +23,7 @@ import { requestsFor } from "../cluster/users.ts";
 import { Commands } from "./processes/commands.ts";
 import type { Instance } from "./processes/instance.ts";
 import type { Job } from "./processes/job.ts";
+import { changedHere } from "./processes/shared-resources.ts";
 import type { RealCluster } from "./real-world.ts";
 import { Waits } from "./waits.ts";
 
@@ -32,6 +33,8 @@ export interface CommandTrial {
   readonly observing: ObserverSettings;
   /** True: after the healing, the run waits until the instances keep the rules for programs, or have broken one. */
   readonly awaitsRecovery: boolean;
+  /** True: the run looks for ports and files that it would share with another run. */
+  readonly probes: boolean;
   readonly faults: readonly ProgramFault[];
   readonly random: Random;
   /** An empty directory for the commands. */
@@ -42,10 +45,15 @@ export interface CommandTrial {
 /** The pause before an instance or a repeated helper starts again. */
 const againMs = 1_000;
 const readyAgainMs = 200;
+const probeEveryMs = 500;
 /** A restarted instance counts as recovered when it has run for so long. */
 const steadyMs = 3_000;
 
 export class CommandRun {
+  /** What the commands would share with another run, such as "listens on port 8080". */
+  shares: string | undefined;
+  /** The number of faults that an instance can have noticed. Those after the last call of a command hit nothing. */
+  faultsMet = 0;
   readonly #trial: CommandTrial;
   readonly #job: Job;
   readonly #cluster: RealCluster;
@@ -95,7 +103,11 @@ export class CommandRun {
     const { signal } = this.#trial;
     const abort = (): void => this.#waits.fail(signal.reason);
     signal.addEventListener("abort", abort);
+    const startEpochMs = Date.now();
+    this.#probeRepeatedly();
     await this.#phases().catch(this.#waits.fail);
+    if (this.#firstRunning() !== undefined) this.#noteFaultsMet();
+    if (this.#trial.probes) this.shares ??= this.#commands.findShared() ?? changedHere(startEpochMs);
     this.#endedMs = this.#cluster.nowMs();
     signal.removeEventListener("abort", abort);
     this.#observer.end();
@@ -110,6 +122,16 @@ export class CommandRun {
     const outcome = this.#waits.failure ?? { result: undefined };
     return { outcome, run, endedMs: this.#endedMs, ...this.#observer.resultOf(run.history, this.#endedMs) };
   }
+
+  #probeRepeatedly(): void {
+    if (!this.#trial.probes) return;
+    this.shares ??= this.#commands.findShared();
+    if (this.shares === undefined) this.#waits.later(probeEveryMs, () => this.#probeRepeatedly());
+  }
+
+  readonly #noteFaultsMet = (): void => {
+    this.faultsMet = this.#faults.made.length;
+  };
 
   async #phases(): Promise<void> {
     const { signal, awaitsRecovery } = this.#trial;
@@ -164,7 +186,8 @@ export class CommandRun {
     };
     for (let instance = 1; instance <= this.#job.instances; instance++) {
       const name = `instance ${instance}`;
-      await this.#commands.addInstance({ name, instance, onCall, onExit: (failure) => this.#exited(name, failure) });
+      const onExit = (failure: string | undefined): void => this.#exited(name, failure);
+      await this.#commands.addInstance({ name, instance, onCall, onCallEnd: this.#noteFaultsMet, onExit });
     }
     for (const instance of this.#commands.instances.values()) instance.restart();
   }
@@ -172,11 +195,13 @@ export class CommandRun {
   #exited(name: string, failure: string | undefined): void {
     const { restarts, areServers } = this.#job;
     const how = failure ?? "exit code 0";
+    // A server whose main loop ends with its watch or its session often exits with 0.
+    const hasGivenUp = areServers && this.#trial.awaitsRecovery && this.#faults.made.length > 0;
     if (restarts && (failure !== undefined || areServers)) {
       this.#lastExit = { name, how, atMs: this.#cluster.nowMs() };
       this.#restarting.add(name);
       this.#waits.later(againMs, () => this.#restarting.delete(name) && this.#commands.instances.get(name)?.restart());
-    } else if (failure === undefined) this.#waits.wake();
+    } else if (failure === undefined && !hasGivenUp) this.#waits.wake();
     else if (!this.#hasCalled) this.#waits.fail(this.#notConnected(name, `ended with ${how} before its first call`));
     else {
       const hint = areServers ? "; if a supervisor would start it again, give --restart" : "";

@@ -4,7 +4,7 @@
 import { standardChecks } from "../plan/checks.ts";
 import type { Aim, Lessons } from "./aim/lessons.ts";
 import type { SituationResult } from "./aim/situation-maker.ts";
-import { type SituationName, situationNames } from "./aim/situations.ts";
+import { type SituationName, situationNames, situations } from "./aim/situations.ts";
 import { type ProgramRule, programRuleNames } from "./rules/concern.ts";
 
 export interface ProgramChecks {
@@ -31,8 +31,11 @@ export const ignorableNames: readonly string[] = [
 ];
 
 /** @param only the run that `FAULTLINE_SEED` names */
-export const wantedAims = ({ aims }: Lessons, { ignored }: ProgramChecks, only: AimedRunName | undefined): Aim[] =>
-  aims.filter(({ situation }) => (only === undefined ? !ignored.includes(situation) : situation === only));
+export function wantedAims({ aims }: Lessons, checks: ProgramChecks, only: AimedRunName | undefined): Aim[] {
+  const isWanted = (name: SituationName): boolean =>
+    !checks.ignored.includes(name) && (checks.enforced.length > 0 || !("isVariant" in situations[name]));
+  return aims.filter(({ situation }) => (only === undefined ? isWanted(situation) : situation === only));
+}
 
 /** One line for each situation: whether it was reached, or why it does not apply. */
 export function linesOfSituations(

@@ -47,7 +47,11 @@ export const hasSameCause = (first: Failure, other: Failure | undefined): other 
   other !== undefined && causeOf(other.run) === causeOf(first.run);
 
 /** A failure as a report takes it, with all its faults. */
-export function unshrunk(failure: Failure, selection: string, aimed: AimedRunName | undefined): ProgramFailure {
+export function unshrunk(
+  failure: Failure,
+  selection: string,
+  aimed: AimedRunName | undefined,
+): ProgramFailure & Failure {
   return { ...failure, faultsBefore: failure.faults.length, shrinking: "off", selection, ...(aimed && { aimed }) };
 }
 

@@ -38,7 +38,7 @@ export interface RunFlags {
   readonly waitS: number;
   readonly recoverS?: number;
   readonly shrinkS: number;
-  readonly jobs: number;
+  readonly jobs?: number;
   readonly out: string;
   readonly reportAll?: true;
   readonly json?: true;
@@ -132,7 +132,12 @@ export function withRunOptions(program: Command): Command {
     )
     .option("--recover-s <S>", "time to keep the rules again after healing (default: 30, or a longer TTL)", seconds(1))
     .addOption(flag("--shrink-s", "a failed seed is repeated with fewer faults").default(120))
-    .addOption(flag("--jobs", "they must share no port or file").default(1))
+    .addOption(
+      flag(
+        "--jobs",
+        "(default: with --checks or --free-ports one for each core, unless runs would share a port or file)",
+      ),
+    )
     .addOption(flag("--out").default(defaultOut))
     .option("--report-all", "write a report of each run, also if it passes")
     .addOption(flag("--json", "one object for each run that counts"))

@@ -5,13 +5,7 @@
 
 import { dirname } from "node:path";
 import { exitCodes } from "../../../reports/exit-code.ts";
-import {
-  exitCodeOfJudgement,
-  faultRows,
-  headlineOf,
-  jsonOfRun,
-  linesOfProblems,
-} from "../../../reports/explain/verdict.ts";
+import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { explain, type TestName, writeReport } from "../../../reports/files/program-failure.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
@@ -40,7 +34,7 @@ export class RunPrinter {
     this.#test = test;
   }
 
-  readonly printRun = ({ run, aimed, selection, counts, warnings }: FinishedRun): void => {
+  readonly printRun = ({ run, aimed, selection, counts, metFaults, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
     if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
     this.#hasNamedTarget = true;
@@ -49,6 +43,7 @@ export class RunPrinter {
     const word = warnings.length > 0 && !counts ? "warning" : run.verdict;
     if (counts || !json) this.#print(run, { aimed, word, report, warnings: texts });
     if (counts) this.#count(run);
+    if (counts && metFaults) this.#faultsMade += faultTallyOf(run.history).made;
     if (report !== undefined && !json) this.#say(`  report ${report}`);
     for (const warning of warnings) {
       const cause = causeOf(warning.run);
@@ -57,6 +52,8 @@ export class RunPrinter {
       this.#warned.add(cause);
     }
   };
+
+  readonly printNote = (text: string): void => note(`note     ${text}`);
 
   /** @returns the exit code */
   printEnd(failure: ProgramFailure | undefined, situations: readonly string[], asksForFaults: boolean): number {
@@ -93,9 +90,8 @@ export class RunPrinter {
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
   }
 
-  #count({ checks, verdict, history }: RunResult): void {
+  #count({ checks, verdict }: RunResult): void {
     this.#judged.push({ scenario: this.#test.name, checks, verdict });
-    this.#faultsMade += faultTallyOf(history).made;
   }
 
   #print(run: RunResult, { aimed, word, report, warnings }: Line): void {
@@ -105,11 +101,9 @@ export class RunPrinter {
       process.stdout.write(`${JSON.stringify({ ...jsonOfRun(named, report && dirname(report)), ...more })}\n`);
       return;
     }
-    const made = faultRows(run.history).filter(({ result, fault }) => result === "done" && fault !== "healAll");
+    const { made } = faultTallyOf(run.history);
     const origin = aimed === undefined ? undefined : aimed === calmRun ? "calm run" : `situation ${aimed}`;
-    this.#say(
-      `${headlineOf(named, { word, origin })}, ${made.length === 1 ? "1 fault" : `${made.length} faults and repairs`}`,
-    );
+    this.#say(`${headlineOf(named, { word, origin })}, ${made} ${made === 1 ? "fault" : "faults"}`);
   }
 
   #say(line: string): void {

@@ -9,7 +9,7 @@ import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import { recording } from "../../../scenarios/program/recording.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
+import type { Status, Transport } from "../../../scenarios/program/transport.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { openProxy } from "../proxy/proxy.ts";
 import { withServices } from "../proxy/services.ts";
@@ -19,6 +19,7 @@ import { CommandOutput } from "./command-output.ts";
 import { Instance } from "./instance.ts";
 import { CommandFailed, type Helpers, type Job } from "./job.ts";
 import { commandIn } from "./launch.ts";
+import { sharedByProcess } from "./shared-resources.ts";
 
 interface CommandsOptions {
   readonly job: Job;
@@ -35,8 +36,9 @@ interface Launch {
   readonly instance: number;
   /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
   readonly onExit: (failure: string | undefined) => void;
-  /** Called before each of its calls. */
+  /** Called before each of its calls, and at the end of the call. */
   readonly onCall?: () => void;
+  readonly onCallEnd?: () => void;
 }
 
 /** A shell ends with these codes if it cannot find or execute a program. */
@@ -113,6 +115,13 @@ export class Commands {
     return recording(transport, { cluster, caller, random: random.fork(`program/leases/${caller}`) });
   }
 
+  /** Returns what one of the processes has open now and would share with another run. */
+  findShared(): string | undefined {
+    const own = { directory: this.#options.directory, ports: [...(this.#ports?.values() ?? [])].flat() };
+    const [shared] = this.#all.flatMap(({ pids }) => pids).flatMap((pid) => sharedByProcess(pid, own) ?? []);
+    return shared;
+  }
+
   /** Resolves when no process is left. */
   async close(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     for (const network of this.networks.values()) network.heal();
@@ -126,7 +135,7 @@ export class Commands {
     return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
   }
 
-  async #launch({ name, words, instance, onExit, onCall }: Launch): Promise<Instance> {
+  async #launch({ name, words, instance, onExit, onCall, onCallEnd }: Launch): Promise<Instance> {
     const { job, directory, cluster, moments, waits } = this.#options;
     const isHelper = this.spared.has(name);
     const network = new ClientNetwork({
@@ -140,7 +149,7 @@ export class Commands {
     const proxy = await openProxy({
       transport: withServices((head, listener) => {
         onCall?.();
-        return recorded(head, listener);
+        return reportingEnd(recorded, onCallEnd)(head, listener);
       }),
       members: cluster.members,
       memberUrls: cluster.clientUrls,
@@ -165,6 +174,21 @@ export class Commands {
     return launched;
   }
 }
+
+const reportingEnd =
+  (transport: Transport, onEnd = (): void => {}): Transport =>
+  (head, listener) => {
+    const end = (status: Status): void => {
+      onEnd();
+      listener.end(status);
+    };
+    const call = transport(head, { message: listener.message, end });
+    const cancel = (reason: string): void => {
+      onEnd();
+      call.cancel(reason);
+    };
+    return { ...call, cancel };
+  };
 
 async function portsOf({ portNames, instances }: Job): Promise<ReadonlyMap<string, readonly number[]>> {
   const ports = await freePorts(portNames.length * instances);

@@ -69,7 +69,11 @@ export class Instance implements TargetProcess {
 
   /** Whether the command or one of its descendants runs. */
   get hasProcesses(): boolean {
-    return this.state === "running" || (this.#current?.tree.scan().length ?? 0) > 0;
+    return this.state === "running" || this.pids.length > 0;
+  }
+
+  get pids(): readonly number[] {
+    return this.#current?.tree.scan() ?? [];
   }
 
   /** Also makes the first start. It waits for the end of the last incarnation, which may still hold a port or a lock. */

@@ -1,7 +1,7 @@
 /*
  * The arguments and the environment of one process of `faultline run`.
  */
-import { fillArguments } from "../../cluster/process/placeholders.ts";
+import { fillArguments, placeholdersIn } from "../../cluster/process/placeholders.ts";
 import type { InstanceOptions } from "./instance.ts";
 import type { Job } from "./job.ts";
 
@@ -42,6 +42,28 @@ export function commandIn(
   };
   return { words, env };
 }
+
+/**
+ * Returns a sentence about the first placeholder for a port or a certificate that would get no value. Other words in
+ * braces may belong to the command.
+ */
+export function unfilledPlaceholder({ words, helpers, portNames, certificates }: Job): string | undefined {
+  const { ready, ...others } = helpers;
+  const commands = [["the command", words], ["--ready", ready], ...Object.entries(others).map(withDashes)] as const;
+  for (const [place, text = []] of commands) {
+    for (const name of [text].flat().flatMap(placeholdersIn)) {
+      const [, port, plural] = /^([a-z]+)-port(s?)$/.exec(name) ?? [];
+      const problem = `{${name}} in ${place} gets no value`;
+      if (name === "cacert" && certificates === undefined) return `${problem}; give --tls`;
+      if (port !== undefined && !portNames.includes(port)) return `${problem}; add ${port} to --free-ports`;
+      if (plural === "" && place !== "the command" && place !== "--ready")
+        return `${problem}, because it belongs to one instance; {${name}s} lists the ports of all`;
+    }
+  }
+  return undefined;
+}
+
+const withDashes = <Value>([flag, value]: readonly [string, Value]) => [`--${flag}`, value] as const;
 
 function givenIn({ instance, urls, directory, ports, certificates, user }: Surroundings): readonly Given[] {
   // Each instance lists another member first, because many clients use only the first endpoint.

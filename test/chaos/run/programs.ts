@@ -19,7 +19,7 @@ const registration = `${client}
   const { ID } = await call("lease/grant", { TTL: 5 });
   await call("kv/put", { key: btoa("svc/" + process.env.FAULTLINE_INSTANCE), lease: ID });
   console.log("registered");
-  setInterval(() => {}, 1000);
+  if (process.argv[2] !== "ends") setInterval(() => {}, 1000);
   while ((await call("lease/keepalive", { ID }).catch(() => ({ result: { TTL: 1 } }))).result?.TTL !== undefined) {
     await new Promise((resolve) => setTimeout(resolve, 200));
   }`;

@@ -100,6 +100,18 @@ test("a command that ends before its first fault has no verdict", async () => {
   expect(code).toBe(1);
 });
 
+test("a fault between the last call of a command and its end does not count", async () => {
+  const isCompacted = `'${node}' '${builtProgram}' etcdctl get n --rev 1 2>&1 | grep compacted`;
+  const options = [
+    ...["--members", "1", "--seed", "1", "--faults", "compactions", "--faults-s", "200"],
+    ...["--ready", "test -e called", "--beside", `until ${isCompacted}; do :; done; touch compacted`],
+  ];
+  const script = `${once}; touch called; until [ -e compacted ]; do sleep 0.1; done`;
+  const { code, stdout } = await start(options, ["sh", "-c", script]).ended;
+  expect(stdout).toMatch(/, [1-9]\d* faults?\nunknown +faults were requested, but no seed made one/);
+  expect(code).toBe(1);
+});
+
 test("a run survives a line longer than any string, and the removal of its directory", async () => {
   const script = `${once}; head -c 600000000 /dev/zero >&2; rm -r {dir}; echo later`;
   const { ended } = start([...oneSeed, "--then", "grep later {dir}/instance-1.out"], ["sh", "-c", script]);
@@ -160,6 +172,8 @@ test.each([
   ["has a --then that does not exist", ["--then", "no-such-program"], [node, "once.mjs"], 2, /--then cannot be run/],
   ["has an empty --then", ["--then", ""], ["true"], 2, /the command is empty/],
   ["has two of --then", ["--then", "false", "--then", "true"], ["true"], 2, /given twice; join its commands with &&/],
+  ["names an unknown port", ["--free-ports", "http"], ["true", "{sql-port}"], 2, /add sql to --free-ports/],
+  ["has one port in --then", ["--free-ports", "a", "--then", "true {a-port}"], ["true"], 2, /\{a-ports\} lists/],
   ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is unknown; give all, none, or a list of/],
 ])("a command that %s is refused with the remedy", async (_name, options, command, code, text) => {
   expect(await start([...oneMember, ...options], command).ended).toMatchObject({

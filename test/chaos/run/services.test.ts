@@ -15,6 +15,7 @@ const jsonLines = (text: string) =>
     .map((line) => JSON.parse(line));
 const aimed = [
   ...["--server", "--members", "1", "--faults", "partitions", "--faults-s", "1", "--recover-s", "1", "--seeds", "1"],
+  ...["--jobs", "1"],
   // A calm run of one second could end before the key is written.
   ...["--ready", "grep -q registered {dir}/instance-1.out"],
 ];
@@ -33,6 +34,14 @@ test("without --checks, that finding is a warning, and the JSON has only the see
   expect(jsonLines(stdout)).toMatchObject([{ seed: 1, verdict: "holds" }]);
   expect(stderr).toMatch(/^warning: leased-key-lost: instance 1 .*^warning .* with --checks all/ms);
   expect(code).toBe(0);
+});
+
+test("with --checks, a server that ends with exit code 0 after a fault has failed", async () => {
+  const options = [...aimed, "--checks", "all"];
+  const { code, stderr } = await start(options, [node, "register.mjs", "ends"], { FAULTLINE_SEED: "holder-cut-off" })
+    .ended;
+  expect(stderr).toMatch(/^instance 1 ended with exit code 0; .* give --restart/m);
+  expect(code).toBe(1);
 });
 
 test("the set-up comes first, the faults wait for the restarted instances, and each has a port of its own", async () => {
