@@ -3,8 +3,10 @@
  * workload never calls still holds, with `judged` 0: the run did not set out to test it.
  *
  * A simulated run is one short sample of a campaign, and a fault may well refuse its only lease or watch. It therefore
- * needs only an answered call, and not even that if it ended early at a limit of the simulator.
+ * needs only an answered call, and not even that if it ended early at a limit of the simulator. The same holds for the
+ * leases and watches of a user's program, which may come just before the end of its run.
  */
+import type { HistoryEvent } from "../history/history.ts";
 import type { CompactHistory, Op } from "../history/operations.ts";
 import { type CheckResult, noAnswerText, unknownResult } from "./verdict.ts";
 
@@ -28,7 +30,7 @@ function lackOf({ name, judged }: CheckResult, history: CompactHistory): string 
   if (name === "linearizable") {
     return ops.some(isAnswered) || (isSimulated && endsEarly(events)) ? undefined : noAnswerText(ops.length);
   }
-  if (isSimulated) return undefined;
+  if (isSimulated || (name !== "replicas" && events.some(isOfProgram))) return undefined;
   const unanswered = (what: string, isOfKind: (op: Op) => boolean): string | undefined => {
     const attempts = ops.some((op) => isOfKind(op) && isAnswered(op)) ? 0 : ops.filter(isOfKind).length;
     return attempts < attemptsMin ? undefined : `none of ${attempts} ${what} was answered`;
@@ -42,5 +44,8 @@ function lackOf({ name, judged }: CheckResult, history: CompactHistory): string 
   const isCluster = (meta?.members?.length ?? 0) > 1 && events.some((event) => event.type === "phase");
   return name === "replicas" && isCluster && judged < 2 ? "fewer than two members reported a hash" : undefined;
 }
+
+const isOfProgram = (event: HistoryEvent): boolean =>
+  (event.type === "call" || event.type === "watchOpen") && event.caller !== undefined;
 
 const isAnswered = ({ outcome }: Op): boolean => outcome === "ok";

@@ -117,6 +117,11 @@ describe("no pass without evidence", () => {
   test("no watch of a drill received a reply", () => {
     expect(checkHistory(real().put(1, "a", "1", 2).watch(1).events).detail).toContain("none of 1 watches");
   });
+  test("but the only watch of a program may meet a fault", () => {
+    const { events } = real().put(1, "a", "1", 2).watch(1);
+    const ofProgram = events.map((event) => (event.type === "watchOpen" ? { ...event, caller: "instance 1" } : event));
+    expect(checkHistory(ofProgram).verdict).toBe("holds");
+  });
   test("the history of a run ends before its final reads", () => {
     expect(checkHistory(new Recorder().phase("safety").put(1, "a", "1", 2).events).verdict).toBe("unknown");
   });
