@@ -57,6 +57,8 @@ class HistoryDescriber {
   readonly #calls = new Map<number, Connection>();
   readonly #watches = new Map<number, Connection>();
   readonly #roles = new Map<string, string>();
+  /** The last role of each member other than "unreachable". */
+  readonly #answers = new Map<string, string>();
 
   /** @returns undefined for an event that tells the reader nothing new */
   describe(event: ShownEvent): Described | undefined {
@@ -128,13 +130,15 @@ class HistoryDescriber {
     const before = this.#roles.get(lane);
     if (before === state) return undefined;
     this.#roles.set(lane, state);
-    // Every member begins as a follower.
+    // Every member begins as a follower. A busy one misses a request for its status, and then answers as before.
+    const isPoll = belief.role === "unreachable" || this.#answers.get(lane) === state;
+    if (belief.role !== "unreachable") this.#answers.set(lane, state);
     return {
       kind: "state",
       lane,
       text,
       belief,
-      ...(before === undefined && belief.term === 0 ? { isRoutine: true } : {}),
+      ...(isPoll || (before === undefined && belief.term === 0) ? { isRoutine: true } : {}),
     };
   }
 }

@@ -42,6 +42,14 @@ test("the events of a process are in its own lane, beside the clients", () => {
   expect(processes).toMatchObject([{ label: "worker", events: texts.map((text) => ({ text })) }]);
 });
 
+test("a busy leader that misses requests for its status is announced once", () => {
+  const history = Array.from({ length: 9 }, (_none, atMs): HistoryEvent => {
+    return { type: "role", atMs, member: "n1", role: atMs % 2 === 0 ? "leader" : "unreachable", term: 1 };
+  });
+  const news = runEventsOf(shownHistoryOf(history)).filter(({ isRoutine }) => !isRoutine);
+  expect(news.map(({ text }) => text)).toEqual(["leader in term 1"]);
+});
+
 test("a fault lasts until its own repair has reached all its members", () => {
   const faults = new ActiveFaults();
   faults.note({ name: "killAll", members: ["n1", "n2"] }, 1);
