@@ -40,6 +40,8 @@ export interface RunResult<Kind = Plan> {
   readonly repeatPlan?: string;
   /** The name of the known failure whose plan this run used. Absent: the plan was not taken from `--known`. */
   readonly known?: string;
+  /** For a program's run that no seed generates: "calm run", or for example "situation members-down". */
+  readonly origin?: string;
   /** A guided search has changed the plan of the seed. */
   readonly varied?: true;
   /** The documented limit of core at which the run of a small scope ended early. Nothing was checked after it. */

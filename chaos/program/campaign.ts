@@ -70,12 +70,14 @@ export interface FinishedRun {
   readonly selection: string;
   /** False: the verdict does not depend on it. */
   readonly counts: boolean;
+  /** The number of faults that began. */
+  readonly faults: number;
   /** False: its faults came after the last call of the command, so they tested nothing. */
   readonly metFaults: boolean;
   readonly warnings: readonly ProgramFailure[];
 }
 
-type Trial = JudgedTrial & { readonly observation: Observation; readonly metFaults: boolean };
+type Trial = JudgedTrial & Pick<FinishedRun, "faults" | "metFaults"> & { readonly observation: Observation };
 
 export class Campaign {
   /** Undefined until a calm run has passed. */
@@ -84,6 +86,7 @@ export class Campaign {
   readonly #options: CampaignOptions;
   #failed: { readonly failure: Failure; readonly aimed: AimedRunName | undefined } | undefined;
   #hasLeasesOrWatches = false;
+  #hasPassed = false;
 
   constructor(options: CampaignOptions) {
     this.#options = options;
@@ -160,20 +163,23 @@ export class Campaign {
     });
   }
 
-  #finish({ run, failure, warnings, metFaults }: Trial, aimed: AimedRunName | undefined): void {
+  #finish({ run, failure, warnings, faults, metFaults }: Trial, aimed: AimedRunName | undefined): void {
     const { checks, plans, pool, onRun } = this.#options;
     const counts = aimed === undefined || checks.enforced.length > 0;
     if (failure !== undefined && counts) {
-      if (failure.cause instanceof MisuseError || this.#failed !== undefined) discardLogs(run);
-      if (failure.cause instanceof MisuseError) throw failure.cause;
+      // After a run has passed, the command line is right. A start that then fails is the program's, and needs a report.
+      const isMisuse = failure.cause instanceof MisuseError && !this.#hasPassed;
+      if (isMisuse || this.#failed !== undefined) discardLogs(run);
+      if (isMisuse) throw failure.cause;
       this.#failed ??= { failure, aimed };
       pool.end();
       return;
     }
+    this.#hasPassed ||= failure === undefined;
     const selection = aimed ?? selectionOf(plans, run.seed, undefined);
     const found = failure === undefined ? warnings : [failure];
     const explained = found.map((warning) => unshrunk(warning, selection, aimed));
-    onRun({ run, aimed, selection, counts, metFaults, warnings: explained });
+    onRun({ run, aimed, selection, counts, faults, metFaults, warnings: explained });
     discardLogs(run);
     if (!counts && (failure !== undefined || warnings.some(({ concern }) => concern !== undefined))) pool.end();
   }
@@ -231,7 +237,7 @@ export class Campaign {
       throw signal.aborted ? signal.reason : error;
     }
     const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
-    return { ...judged, observation: done.observation, metFaults: commandRun.faultsMet > 0 };
+    return { ...judged, observation: done.observation, faults: done.made.length, metFaults: commandRun.faultsMet > 0 };
   }
 }
 

@@ -149,15 +149,21 @@ export class CommandRun {
     this.#observer.stop();
     this.#faults.heal();
     await this.#untilEndedOrSteady();
-    if (awaitsRecovery) await this.#waits.untilCalled((done) => this.#observer.untilRecovered(done));
+    if (awaitsRecovery) {
+      await this.#untilServing();
+      await this.#waits.untilCalled((done) => this.#observer.untilRecovered(done));
+    }
     await endChecks?.();
     await Promise.all(companions.map((companion) => companion.close("SIGTERM")));
     if (then === undefined) return;
-    const { waitMs } = this.#job;
-    const serves = (done: () => void): void => this.#operator.untilServing(this.#cluster.servesClients, done);
-    if (!(await this.#waits.untilCalled(serves, waitMs)))
-      throw new Error(`the healed cluster did not serve ${within(waitMs)}`);
+    if (!(await this.#untilServing())) throw new Error(`the healed cluster did not serve ${within(this.#job.waitMs)}`);
     await this.#untilExited("then", await this.#commands.startHelper("then", then));
+  }
+
+  /** Resolves to false if the members do not serve in time. */
+  #untilServing(): Promise<boolean> {
+    const serves = (done: () => void): void => this.#operator.untilServing(this.#cluster.servesClients, done);
+    return this.#waits.untilCalled(serves, this.#job.waitMs);
   }
 
   async #setUp(): Promise<void> {

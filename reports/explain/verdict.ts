@@ -103,13 +103,8 @@ export function jsonOfRun(
 }
 
 /** The verdict of a run, its origin and its size. */
-export function headlineOf(
-  run: Omit<RunResult, "plan" | "history">,
-  {
-    word = run.verdict,
-    origin = `seed ${run.seed}`,
-  }: { readonly word?: string; readonly origin?: string | undefined } = {},
-): string {
+export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: string = run.verdict): string {
+  const { origin = `seed ${run.seed}` } = run;
   const size = run.scope === undefined ? `operations, ${run.checks.length} checks` : "steps";
   const gap =
     run.unavailableMs === undefined

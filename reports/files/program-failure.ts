@@ -8,7 +8,7 @@ import { cpSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
-import { calmRun } from "../../scenarios/program/program-checks.ts";
+import { originOf } from "../../scenarios/program/program-checks.ts";
 import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
@@ -77,7 +77,7 @@ export function writeReport(
   let path = first;
   for (let copy = 2; written.has(path); copy++) path = `${first}-${copy}`;
   written.add(path);
-  writeRun(path, { ...run, scenario: test.name, repeat });
+  writeRun(path, { ...run, ...originOf(selection), scenario: test.name, repeat });
   return join(path, "report.html");
 }
 
@@ -123,8 +123,7 @@ function storyOf(failure: ProgramFailure): readonly StoryStep[] {
 }
 
 function headingOf({ run, faults, made, faultsBefore, shrinking, aimed }: ProgramFailure): string {
-  const origin =
-    aimed === undefined ? `Seed ${run.seed}` : aimed === calmRun ? "The calm run" : `The situation ${aimed}`;
+  const origin = aimed === undefined ? `Seed ${run.seed}` : `The ${originOf(aimed).origin}`;
   const seed = `${origin}${run.world === "real" ? ` on real ${run.target} processes` : ""}`;
   const { length } = aimed === undefined ? faults : made;
   const count = length === 1 ? "1 fault" : `${length} faults`;

@@ -59,7 +59,7 @@ function caseOfProblems(problems: readonly [Problem, ...Problem[]]): Case {
 }
 
 function suiteOf(run: RunSummary, excuse: string | undefined): Suite {
-  const origin = `${run.known === undefined ? `seed ${run.seed}` : `known ${run.known}`}${run.wasRepeated ? ", first attempt" : ""}`;
+  const origin = `${run.known === undefined ? (run.origin ?? `seed ${run.seed}`) : `known ${run.known}`}${run.wasRepeated ? ", first attempt" : ""}`;
   const repeat = repeatLine(run);
   const tested = testedText(testedOf(run));
   const nameOf = (title: string): string => `${title} (${origin}, ${run.target})`;

@@ -81,10 +81,13 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   return documentOf({ title, body, simulator: buttons.length === 0 ? undefined : extras.simulator });
 }
 
-function originOf({ scenario, seed, scope, varied, world, target }: PicturedRun, { shrinking }: PicturedRun): string {
+function originOf(
+  { scenario, seed, origin, scope, varied, world, target }: PicturedRun,
+  { shrinking }: PicturedRun,
+): string {
   return [
     scope === undefined ? scenario : `${scope} scope`,
-    `seed ${seed}${varied ? ", varied" : ""}`,
+    origin ?? `seed ${seed}${varied ? ", varied" : ""}`,
     world === "sim" ? "simulated" : `real processes: ${target}`,
     ...(shrinking ? [`shrunk to ${countText(shrinking.parts)} of ${countText(shrinking.partsBefore)} parts`] : []),
   ].join(" · ");

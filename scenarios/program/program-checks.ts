@@ -2,9 +2,10 @@
  * What a user can ask of the rules and situations for programs, in `faultline run` and in `simulate`.
  */
 import { standardChecks } from "../plan/checks.ts";
+import type { RunResult } from "../run.ts";
 import type { Aim, Lessons } from "./aim/lessons.ts";
 import type { SituationResult } from "./aim/situation-maker.ts";
-import { type SituationName, situationNames, situations } from "./aim/situations.ts";
+import { isSituationName, type SituationName, situationNames, situations } from "./aim/situations.ts";
 import { type ProgramRule, programRuleNames } from "./rules/concern.ts";
 
 export interface ProgramChecks {
@@ -16,6 +17,13 @@ export interface ProgramChecks {
 /** The name of the run without faults, from which the aimed ones learn. */
 export const calmRun = "calm";
 export type AimedRunName = SituationName | typeof calmRun;
+
+/** Names a run by its value of `FAULTLINE_SEED`, unless that is a seed. */
+export function originOf(selection: string | undefined): Pick<RunResult, "origin"> {
+  if (selection === calmRun) return { origin: "calm run" };
+  return isSituationName(selection ?? "") ? { origin: `situation ${selection}` } : {};
+}
+
 /** The calm run and the aimed ones have the cluster of this seed. */
 export const aimedSeed = 1;
 /** In the list of ignored names: no calm run and no situation. */

@@ -132,12 +132,13 @@ export class RunObserver {
     if (this.#maker !== undefined) this.#read().#maker?.end();
   }
 
-  /** Call this after the healing. `done` is called when the program keeps all rules, has broken one, or has ended. */
+  /** Call this when the healed members serve. `done` is called when the program keeps all rules, has broken one, or has ended. */
   untilRecovered(done: () => void): void {
     const { targets, settings } = this.#options;
-    const endMs = this.#scene.nowMs() + 2 * settings.ttlMsMax + (settings.recoverMs ?? 0);
+    const startMs = this.#scene.nowMs();
+    const endMs = startMs + 2 * settings.ttlMsMax + (settings.recoverMs ?? 0);
     const judge = (): void => {
-      this.#hasRecovered = this.#read().#isDecided(endMs);
+      this.#hasRecovered = this.#read().#isDecided(startMs, endMs);
       if (this.#hasRecovered) done();
       else targets.later(judgeEveryMs, judge);
     };
@@ -186,7 +187,7 @@ export class RunObserver {
     return item.forMs === undefined && mayHaveDuration(item.fault) ? { ...item, forMs } : item;
   }
 
-  #isDecided(endMs: number): boolean {
+  #isDecided(startMs: number, endMs: number): boolean {
     const { targets, faults, settings } = this.#options;
     const { activity } = this.#scene;
     const { recoverMs } = settings;
@@ -198,7 +199,8 @@ export class RunObserver {
     if (concerns.some(({ dueMs }) => dueMs <= nowMs)) return true;
     if (!settings.ignored.includes("expired-lease-renewed") && mayRenewExpired(evidence)) return false;
     const isObserved =
-      nowMs - (activity.healedMs ?? nowMs) >= Math.min(observationMsMin, recoverMs ?? observationMsMin);
+      nowMs - Math.max(startMs, activity.healedMs ?? nowMs) >=
+      Math.min(observationMsMin, recoverMs ?? observationMsMin);
     return isObserved && concerns.every(({ dueMs }) => Number.isFinite(dueMs) && dueMs > endMs);
   }
 

@@ -69,7 +69,7 @@ ${meanings(situations)}
 
 Examples:
   faultline run --checks all --instances 2 --then "python verify.py" -- python worker.py {endpoint}
-  faultline run --checks all --server --instances 3 --jobs 4 -- ./api --etcd {endpoints}`;
+  faultline run --checks all --server --instances 3 -- ./api --etcd {endpoints}`;
 
 export function withRunOptions(program: Command): Command {
   const seconds = (min: number) => wholeNumber({ min, max: 36_000 });

@@ -11,7 +11,7 @@ import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
 import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
-import { type AimedRunName, calmRun } from "../../../scenarios/program/program-checks.ts";
+import { type AimedRunName, originOf } from "../../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { FinishedRun } from "../campaign.ts";
@@ -34,14 +34,14 @@ export class RunPrinter {
     this.#test = test;
   }
 
-  readonly printRun = ({ run, aimed, selection, counts, metFaults, warnings }: FinishedRun): void => {
+  readonly printRun = ({ run, aimed, selection, counts, faults, metFaults, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
     if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
     this.#hasNamedTarget = true;
     const report = reportAll ? writeReport(run, { selection, out, test: this.#test }) : undefined;
     const texts = warnings.map(({ text }) => text);
     const word = warnings.length > 0 && !counts ? "warning" : run.verdict;
-    if (counts || !json) this.#print(run, { aimed, word, report, warnings: texts });
+    if (counts || !json) this.#print(run, { aimed, word, faults, report, warnings: texts });
     if (counts) this.#count(run);
     if (counts && metFaults) this.#faultsMade += faultTallyOf(run.history).made;
     if (report !== undefined && !json) this.#say(`  report ${report}`);
@@ -64,6 +64,7 @@ export class RunPrinter {
       this.#print(failure.run, {
         aimed: failure.aimed,
         word: failure.run.verdict,
+        faults: failure.made.length,
         report: explained?.report,
         warnings: [],
       });
@@ -94,16 +95,14 @@ export class RunPrinter {
     this.#judged.push({ scenario: this.#test.name, checks, verdict });
   }
 
-  #print(run: RunResult, { aimed, word, report, warnings }: Line): void {
-    const named = { ...run, scenario: this.#test.name };
+  #print(run: RunResult, { aimed, word, faults, report, warnings }: Line): void {
+    const named = { ...run, ...originOf(aimed), scenario: this.#test.name };
     if (this.#flags.json) {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
       process.stdout.write(`${JSON.stringify({ ...jsonOfRun(named, report && dirname(report)), ...more })}\n`);
       return;
     }
-    const { made } = faultTallyOf(run.history);
-    const origin = aimed === undefined ? undefined : aimed === calmRun ? "calm run" : `situation ${aimed}`;
-    this.#say(`${headlineOf(named, { word, origin })}, ${made} ${made === 1 ? "fault" : "faults"}`);
+    this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}`);
   }
 
   #say(line: string): void {
@@ -114,6 +113,7 @@ export class RunPrinter {
 interface Line {
   readonly aimed: AimedRunName | undefined;
   readonly word: string;
+  readonly faults: number;
   readonly report: string | undefined;
   readonly warnings: readonly string[];
 }

@@ -26,6 +26,8 @@ test("with --checks, a service that never registers again fails in the situation
     /^holds .* calm run .*\nviolated .* situation holder-cut-off .*\nreached +holder-cut-off\nleft out /,
   );
   expect(stderr).toMatch(/^leased-key-lost: instance 1 lost "svc\/1".*with 1 fault:.*FAULTLINE_SEED=holder-cut-off /ms);
+  const [, page = ""] = /^report +(.*)/m.exec(stderr) ?? [];
+  expect(readFileSync(page, "utf8")).toMatch(/<title>.* · situation holder-cut-off · /);
   expect(code).toBe(1);
 });
 
@@ -84,6 +86,13 @@ test.each([
 ])("a run ends when %s", async (_name, options, script, code, text) => {
   const ended = await start([...oneSeed, ...options], ["sh", "-c", script]).ended;
   expect(ended).toMatchObject({ code, stderr: expect.stringMatching(text) });
+});
+
+test("a start that fails after a seed has passed is a failure with a report, and no wrong command line", async () => {
+  const options = ["--members", "1", "--faults", "none", "--seeds", "2"];
+  const { code, stderr } = await start(options, ["sh", "-c", `mkdir lock && ${once}`]).ended;
+  expect(stderr).toMatch(/before its first call.*^Seed 2 .*^report /ms);
+  expect(code).toBe(1);
 });
 
 test("a client with TLS and a user works, one without the user is refused, and Faultline still compacts", async () => {
