@@ -6,6 +6,13 @@
 /** A broken invariant; not used for refused requests or for failures of the world. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
+  /** The message without its values. */
+  readonly text: string;
+
+  constructor(text: string, values = "") {
+    super(`${text}${values}`);
+    this.text = text;
+  }
 }
 
 /** Throws {@link InvariantViolation} when the condition is false. The message shows `a` and `b` after the text. */
@@ -15,7 +22,7 @@ export function assert(condition: boolean, text: string, a?: unknown, b?: unknow
 
 /** Keeps `assert` short enough for V8 to inline. Failure reports omit stack frames whose name contains "assert". */
 function assertionError(text: string, a: unknown, b: unknown): InvariantViolation {
-  return new InvariantViolation(a === undefined ? text : b === undefined ? `${text} (${a})` : `${text} (${a}, ${b})`);
+  return new InvariantViolation(text, a === undefined ? "" : b === undefined ? ` (${a})` : ` (${a}, ${b})`);
 }
 
 /**

@@ -97,6 +97,8 @@ export interface StoryStep {
   /** "member": a member acts by itself, as in an election. "step": any other step of a small scope. */
   readonly kind: "fault" | "call" | "watch" | "lease" | "event" | "member" | "step" | "error";
   readonly text: string;
+  /** The member or the process of a program that acts by itself. */
+  readonly actor?: string;
   /** The role and term of each member after the step. */
   readonly beliefs?: string;
   /** The step is part of the contradiction. */

@@ -140,7 +140,7 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;
   if (step.watch !== undefined) return event.watch === step.watch && event.atMs === step.atMs;
   if (step.kind === "fault") return event.kind === "fault";
-  return (event.belief !== undefined || event.kind === "note") && event.lane !== "" && step.text.includes(event.lane);
+  return (event.belief !== undefined || event.kind === "note") && event.lane === step.actor;
 }
 
 /** The messages that arrive or are lost. */

@@ -134,7 +134,7 @@ function electionSteps(history: readonly HistoryEvent[], endMs: number): TimedSt
     if (event.type !== "role" || event.role !== "leader" || event.atMs > endMs || steps.has(event.term)) continue;
     if (event.term === 0) continue;
     const { atMs, member, term } = event;
-    steps.set(term, { atMs, kind: "member", text: `${member} becomes the leader of term ${term}` });
+    steps.set(term, { atMs, kind: "member", actor: member, text: `${member} becomes the leader of term ${term}` });
   }
   return [...steps.values()].slice(-electionsMax);
 }

@@ -7,6 +7,7 @@ import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Work } from "../../scenarios/findings/judgement.ts";
 import { isRecord } from "../../scenarios/shape.ts";
+import { upgradedRun } from "../../scenarios/upgrade-run.ts";
 import { withRunDirectory } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
@@ -87,7 +88,7 @@ export function readBlob(path: string): ShardBlob {
     );
   }
   const isOldSearch = blob.version === 1 && /^drill .* for \d+ ms$/s.test(blob.config ?? "");
-  return (isOldSearch ? { ...blob, isSearch: true } : blob) as ShardBlob;
+  return { ...blob, runs: blob.runs.map(upgradedRun), ...(isOldSearch && { isSearch: true }) } as ShardBlob;
 }
 
 /** @throws UsageError when shards occur twice or belong to different campaigns */

@@ -2,16 +2,17 @@
  * Reads the directory of a run. A crash, a full disk or an interrupted download can leave its files missing or cut off.
  * The result then has what is left, and a sentence for each loss.
  */
+
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { messageOf, shellWord, tooDeepAt } from "../../core/text.ts";
-import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import { revisionInText, upgradedEvent } from "../../scenarios/history/upgrade.ts";
+import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
+import { upgradedRun } from "../../scenarios/upgrade-run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
 import { amountText, countText } from "../html.ts";
@@ -51,20 +52,14 @@ export function readRun(path: string): StoredRun {
   if (cluster?.failure !== undefined)
     files.expect("cluster/report.html", "The link to the whole cluster leads nowhere.");
   const run = {
-    ...result,
-    checks: result.checks.map(upgradedCheck),
+    ...upgradedRun(result),
     plan,
     history,
     ...(trace && { trace }),
     ...(cluster && { cluster }),
   };
-  return { run, shrunk, steps, missing: files.missing };
+  return { run, shrunk: shrunk && upgradedRun(shrunk), steps, missing: files.missing };
 }
-
-const upgradedCheck = (check: CheckResult): CheckResult => ({
-  ...check,
-  violations: check.violations.map((it) => (it.watches.length === 0 ? it : { ...revisionInText(it.text), ...it })),
-});
 
 class RunFiles {
   readonly missing: string[] = [];

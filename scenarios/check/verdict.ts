@@ -15,6 +15,8 @@ export interface BrokenRule {
   readonly text: string;
   /** The member that failed, if the rule is about one member. */
   readonly member?: string;
+  /** The member's own words: its error, or its last log message. */
+  readonly message?: string;
 }
 
 /** A broken rule with its evidence, small enough to verify by hand. */
@@ -24,8 +26,6 @@ export interface Violation extends BrokenRule {
   readonly watches: readonly number[];
   /** The revision that is wrong, or that a watch missed. */
   readonly revision?: number;
-  /** The member's own words: its error, or its last log message. */
-  readonly message?: string;
   /** The stack that the member logged with a panic, as lines. */
   readonly stack?: string;
   /** Where a member or a program failed: a place in its code, or which command ended in which way. */

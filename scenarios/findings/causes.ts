@@ -25,7 +25,7 @@ type Checked = { readonly checks: readonly CheckResult[] };
  */
 export function causeOf({ checks }: Checked): string | undefined {
   const check = checks.find(({ verdict }) => verdict === "violated");
-  if (check !== undefined) return symptomOf(check.name, check.violations[0] ?? { rule: "violated", text: "" });
+  if (check !== undefined) return symptomOf(check.name, check.violations[0] ?? { rule: "violated" });
   const undecided = checks.filter(({ verdict }) => verdict === "unknown").map(({ name }) => name);
   return undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`;
 }
@@ -100,19 +100,10 @@ export function withViolationFirst(checks: readonly CheckResult[], name: string,
   return [...first, ...checks.filter((check) => check.name !== name)];
 }
 
-/** These rules of the simulator say only that a member ended. Their text is the member's own message, then its values. */
-const generalRules = ["assertion", "exception", "member-stopped", "member-refused-to-start"];
 const messageLengthMax = 200;
 
-function symptomOf(
-  check: string,
-  violation: Pick<Violation, "rule" | "text" | "message" | "place" | "missed">,
-): string {
-  const {
-    text,
-    place,
-    message = generalRules.includes(violation.rule) ? text.replace(/[\n(].*/s, "") : "",
-  } = violation;
+function symptomOf(check: string, violation: Pick<Violation, "rule" | "message" | "place" | "missed">): string {
+  const { place, message = "" } = violation;
   // The calls around a stale read or a missed event decide which of several rules it breaks first.
   const rule = violation.missed ? "watch-gap" : violation.rule === "seen-too-early" ? "real-time" : violation.rule;
   const parts = [check, rule === check ? "" : rule, withoutValues(message).slice(0, messageLengthMax).trim()];

@@ -189,10 +189,13 @@ export function answerText(answer: OperationAnswer): string {
 }
 
 /** The answer to a call. Undefined: the run ended before it arrived. */
-export function returnText(returned: ReturnEvent | undefined): string {
+export function returnText(returned: ReturnEvent | undefined, answerLengthMax = Number.POSITIVE_INFINITY): string {
   if (returned === undefined) return "no answer before the run ended";
   if (returned.outcome === "ok") {
-    return `${answerText(returned.answer)}${returned.revision === unreported ? "" : ` · revision ${returned.revision}`}`;
+    const answer = answerText(returned.answer);
+    // A cut must save more than it hides.
+    const shown = answer.length < answerLengthMax + 10 ? answer : `${answer.slice(0, answerLengthMax)} …`;
+    return `${shown}${returned.revision === unreported ? "" : ` · revision ${returned.revision}`}`;
   }
   return returned.outcome === "failed" ? `refused: ${returned.error}` : `unknown: ${returned.error}`;
 }

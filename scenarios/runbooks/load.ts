@@ -1,12 +1,14 @@
 /*
  * The load under which a runbook runs, and the check that no request of it failed.
  */
+
 import type { Random } from "../../core/index.ts";
 import { type CheckResult, resultOf } from "../check/verdict.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
 import { mix } from "../generate/workload/mix.ts";
 import { deletes, gets, puts, serializableGets } from "../generate/workload/register.ts";
 import { compareAndSets } from "../generate/workload/txn.ts";
+import { connectionRefused } from "../history/call-errors.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { standardChecks } from "../plan/checks.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -55,7 +57,7 @@ export function checkNoFailedRequest(history: readonly HistoryEvent[], plan: Pic
   const planned = new Set(plan.clients.flatMap(({ calls }) => calls.map(({ id }) => id)));
   const sent = history
     .filter((event) => event.type === "return")
-    .filter((event) => planned.has(event.id) && (event.outcome === "ok" || event.error !== "connection refused"));
+    .filter((event) => planned.has(event.id) && (event.outcome === "ok" || event.error !== connectionRefused));
   const violations = sent.flatMap((event) =>
     event.outcome === "ok"
       ? []

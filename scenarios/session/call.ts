@@ -2,6 +2,7 @@
  * Sends one call and interprets its result. A call is "failed" only if it certainly had no effect; in all other cases
  * its outcome is "unknown".
  */
+
 import {
   type Credential,
   type KeepAliveReply,
@@ -13,6 +14,7 @@ import {
   refusals,
   unreachable,
 } from "../../core/index.ts";
+import { connectionLost, connectionRefused, statusErrorOf } from "../history/call-errors.ts";
 import type { Operation, OperationAnswer, ReturnEvent } from "../history/history.ts";
 import { answerOf, refusalOfStatus, requestOf } from "./convert.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
@@ -91,12 +93,12 @@ export function outcomeOf(operation: Operation, result: CallResult, keyValues: H
     case "status": {
       const refusal = refusalOfStatus(result.code, result.text);
       if (refusal !== undefined) return outcomeOfRefusal(refusal);
-      return { kind: "unknown", error: `${result.code}: ${result.text}`, moveOn: true };
+      return { kind: "unknown", error: statusErrorOf(result.code, result.text), moveOn: true };
     }
     case "connectionRefused":
-      return { kind: "failed", error: "connection refused", moveOn: true };
+      return { kind: "failed", error: connectionRefused, moveOn: true };
     case "connectionLost":
-      return { kind: "unknown", error: "connection lost", moveOn: true };
+      return { kind: "unknown", error: connectionLost, moveOn: true };
     default:
       return unreachable(result);
   }

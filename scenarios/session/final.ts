@@ -8,6 +8,7 @@
 
 import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
+import { connectionLost, connectionRefused } from "../history/call-errors.ts";
 import type { OperationAnswer, RangeOperation } from "../history/history.ts";
 import {
   type ClientInput,
@@ -32,7 +33,7 @@ const attemptMs = 5_000;
 const noAnswer = `no answer within ${attemptMs} ms`;
 /** The errors that a slow machine can cause. */
 const lateErrors = [
-  ...[noAnswer, "connection refused", "connection lost"],
+  ...[noAnswer, connectionRefused, connectionLost],
   ...(
     [
       "timedOut",

@@ -11,7 +11,7 @@ import type { Recording, RunMode } from "../scope.ts";
 import { kinds } from "./event-kinds.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 import { type RunOptions, resultOf, worldOf } from "./runner.ts";
-import { lastStepOf, untimedLine } from "./trace.ts";
+import { lastStepOf, memberOf, untimedLine } from "./trace.ts";
 import type { MessageObserver, World } from "./world.ts";
 
 /** What a diagram says for an event that is no message between members. */
@@ -65,8 +65,10 @@ function runObserved(plan: Plan, options: RunOptions, recorder: TraceRecorder): 
     };
     // A paused member neither receives a message nor loses it.
     if (event?.kind === kinds.peerMessage && messages.length > 0) addMessage(messages.shift());
-    else if (event !== undefined)
-      recorder.add(place, untimedLine(world, event), { isRoutine: true, label: eventLabels[event.kind] ?? "" });
+    else if (event !== undefined) {
+      const lane = memberOf(world, event) ?? "";
+      recorder.add(place, untimedLine(world, event), { lane, isRoutine: true, label: eventLabels[event.kind] ?? "" });
+    }
     for (const { name, member } of hosts)
       if (member !== undefined) recorder.add(place, "", { lane: name, raft: member.raft });
     for (const observed of messages.splice(0)) addMessage(observed);

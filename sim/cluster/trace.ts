@@ -54,7 +54,15 @@ export function lastStepOf(world: World): StoryStep {
     world.hosts.map(({ name, member }) => [name, member === undefined ? "down" : raftBeliefOf(member.raft)]),
   );
   const atMs = Math.floor(world.timeUs / 1_000);
-  return { atMs, kind: "member", text: what ?? "the members start", beliefs, isEvidence: true };
+  const actor = event && memberOf(world, event);
+  return {
+    atMs,
+    kind: "member",
+    text: what ?? "the members start",
+    ...(actor && { actor }),
+    beliefs,
+    isEvidence: true,
+  };
 }
 
 function eventText(event: ScheduledEvent): string {
@@ -62,11 +70,12 @@ function eventText(event: ScheduledEvent): string {
   return `the event "${(kindNames[event.kind] ?? "").replace(/[A-Z]/g, " $&").toLowerCase()}"`;
 }
 
-function ownerOf(world: World, event: ScheduledEvent): string {
-  if (event.kind === kinds.phases) return "conductor";
-  if (event.kind === kinds.sessionInput || event.kind === kinds.sessionWake) return `session ${event.slot}`;
-  return world.hosts[event.slot]?.name ?? `member ${event.slot}`;
-}
+/** The member that handles the event. Undefined for the events of sessions and phases. */
+export const memberOf = ({ hosts }: World, { kind, slot }: ScheduledEvent): string | undefined =>
+  kind === kinds.phases || kind === kinds.sessionInput || kind === kinds.sessionWake ? undefined : hosts[slot]?.name;
+
+const ownerOf = (world: World, event: ScheduledEvent): string =>
+  memberOf(world, event) ?? (event.kind === kinds.phases ? "conductor" : `session ${event.slot}`);
 
 function detailOf(event: ScheduledEvent): string {
   if (event.kind === kinds.peerMessage) return ` ${describeMessage(event.payload as PeerMessage)}`;

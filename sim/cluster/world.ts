@@ -290,8 +290,8 @@ export class World implements HostWorld<MemberHost> {
     this.recorder.record({ type: "role", atMs: this.#nowMs(), member: host.name, role: "down", term: 0 });
   }
 
-  memberFailed(host: MemberHost, rule: string, reason: string): void {
-    this.#broken ??= { rule, member: host.name, text: `${host.name}: ${reason}` };
+  memberFailed(host: MemberHost, rule: string, reason: string, message?: string): void {
+    this.#broken ??= { rule, member: host.name, text: `${host.name}: ${reason}`, ...(message && { message }) };
   }
 
   /** The member says that it was removed. It is, if an operator requested that. */

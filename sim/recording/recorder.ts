@@ -9,7 +9,7 @@ import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import type { FaultName } from "../../scenarios/plan/faults.ts";
 import { type EntryText, messageLabel } from "./message-label.ts";
 
-/** What a world knows about an event. Default: a note at the member whose name begins the text. */
+/** What a world knows about an event. Default: a note about the whole cluster. */
 export interface Observation
   extends Partial<Pick<TraceEvent, "kind" | "lane" | "to" | "label" | "belief" | "summary" | "fault" | "isRoutine">> {
   readonly message?: PeerMessage;
@@ -22,6 +22,12 @@ export const faultAt = (name: FaultName, ...members: readonly string[]): Observa
   kind: "fault",
   fault: { name, members },
 });
+
+/** The line and the observation of something that a member does. Its lane already shows the name, so its label lacks it. */
+export const act = (member: string, does: string, observed?: Observation): [string, Observation] => [
+  `${member} ${does}`,
+  { lane: member, ...(observed?.kind === "fault" ? {} : { label: does }), ...observed },
+];
 
 /** Where in the run the next events happen. */
 export type Place = Pick<TraceEvent, "position" | "atMs" | "historyLength" | "planStep">;
@@ -36,6 +42,7 @@ export class TraceRecorder {
   readonly #rounds = new Map<string, number>();
   /** By member: its role, then the phrases of its summary. */
   readonly #states = new Map<string, readonly string[]>();
+  readonly #recovering = new Set<string>();
 
   constructor(entryText: EntryText) {
     this.#entryText = entryText;
@@ -43,9 +50,7 @@ export class TraceRecorder {
 
   add(place: Place, line: string, { message, raft, ...observed }: Observation = {}): void {
     const text = line.trim();
-    const lane = /^n\d+\b/.exec(text)?.[0] ?? "";
-    const label = observed.kind === "fault" ? text : text.slice(lane.length).trimStart();
-    const event: Described = { kind: "note", lane, text, label, ...observed };
+    const event: Described = { kind: "note", lane: "", text, label: text, ...observed };
     if (event.belief?.role === "down") this.#states.delete(event.lane);
     const details = raft === undefined ? message && this.#describe(message) : this.#changeOf(event.lane, raft, place);
     if (raft === undefined || details !== undefined) this.events.push({ ...place, ...event, ...details });
@@ -75,8 +80,8 @@ export class TraceRecorder {
     const before = this.#states.get(member);
     this.#states.set(member, now);
     const changed = now.filter((phrase) => before?.includes(phrase) !== true);
-    const hasRecovered = raft.recoveryStatus === "normal" && before?.some((phrase) => phrase.startsWith("recovery"));
-    if (hasRecovered) changed.push("recovery done");
+    if (raft.recoveryStatus !== "normal") this.#recovering.add(member);
+    else if (this.#recovering.delete(member) && before !== undefined) changed.push("recovery done");
     if (changed.length === 0) return undefined;
     const label = changed.join(" · ");
     const text = `${member}: ${now.join(" · ")}`;

@@ -1,6 +1,7 @@
 /*
  * Sends the calls and streams of a run directly to the members, and passes each reply to its rule.
  */
+
 import {
   type Credential,
   type Reply,
@@ -11,6 +12,7 @@ import {
 } from "../../core/index.ts";
 import { keyRangeOf } from "../../scenarios/session/convert.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
+import { act } from "../recording/recorder.ts";
 import type { WorldStart } from "../steps/small-scope.ts";
 import { replyOf } from "../store/context.ts";
 import { idOfLease } from "../store/requests.ts";
@@ -189,8 +191,11 @@ export class Clients {
     const { call, record } = open;
     const result = reply.ok ? `revision ${reply.header.revision}` : `refused: ${reply.refusal}`;
     this.#trace?.(
-      `${step.host.name} answers ${serverOperationText(call.sent)}: ${result}`,
-      replyOf(step.host, "client", result),
+      ...act(
+        step.host.name,
+        `answers ${serverOperationText(call.sent)}: ${result}`,
+        replyOf(step.host, "client", result),
+      ),
     );
     this.#open = this.#open.filter((other) => other !== open);
     const entry = call.check(reply, step);

@@ -98,6 +98,6 @@ function brokenRuleOf(error: unknown): BrokenRule {
     const { rule, message: text, member } = error;
     return member === undefined ? { rule, text } : { rule, text, member };
   }
-  if (error instanceof InvariantViolation) return { rule: "assertion", text: error.message };
-  return { rule: "exception", text: (error instanceof Error && error.stack) || String(error) };
+  if (error instanceof InvariantViolation) return { rule: "assertion", text: error.message, message: error.text };
+  return { rule: "exception", text: (error instanceof Error && error.stack) || String(error), message: String(error) };
 }

@@ -17,6 +17,7 @@ import type { KvOperation, LoginOperation, PutOperation, TxnOperation } from "..
 import { keysOfLease } from "../../scenarios/model/kv.ts";
 import { keyRangeOf, requestOf } from "../../scenarios/session/convert.ts";
 import type { ObservedState } from "../../scenarios/session/observed-state.ts";
+import { act } from "../recording/recorder.ts";
 import { replyOf } from "./context.ts";
 import type { StoreMember } from "./member.ts";
 import { refusalOfAccess } from "./model/access.ts";
@@ -186,6 +187,6 @@ function isAllowed(
 }
 
 function passes({ name, run }: StoreMember, refusal: RefusalName | undefined): boolean {
-  if (refusal !== undefined) run.trace?.(`${name} refuses the call: ${refusal}`, replyOf({ name }));
+  if (refusal !== undefined) run.trace?.(...act(name, `refuses the call: ${refusal}`, replyOf({ name })));
   return refusal === undefined;
 }

@@ -7,6 +7,7 @@ import type { Entry, MemberConfig } from "../../core/index.ts";
 import { type Applied, Applier, StateMachine } from "../../core/store-only.ts";
 import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { SimBackend } from "../backend/backend.ts";
+import { act } from "../recording/recorder.ts";
 import type { ClientKnowledge, MemberView, Run } from "./context.ts";
 import type { ModelState } from "./model/state.ts";
 import type { MemberName, Pace } from "./plan.ts";
@@ -71,11 +72,13 @@ export class StoreMember implements MemberView {
       config,
       onApplied: (entry, applied) => this.#noteApplied(entry, applied),
     });
-    run.trace?.(`${name} starts at index ${this.machine.appliedIndex}`, {
-      kind: "state",
-      belief: { role: "follower", term: 0 },
-      summary: [`applied ${this.machine.appliedIndex}`, `revision ${this.machine.store.currentRevision}`],
-    });
+    run.trace?.(
+      ...act(name, `starts at index ${this.machine.appliedIndex}`, {
+        kind: "state",
+        belief: { role: "follower", term: 0 },
+        summary: [`applied ${this.machine.appliedIndex}`, `revision ${this.machine.store.currentRevision}`],
+      }),
+    );
     if (cluster.log.lastIndex > 0) this.#checkLoaded();
   }
 
@@ -104,7 +107,7 @@ export class StoreMember implements MemberView {
     const { lessor } = this.machine;
     if (this.leads || term !== undefined) {
       const belief = { role: term === undefined ? "follower" : "leader", term: term ?? 0 } as const;
-      this.run.trace?.(`${this.name} is ${roleText(belief)}`, { kind: "state", belief });
+      this.run.trace?.(...act(this.name, `is ${roleText(belief)}`, { kind: "state", belief }));
     }
     if (this.leads) lessor.demote();
     if (lessor.isPrimary) fail(this, "wrong-state", "the lease timers still run after the end of the leadership");

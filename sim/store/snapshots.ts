@@ -1,6 +1,7 @@
 /*
  * Copies the backend of a member: to a member that is behind, or into a new cluster.
  */
+
 import {
   type BackendView,
   type Bucket,
@@ -14,6 +15,7 @@ import {
 } from "../../core/index.ts";
 import { SnapshotInbox, SnapshotOutbox } from "../../core/store-only.ts";
 import { SimBackend } from "../backend/backend.ts";
+import { act } from "../recording/recorder.ts";
 import type { StoreMember } from "./member.ts";
 import { initialCluster } from "./model/cluster.ts";
 import { applyCommand, type ModelState } from "./model/state.ts";
@@ -35,7 +37,7 @@ export function sendSnapshot({ from, to }: { readonly from: StoreMember; readonl
     const { reply, complete } = inbox.receive(chunk);
     to.run.count(chunk.bytes.length);
     if (complete !== undefined) {
-      to.run.trace?.(`${to.name} installs the snapshot of ${from.name} at index ${index}`);
+      to.run.trace?.(...act(to.name, `installs the snapshot of ${from.name} at index ${index}`));
       inbox.finish();
       to.reload(index);
       return;

@@ -14,6 +14,7 @@ import {
 import { beliefsText } from "../../scenarios/history/beliefs.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import { SimBackend } from "../backend/backend.ts";
+import { act } from "../recording/recorder.ts";
 import type { StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { call, mayWatch } from "./calls.ts";
 import { ClientKnowledge, Run } from "./context.ts";
@@ -241,7 +242,7 @@ function applyDamagedEntry(member: StoreMember): void {
     machine.apply({ kind: "command", index, term: machine.appliedTerm, data: Uint8Array.of(0xff) }, run.nowMs);
   } catch (error) {
     if (!(error instanceof InvariantViolation)) throw error;
-    run.trace?.(`${member.name} stops: ${error.message}`);
+    run.trace?.(...act(member.name, `stops: ${error.message}`));
     return;
   }
   fail(member, "damaged-entry-accepted", `the member continues after entry ${index}, which it cannot decode`);

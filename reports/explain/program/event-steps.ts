@@ -33,6 +33,6 @@ const namesIn = (text: string): readonly string[] =>
 function stepOf({ atMs, caller, kind, text }: ProgramEvent): StoryStep {
   const [line = ""] = text.split("\n", 1);
   const short = line.length > textLengthMax ? `${line.slice(0, textLengthMax)} …` : line;
-  const actor = kind === "exited" ? `${caller} exits: ` : caller === programCaller ? "" : `${caller}: `;
-  return { atMs, kind: "event", text: `${actor}${short}` };
+  const prefix = kind === "exited" ? `${caller} exits: ` : caller === programCaller ? "" : `${caller}: `;
+  return { atMs, kind: "event", actor: caller, text: `${prefix}${short}` };
 }

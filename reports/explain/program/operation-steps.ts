@@ -6,6 +6,7 @@
 
 import { runBudget } from "../../../scenarios/check/check-run.ts";
 import { CheckContext, defaultCheckOptions } from "../../../scenarios/check/context.ts";
+import { connectionRefused, statusErrorOf } from "../../../scenarios/history/call-errors.ts";
 import type { WatchOpenEvent } from "../../../scenarios/history/history.ts";
 import { operationText, quoteBytes, returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";
@@ -17,6 +18,8 @@ import { type OperationPair, pairOperations } from "../history/pairs.ts";
 
 /** A call that takes longer has waited for a fault. */
 const slowMs = 500;
+const answerLengthMax = 80;
+const abandonedCall = statusErrorOf("CANCELLED", endOfProgram);
 
 /** Returns steps without repetition, the most telling first. */
 export function operationSteps(run: RunResult, endedMs: number): StoryStep[] {
@@ -63,7 +66,7 @@ export function concernSteps({ history }: RunResult, { calls, watches, expiry }:
 function troubledCalls(pairs: readonly OperationPair[]): OperationPair[] {
   const kindOf = ({ call }: OperationPair): string => `${call.caller} ${call.operation.op}`;
   const hasFailed = (pair: OperationPair): boolean =>
-    pair.returned?.outcome !== "ok" && pair.returned?.error !== "connection refused" && !wasOpenAtEnd(pair);
+    pair.returned?.outcome !== "ok" && pair.returned?.error !== connectionRefused && !wasOpenAtEnd(pair);
   const troubled = pairs.filter((pair) => hasFailed(pair) || tookMs(pair) >= slowMs);
   troubled.sort((a, b) => tookMs(b) - tookMs(a));
   return firstOfEach(troubled, (pair) => `${kindOf(pair)} ${pair.returned?.outcome}`).flatMap((pair) => {
@@ -76,14 +79,12 @@ function troubledCalls(pairs: readonly OperationPair[]): OperationPair[] {
 
 const tookMs = ({ call, returned }: OperationPair): number => (returned?.atMs ?? call.atMs) - call.atMs;
 const wasOpenAtEnd = ({ returned }: OperationPair): boolean =>
-  returned === undefined || (returned.outcome === "unknown" && returned.error.endsWith(endOfProgram));
+  returned === undefined || (returned.outcome === "unknown" && returned.error === abandonedCall);
 
 function callStep(pair: OperationPair): StoryStep {
   const { call, returned } = pair;
   // The evidence in the report has the whole of a long answer.
-  const result = wasOpenAtEnd(pair)
-    ? "no answer"
-    : returnText(returned).replace(/(?<=^.{80}).{10,}(?= · revision)/, " …");
+  const result = wasOpenAtEnd(pair) ? "no answer" : returnText(returned, answerLengthMax);
   const after = tookMs(pair) >= slowMs ? ` after ${durationText(tookMs(pair))}` : "";
   const text = `${call.caller ?? "final read"}: ${operationText(call.operation)} → ${result}${after}`;
   return { atMs: call.atMs, kind: "call", text, call: call.id };

@@ -2,6 +2,7 @@
  * The transport of one client of a program to simulated members. Requests are decoded and replies encoded with the
  * tables of a real member.
  */
+
 import {
   defaultMemberConfig,
   type LeaseId,
@@ -12,6 +13,7 @@ import {
 } from "../../../core/index.ts";
 import { callsByPath, streamCalls, type UnaryCall, unaryCalls } from "../../../core/wire/calls.ts";
 import type { CallOptions } from "../../../scenarios/drive/session-links.ts";
+import { connectionRefused } from "../../../scenarios/history/call-errors.ts";
 import {
   type CallHead,
   type CallListener,
@@ -192,5 +194,5 @@ function failureOf(result: Result): Status {
   if (result.type === "reply" && "refusal" in result.reply) return statusOfRefusal(result.reply.refusal);
   if (result.type !== "ended") return result.type === "connectionRefused" ? refusedStatus : droppedStatus;
   if (result.refusal !== undefined) return statusOfRefusal(result.refusal);
-  return result.reason === "connection refused" ? refusedStatus : droppedStatus;
+  return result.reason === connectionRefused ? refusedStatus : droppedStatus;
 }

@@ -162,7 +162,7 @@ export class SimDisk {
 }
 
 function fail(text: string, detail: string): never {
-  throw new InvariantViolation(`log disk: ${text} (${detail})`);
+  throw new InvariantViolation(`log disk: ${text}`, ` (${detail})`);
 }
 
 const compareNames = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);

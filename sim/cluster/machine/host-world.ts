@@ -62,7 +62,8 @@ export interface HostWorld<Host> {
   /** The member stopped for good, because others told it that it was removed. */
   removedItself(host: Host): void;
   /** The member stopped itself, refused to start, or threw an error. */
-  memberFailed(host: Host, rule: string, reason: string): void;
+  /** @param message the words of the member without values, if the rule alone does not tell failures apart */
+  memberFailed(host: Host, rule: string, reason: string, message?: string): void;
 }
 
 export interface HostOptions<Host> {

@@ -6,6 +6,7 @@
 import {
   assert,
   type Input,
+  InvariantViolation,
   isDiskConfirmed,
   type LogOperation,
   type MemberConfig,
@@ -162,7 +163,8 @@ export class MemberHost {
     if (!started.ok) {
       // A removed member need not start. Any other must: with its log damaged and no way to repair it, the cluster has
       // lost a member.
-      if (this.#belongs !== "removed") this.#world.memberFailed(this, "member-refused-to-start", started.reason);
+      if (this.#belongs !== "removed")
+        this.#world.memberFailed(this, "member-refused-to-start", started.reason, started.reason);
       return;
     }
     this.member = started.member;
@@ -423,7 +425,7 @@ export class MemberHost {
         return;
       case "stop":
         if (output.cause === "removed") world.removedItself(this);
-        else world.memberFailed(this, "member-stopped", output.reason);
+        else world.memberFailed(this, "member-stopped", output.reason, output.reason);
         this.kill({ powerLoss: false }, `stopped: ${output.reason}`);
         return;
       default:
@@ -473,7 +475,12 @@ export class MemberHost {
 
   #failed(error: unknown): void {
     const reason = error instanceof Error ? `${error.name}: ${error.message}${placeOf(error)}` : String(error);
-    this.#world.memberFailed(this, "member-stopped", reason);
+    this.#world.memberFailed(
+      this,
+      "member-stopped",
+      reason,
+      error instanceof InvariantViolation ? error.text : String(error),
+    );
     this.kill({ powerLoss: false }, `stopped: ${reason}`);
   }
 }

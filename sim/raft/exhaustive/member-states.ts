@@ -160,7 +160,7 @@ export class SmallMemberStates {
       outcome = member.choose(choice);
     } catch (error) {
       if (!(error instanceof InvariantViolation)) throw error;
-      const broken = { rule: "assertion", text: error.message };
+      const broken = { rule: "assertion", text: error.message, message: error.text };
       return { to: local, sent: [], heard: undefined, changesHistory: false, broken };
     }
     const { local: to } = this.#intern(local.slot, member, from, choice);

@@ -5,6 +5,7 @@
 
 import { defaultMemberConfig, type MemberConfig, type Raft, type RaftMessage } from "../../../core/raft-only.ts";
 import { SimRandom } from "../../random.ts";
+import { act } from "../../recording/recorder.ts";
 import type { WorldStart } from "../../steps/small-scope.ts";
 import { fail } from "../failure.ts";
 import type { StateBackend } from "../member/backend.ts";
@@ -75,7 +76,7 @@ export class RaftCluster implements SharedState {
 
   start(member: Member): void {
     if (!this.canStart(member)) return;
-    this.tracer?.line(`${member.name} starts`);
+    this.tracer?.line(...act(member.name, `starts`));
     member.start();
     this.endStep(member);
   }
@@ -114,7 +115,7 @@ export class RaftCluster implements SharedState {
     for (let next: Member | undefined; next !== member; ) {
       next = this.setup.clocks ? this.clocks.advanceToNext() : member;
       if (next.process === undefined) continue;
-      this.tracer?.line(`${next.name} ticks`, { isRoutine: true });
+      this.tracer?.line(...act(next.name, `ticks`, { isRoutine: true }));
       next.ticks += 1;
       this.#beginInput(next)?.tick();
       this.#endInput(next);
@@ -197,7 +198,10 @@ export class RaftCluster implements SharedState {
 
   #exit(member: Member, { divergence, laterIncarnation }: Raft): void {
     this.tracer?.line(
-      `${member.name} exits: ${divergence === undefined ? "a later incarnation exists" : "its history has diverged"}`,
+      ...act(
+        member.name,
+        `exits: ${divergence === undefined ? "a later incarnation exists" : "its history has diverged"}`,
+      ),
     );
     member.crash(0);
     if (divergence === undefined) member.disk.incarnation = laterIncarnation;

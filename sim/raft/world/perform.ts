@@ -3,7 +3,7 @@
  */
 
 import { type Append, type Entry, indexOf, type MemberId, noTerm, type Raft } from "../../../core/raft-only.ts";
-import { faultAt } from "../../recording/recorder.ts";
+import { act, faultAt } from "../../recording/recorder.ts";
 import { idOfSlot, isListed, isSoleVoter, slotOfName } from "../member/configuration.ts";
 import { firstWallClockMs, type Member } from "../member/member.ts";
 import type { MemberChange, MemberStep, RaftStep } from "../plan/step.ts";
@@ -100,7 +100,7 @@ function performAtMember(cluster: RaftCluster, disks: DiskFaults, member: Member
       member.plannedCrash = { outputs: step.outputs, seed: step.seed };
       break;
     case "pause":
-      cluster.tracer?.line(`${member.name} misses ${step.ticks} ticks`, { kind: "fault" });
+      cluster.tracer?.line(...act(member.name, `misses ${step.ticks} ticks`, { kind: "fault" }));
       cluster.clocks.advance(member, step.ticks);
       break;
     case "setClockBack":

@@ -10,7 +10,7 @@ import {
   type RaftMessage,
   unreachable,
 } from "../../../core/raft-only.ts";
-import type { Observation } from "../../recording/recorder.ts";
+import { act, type Observation } from "../../recording/recorder.ts";
 import type { DiskWrite } from "../member/disk.ts";
 import { decodeNumber } from "../member/machine.ts";
 import type { Member } from "../member/member.ts";
@@ -26,18 +26,18 @@ export class Tracer {
   }
 
   request({ name }: Member, request: Request): void {
-    const line = `${name} ${describeRequest(request)}`;
-    if (request.type === "write") {
-      const label = `write command ${request.commands.map(decodeNumber).join(", ")}`;
-      this.line(line, { kind: "request", lane: "client", to: name, label });
-    } else if (request.type === "read") {
-      this.line(line, { kind: "request", lane: "client", to: name, label: `read ${request.readContext}` });
-    } else this.line(line);
+    const ofClient = (label: string): Observation => ({ kind: "request", lane: "client", to: name, label });
+    let observed: Observation | undefined;
+    if (request.type === "write") observed = ofClient(`write command ${request.commands.map(decodeNumber).join(", ")}`);
+    else if (request.type === "read") observed = ofClient(`read ${request.readContext}`);
+    this.line(...act(name, describeRequest(request), observed));
   }
 
   output({ name }: Member, { message, write }: ProcessOutput): void {
-    if (message === undefined) this.line(`  ${name} begins ${describeWrite(write)}`, { kind: "disk" });
-    else this.sent(name, message);
+    if (message === undefined) {
+      const [text, observed] = act(name, `begins ${describeWrite(write)}`, { kind: "disk" });
+      this.line(`  ${text}`, observed);
+    } else this.sent(name, message);
   }
 
   sent(name: string, message: RaftMessage): void {
@@ -53,13 +53,15 @@ export class Tracer {
   }
 
   synced({ name }: Member, write: DiskWrite): void {
-    this.line(`${name} has synced write ${write.writeId}`, { kind: "disk", label: `synced ${describeWrite(write)}` });
+    this.line(
+      ...act(name, `has synced write ${write.writeId}`, { kind: "disk", label: `synced ${describeWrite(write)}` }),
+    );
   }
 
   crashed({ name, disk }: Member): void {
     const line = `${name} crashes; unfinished writes: ${disk.unfinished.length}`;
     this.#states.delete(name);
-    this.line(line, { kind: "fault", belief: { role: "down", term: 0 } });
+    this.line(line, { kind: "fault", lane: name, belief: { role: "down", term: 0 } });
   }
 
   /** Prints the state if it has changed. */
@@ -67,7 +69,7 @@ export class Tracer {
     const role = raft.recoveryStatus === "normal" ? raft.role : raft.recoveryStatus;
     const log = `last ${raft.termAt(raft.lastIndex)}/${raft.lastIndex}, committed ${raft.commitIndex}, applied ${raft.appliedIndex}`;
     const text = `  ${member.name} is ${role} in term ${raft.term}: ${log}, ${describeConfiguration(raft.configuration)}`;
-    if (this.#states.get(member.name) !== text) this.line(text, { raft });
+    if (this.#states.get(member.name) !== text) this.line(text, { lane: member.name, raft });
     this.#states.set(member.name, text);
   }
 }

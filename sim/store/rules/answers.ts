@@ -8,6 +8,7 @@ import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../scena
 import { answerText } from "../../../scenarios/history/operation-text.ts";
 import { applyKv, type KvResult, type KvState } from "../../../scenarios/model/kv.ts";
 import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";
+import { act } from "../../recording/recorder.ts";
 import type { Committed } from "../committed-log.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import { isDataCommand, type ModelState } from "../model/state.ts";
@@ -26,12 +27,15 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
   const refusal = result?.ok === false ? result.refusal : undefined;
   const revision = member.machine.store.currentRevision;
   member.run.trace?.(
-    `${member.name} applies entry ${entry.index}, ${command === undefined ? `the start of term ${entry.term}` : show(command)}: ${refusal ?? `revision ${revision}`}`,
-    {
-      kind: "state",
-      label: `applies ${entry.index}: ${command === undefined ? "new term" : storeOperationText(command)} → ${refusal ?? `revision ${revision}`}`,
-      summary: [`applied ${entry.index}`, `revision ${revision}`],
-    },
+    ...act(
+      member.name,
+      `applies entry ${entry.index}, ${command === undefined ? `the start of term ${entry.term}` : show(command)}: ${refusal ?? `revision ${revision}`}`,
+      {
+        kind: "state",
+        label: `applies ${entry.index}: ${command === undefined ? "new term" : storeOperationText(command)} → ${refusal ?? `revision ${revision}`}`,
+        summary: [`applied ${entry.index}`, `revision ${revision}`],
+      },
+    ),
   );
   const { appliedIndex, appliedTerm } = member.machine;
   expectSame(member, "wrong-state", {
@@ -101,7 +105,7 @@ function compare(member: MemberView, operation: UnaryOperation, model: KvResult,
         answer: answerOf(operation, result.answer, member.run.keyValues) ?? "responses that do not fit the request",
       }
     : result?.refusal;
-  member.run.trace?.(`${member.name} answers ${show(actual)}`, replyOf(member, "client", labelOf(actual)));
+  member.run.trace?.(...act(member.name, `answers ${show(actual)}`, replyOf(member, "client", labelOf(actual))));
   expectSame(member, "wrong-answer", { of: operation, expected, actual });
 }
 
@@ -143,7 +147,7 @@ function checkHash(member: MemberView, revision: number, kv: KvState, result: Re
   const subject = { hashRevision: revision || kv.revision, compactRevision: kv.compactRevision || -1 };
   const hash = result.ok && result.answer.type === "hashKv" ? result.answer.hash : undefined;
   const actual = result.ok ? result.answer : result.refusal;
-  member.run.trace?.(`${member.name} answers ${show(actual)}`, replyOf(member));
+  member.run.trace?.(...act(member.name, `answers ${show(actual)}`, replyOf(member)));
   const expected = readable.ok ? { type: "hashKv", hash, ...subject } : readable.refusal;
   expectSame(member, "wrong-answer", { of: { op: "hashKv", revision }, expected, actual });
   if (hash !== undefined)

@@ -3,7 +3,9 @@
  * that any leader has promised. It expires soon after its time, and its checkpoints follow its remaining time.
  * Source: etcd v3 API, Lease; expiry and leader change.
  */
+
 import { revokeRetryMs } from "../../../core/store-only.ts";
+import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import type { LeaseGrant } from "../model/state.ts";
 import { idOfLease } from "../requests.ts";
@@ -30,7 +32,7 @@ export class LeaseTimers {
     const { config, machine, state, run } = member;
     this.#member = member;
     this.#electionMs = config.electionTicks * config.tickMs;
-    run.trace?.(`${member.name} starts the lease timers`);
+    run.trace?.(...act(member.name, `starts the lease timers`));
     machine.lessor.promote(run.nowMs, this.#electionMs);
     // A new primary spreads the expiries if it cannot revoke all leases in one check.
     const spreadMs = Math.floor(state.leases.size / config.leaseRevokesPerCheckMax) * 1_000;
@@ -57,7 +59,7 @@ export class LeaseTimers {
     const { machine, run, name } = this.#member;
     const timer = this.#timers.get(lease);
     const actual = machine.lessor.renew(idOfLease(lease), run.nowMs);
-    run.trace?.(`${name} answers the keep-alive of lease ${lease} with ${actual} s`, replyOf(this.#member));
+    run.trace?.(...act(name, `answers the keep-alive of lease ${lease} with ${actual} s`, replyOf(this.#member)));
     const isAlive = timer !== undefined && run.nowMs < (actual > 0 ? timer.latestMs : timer.earliestMs);
     const expected = isAlive ? timer.grant.ttlSeconds : 0;
     expectSame(this.#member, "wrong-answer", { of: { op: "leaseKeepAlive", lease }, expected, actual });

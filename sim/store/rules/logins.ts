@@ -2,6 +2,7 @@
  * Passes logins through core's handler of the Auth service. A password check takes time, during which the password may
  * change. A user gets a token only for the password that is valid when the token's entry is applied.
  */
+
 import { assert, type Output, type RequestId, requestIdOf } from "../../../core/index.ts";
 import {
   type Applied,
@@ -12,6 +13,7 @@ import {
 } from "../../../core/store-only.ts";
 import type { LoginOperation } from "../../../scenarios/history/history.ts";
 import { SimRandom } from "../../random.ts";
+import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import { expectSame, fail } from "./expect.ts";
 import { outboxOf } from "./reads.ts";
@@ -93,7 +95,7 @@ export class Logins {
     const login = this.#loginOf(requestId);
     const password = state.auth.users.get(login.user)?.password;
     const ofPassword = password === "" ? "authNoPassword" : password === login.password ? "a token" : "authFailed";
-    run.trace?.(`${name} answers the login of ${login.user}: ${actual}`, replyOf(this.#member));
+    run.trace?.(...act(name, `answers the login of ${login.user}: ${actual}`, replyOf(this.#member)));
     expectSame(this.#member, "wrong-identity", {
       of: login,
       expected: state.auth.enabled ? ofPassword : "authNotEnabled",

@@ -2,8 +2,10 @@
  * Passes writes through core's quota. A member without space must refuse writes that add data, and must tell the other
  * members through an alarm in the log. Source: etcd v3 API, Alarm, NOSPACE.
  */
+
 import type { Backend } from "../../../core/index.ts";
 import { type CommandRequest, memberItself, Quota } from "../../../core/store-only.ts";
+import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import { quotaBytesOf, refusalOfAlarms } from "../model/state.ts";
 import type { AlarmChange, Command } from "../operations.ts";
@@ -76,7 +78,7 @@ export class Space {
     const actual = this.#quota.check(request);
     expectSame(this.#member, "wrong-quota", { of: command, expected, actual });
     if (actual === "raiseAlarm") cluster.log.append(this.#alarm);
-    if (actual !== "pass") run.trace?.(`${name} refuses the write: noSpace`, replyOf(this.#member));
+    if (actual !== "pass") run.trace?.(...act(name, `refuses the write: noSpace`, replyOf(this.#member)));
     return actual === "pass";
   }
 }

@@ -2,8 +2,10 @@
  * Identifies callers with core's authenticator, and compares the result with the simple tokens that must be valid at
  * this member. Source: etcd v3 API, Auth, identity of a call.
  */
+
 import type { Credential } from "../../../core/index.ts";
 import { type Applied, Authenticator, anonymous, type Identity } from "../../../core/store-only.ts";
+import { act } from "../../recording/recorder.ts";
 import type { Committed } from "../committed-log.ts";
 import type { MemberView } from "../context.ts";
 import type { Caller } from "../plan.ts";
@@ -71,7 +73,7 @@ export class Tokens {
       actual,
     });
     if (typeof actual !== "string") return actual;
-    run.trace?.(`${name} does not know the token of ${user}`);
+    run.trace?.(...act(name, `does not know the token of ${user}`));
     return undefined;
   }
 

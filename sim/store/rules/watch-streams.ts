@@ -2,9 +2,11 @@
  * The clients of one member's watch hub. They send requests, check each reply when the hub emits it, and receive
  * replies at once or late. watch.ts checks the events. Source: etcd v3 API, Watch.
  */
+
 import { type RefusalName, refusals, type StreamId, streamIdOf, unreachable, watchIdOf } from "../../../core/index.ts";
 import { WatchHub, type WatchReplyBody } from "../../../core/store-only.ts";
 import { keyRangeOf } from "../../../scenarios/session/convert.ts";
+import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import { isEmptyRange } from "../model/users.ts";
 import type { StreamStep, WatchOptions } from "../plan.ts";
@@ -212,8 +214,11 @@ export class WatchStreams {
     member.run.digest.add(id + 64 * events.length);
     if (events.length === 0)
       member.run.trace?.(
-        `${member.name} sends to ${id < 0 ? "" : `watch ${id} of `}stream ${streamId}: ${describe(reply)}`,
-        replyOf(member, "watches"),
+        ...act(
+          member.name,
+          `sends to ${id < 0 ? "" : `watch ${id} of `}stream ${streamId}: ${describe(reply)}`,
+          replyOf(member, "watches"),
+        ),
       );
     if (compactRevision === 0) {
       expectSame(member, "wrong-watch-reply", {

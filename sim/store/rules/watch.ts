@@ -7,6 +7,7 @@ import type { WatchEvent } from "../../../core/index.ts";
 import type { HistoryKeyValue } from "../../../scenarios/history/history.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { contents, isInside, type KvChange } from "../../../scenarios/model/kv.ts";
+import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import type { WatchOptions } from "../plan.ts";
 import { expectSame, fail, show } from "./expect.ts";
@@ -44,8 +45,11 @@ export class Watch {
     }));
     const eventText = ({ type, kv }: (typeof actual)[number]): string => `${type} ${show(kv.key)} @${kv.modRevision}`;
     run.trace?.(
-      `${this.#member.name} sends to ${this.name}: ${show(actual)}`,
-      replyOf(this.#member, "watches", `${this.name}: ${actual.map(eventText).join(", ")}`),
+      ...act(
+        this.#member.name,
+        `sends to ${this.name}: ${show(actual)}`,
+        replyOf(this.#member, "watches", `${this.name}: ${actual.map(eventText).join(", ")}`),
+      ),
     );
     const expected: typeof actual = [];
     for (const change of this.#advanceTo(actual.at(-1)?.kv.modRevision ?? 0)) {
