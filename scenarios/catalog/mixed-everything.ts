@@ -27,6 +27,7 @@ import { withVisiblePauses } from "../generate/visible-pauses.ts";
 import { combinedWorkload } from "../generate/workload/combined.ts";
 import { standardChecks } from "../plan/checks.ts";
 import type { PlannedFault } from "../plan/faults.ts";
+import type { WorldProfile } from "../plan/profile.ts";
 import { type GenerationContext, scenario, type World } from "../plan/scenario.ts";
 import { oneOf, withProbability } from "../random-values.ts";
 
@@ -48,7 +49,7 @@ function fillsUpSlowly({ config, safetyMs }: GenerationContext): boolean {
 
 function everyFault(context: GenerationContext): readonly PlannedFault[] {
   const faults = swarmOf(plainClasses, context, optionalClasses);
-  if (context.world === "real") return faults;
+  if (!context.pace.hasManyRuns) return faults;
   const random = context.random.fork("rare");
   const isOn = (name: string, percent: number): boolean => withProbability(random.fork(name), percent);
   const often = { quietMs: oneOf(random.fork("often"), [1_500, 4_000]), lengthMs: 1_500 };
@@ -61,8 +62,8 @@ function everyFault(context: GenerationContext): readonly PlannedFault[] {
 }
 
 /** In some seeds the members have different settings, so the cluster behaves differently under each leader. */
-const ofEach = (random: Random, world: World, name: string): Partial<MemberConfig> =>
-  world === "sim" && withProbability(random, 10)
+const ofEach = (random: Random, _world: World, name: string, { abilities }: WorldProfile): Partial<MemberConfig> =>
+  abilities.has("allSettings") && withProbability(random, 10)
     ? { leaseCheckpoints: mayCheckpoint(name), snapshotEntries: oneOf(random, [20, 10_000]) }
     : {};
 
@@ -86,10 +87,10 @@ export default scenario({
   cluster: {
     voters: [3, 3, 5],
     spares: [0, 0, 1, 2],
-    config: (random: Random, world: World) => ({
-      learnersMax: world === "sim" ? oneOf(random.fork("learners"), [1, 3]) : 1,
-      ...generateRareTuning(random, world),
-    }),
+    config: (random, _world, { abilities }) =>
+      abilities.has("allSettings")
+        ? { learnersMax: oneOf(random.fork("learners"), [1, 3]), ...generateRareTuning(random) }
+        : { learnersMax: 1 },
     memberConfig: ofEach,
   },
   workload: combinedWorkload,

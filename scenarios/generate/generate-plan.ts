@@ -7,7 +7,7 @@ import { defaultMemberConfig, type MemberConfig, type Random, withFields } from 
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
-import { profiles, type WorldProfile } from "../plan/profile.ts";
+import { type Pace, profiles, type WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant, World } from "../plan/scenario.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
 import { generateTuning } from "./tuning.ts";
@@ -25,16 +25,16 @@ export function generatePlan(
   const profile = typeof options.world === "string" ? profiles[options.world] : options.world;
   const { world, pace } = profile;
   const root = rootStreamOf(definition, options.random);
-  const short = world === "sim" ? definition.shortRun?.(root.fork("short")) : undefined;
+  const short = pace.hasManyRuns ? definition.shortRun?.(root.fork("short")) : undefined;
   const variant: Variant = short ?? definition.variant?.(variantStreamOf(definition, options.random), profile) ?? {};
   const scenario = withFields<Scenario>(definition, variant);
-  const voters = countOf(scenario.cluster.voters, root.fork("voters"), world);
-  const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), world));
+  const voters = countOf(scenario.cluster.voters, root.fork("voters"), pace);
+  const names = memberNames(voters + countOf(scenario.cluster.spares ?? 0, root.fork("spares"), pace));
   const members = names.slice(0, voters);
   const spares = names.slice(voters);
-  const config = generateConfig(scenario, root.fork("config"), world);
+  const config = generateConfig(scenario, root.fork("config"), profile);
   const link = scenario.link ?? (pace.plansDelays ? generateLink(root.fork("link")) : plainLink);
-  const safetyMs = short?.safetyMs ?? lengthOf(scenario, root.fork("duration"), world);
+  const safetyMs = short?.safetyMs ?? lengthOf(scenario.durationMs[world], root.fork("duration"));
   const callsUntilMs = safetyMs + progressBoundMs;
   const isShort = short !== undefined;
   const contextOf = (random: Random): GenerationContext => ({
@@ -59,7 +59,7 @@ export function generatePlan(
     scenario: scenario.name,
     seed,
     members: names.map((name) => {
-      const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, world });
+      const member = generateMember(scenario, root.fork(`member/${name}`), { name, config, overrides, profile });
       return spares.includes(name) ? withFields(member, { joins: true }) : member;
     }),
     link,
@@ -79,7 +79,7 @@ export function generatePlan(
     },
     checks: scenario.checks,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
-    ...(scenario.meets === undefined || world === "sim" ? undefined : { meets: scenario.meets }),
+    ...(scenario.meets === undefined || pace.hasManyRuns ? undefined : { meets: scenario.meets }),
   };
 }
 
@@ -89,16 +89,13 @@ const rootStreamOf = ({ name }: Scenario, ofSeed: Random): Random => ofSeed.fork
 export const variantStreamOf = (scenario: Scenario, ofSeed: Random): Random =>
   rootStreamOf(scenario, ofSeed).fork("variant");
 
-function countOf(counts: number | readonly [number, ...number[]], random: Random, world: World): number {
+function countOf(counts: number | readonly [number, ...number[]], random: Random, pace: Pace): number {
   if (typeof counts === "number") return counts;
-  return world === "sim" ? oneOf(random, counts) : counts[0];
+  return pace.hasManyRuns ? oneOf(random, counts) : counts[0];
 }
 
-function lengthOf({ durationMs }: Scenario, random: Random, world: World): number {
-  const { sim } = durationMs;
-  if (world === "real") return durationMs.real;
-  return typeof sim === "number" ? sim : oneOf(random, sim);
-}
+const lengthOf = (lengthsMs: number | readonly [number, ...number[]], random: Random): number =>
+  typeof lengthsMs === "number" ? lengthsMs : oneOf(random, lengthsMs);
 
 /** n1, n2, … in plan order. */
 export function memberNames(count: number): string[] {
@@ -108,10 +105,10 @@ export function memberNames(count: number): string[] {
 /** Enough for several failed elections with the slowest timers, and for clients to reconnect. */
 const progressBoundMs = 20_000;
 
-function generateConfig(scenario: Scenario, random: Random, world: World): MemberConfig {
-  const generated = scenario.cluster.swarm === false ? {} : generateTuning(random, world);
+function generateConfig(scenario: Scenario, random: Random, profile: WorldProfile): MemberConfig {
+  const generated = scenario.cluster.swarm === false ? {} : generateTuning(random, profile);
   const { config: own } = scenario.cluster;
-  const chosen = typeof own === "function" ? own(random.fork("own"), world) : own;
+  const chosen = typeof own === "function" ? own(random.fork("own"), profile.world, profile) : own;
   const config = { ...defaultMemberConfig, ...generated, ...chosen };
   // etcd's rule: 5 s plus two election timeouts.
   config.requestTimeoutMs = chosen?.requestTimeoutMs ?? 5_000 + 2 * config.tickMs * config.electionTicks;
@@ -125,11 +122,11 @@ function generateMember(
     readonly name: string;
     readonly config: MemberConfig;
     readonly overrides: PlannedMember["config"];
-    readonly world: World;
+    readonly profile: WorldProfile;
   },
 ): PlannedMember {
-  const { name, config, overrides, world } = member;
-  const own = scenario.cluster.memberConfig?.(random.fork("config"), world, name);
+  const { name, config, overrides, profile } = member;
+  const own = scenario.cluster.memberConfig?.(random.fork("config"), profile.world, name, profile);
   const { flags: given } = scenario.cluster;
   const flags = typeof given === "function" ? given(random.fork("flags"), name) : given;
   return {

@@ -22,7 +22,7 @@ export function generateShortRun(random: Random): ShortRun {
   const topic = joinTopics(topics);
   const link = topics.find((each) => each.link !== undefined)?.link;
   const timers = { tickMs: oneOf(random, [100, 150, 200]), electionTicks: oneOf(random, [4, 5]) };
-  const config = { ...generateRareTuning(random.fork("rare"), "sim"), ...timers, ...topic.config };
+  const config = { ...generateRareTuning(random.fork("rare")), ...timers, ...topic.config };
   // From an offset of 17 minutes on, incarnation numbers exceed 31 bits, as those of real members do.
   const clockOffsetMsMax = oneOf(random.fork("clocks"), [0, 2_000_000]);
   const lengthMs = between(random, { min: 6, max: 13 }) * timers.tickMs * timers.electionTicks;

@@ -3,7 +3,7 @@
  * near the limits of what makes sense. Some bugs never occur with fixed settings.
  */
 import type { MemberConfig, Random } from "../../core/index.ts";
-import type { World } from "../plan/scenario.ts";
+import type { WorldProfile } from "../plan/profile.ts";
 import { oneOf, withProbability } from "../random-values.ts";
 
 type Choices = { readonly [Field in keyof MemberConfig]?: readonly [MemberConfig[Field], ...MemberConfig[Field][]] };
@@ -76,17 +76,15 @@ const realKnobs: readonly Choices[] = [
 ];
 
 const fieldsOf = (knobs: readonly Choices[]) => knobs.map((knob) => Object.entries(knob));
-const knobFields = { sim: fieldsOf(simulatedKnobs), real: fieldsOf(realKnobs), rare: fieldsOf(rareKnobs) } as const;
+const knobFields = { all: fieldsOf(simulatedKnobs), ofFlags: fieldsOf(realKnobs), rare: fieldsOf(rareKnobs) } as const;
 
 /** Returns generated values for about half of the groups. Absent fields keep their default. */
-export function generateTuning(random: Random, world: World): Partial<MemberConfig> {
-  return generateKnobs(random, knobFields[world], 50);
+export function generateTuning(random: Random, { abilities }: WorldProfile): Partial<MemberConfig> {
+  return generateKnobs(random, abilities.has("allSettings") ? knobFields.all : knobFields.ofFlags, 50);
 }
 
-/** Returns values for a few of the rare settings, in the simulator only. */
-export function generateRareTuning(random: Random, world: World): Partial<MemberConfig> {
-  return world === "sim" ? generateKnobs(random, knobFields.rare, 15) : {};
-}
+/** Returns values for a few of the rare settings. Only a world with the ability `allSettings` can use them. */
+export const generateRareTuning = (random: Random): Partial<MemberConfig> => generateKnobs(random, knobFields.rare, 15);
 
 function generateKnobs(random: Random, knobs: ReturnType<typeof fieldsOf>, percent: number): Partial<MemberConfig> {
   const generated: { [field: string]: number | boolean } = {};

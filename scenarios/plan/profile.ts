@@ -4,7 +4,10 @@
  */
 import { type Ability, abilities, abilityNames } from "./abilities.ts";
 
-/** The kind of members: "sim" is the pure core in the simulator, "real" a program that takes etcd's flags. */
+/**
+ * The kind of members: "sim" is the pure core in the simulator, "real" a program that takes etcd's flags. Scenario files
+ * name it. Generators ask for a pace or an ability instead.
+ */
 export type World = "sim" | "real";
 
 /** How much load and time a run in a world can afford. */
@@ -32,12 +35,20 @@ export interface Pace {
   readonly plansDelays: boolean;
   /** True: a process needs an unknown time to start, so a scenario may let its faults wait for that. */
   readonly awaitsRestarts: boolean;
+  /** True: a member starts at once and meets every timer, so a fault can aim at a few milliseconds. */
+  readonly hasExactTiming: boolean;
+  /**
+   * True: a campaign has thousands of runs. Each may be short, spend its time on a rare combination, and miss the
+   * situations of its scenario.
+   */
+  readonly hasManyRuns: boolean;
 }
 
 /** What a world offers apart from faults. */
 export const facilities = {
   flags: "its members take flags, and a setting without a flag has no effect",
   ownMember: "its members are Faultline's, which have further settings and survive the loss of their disks",
+  allSettings: "a plan can give its members every setting of core, also those without a flag",
   users: "its clients can act as users",
   exercises: "it runs the exercises and the contenders of a plan",
 } as const;
@@ -70,8 +81,15 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       settleMs: 4_000,
       plansDelays: true,
       awaitsRestarts: false,
+      hasExactTiming: true,
+      hasManyRuns: true,
     },
-    abilities: new Set([...abilityNames.filter((name) => !onlyForPrograms.includes(name)), "ownMember", "users"]),
+    abilities: new Set([
+      ...abilityNames.filter((name) => !onlyForPrograms.includes(name)),
+      "ownMember",
+      "allSettings",
+      "users",
+    ]),
   },
   real: {
     world: "real",
@@ -88,6 +106,8 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       settleMs: 3_000,
       plansDelays: false,
       awaitsRestarts: true,
+      hasExactTiming: false,
+      hasManyRuns: false,
     },
     abilities: new Set([...abilityNames.filter((name) => abilities[name].on === "any"), "flags", "users", "exercises"]),
   },

@@ -63,9 +63,16 @@ export interface Scenario {
     /** Members that faults may add, named after the voters. A list works as for `voters`. Absent: none. */
     readonly spares?: number | readonly [number, ...number[]];
     /** Settings that the scenario requires. They override generated settings. */
-    readonly config?: Partial<MemberConfig> | ((random: Random, world: World) => Partial<MemberConfig>);
+    readonly config?:
+      | Partial<MemberConfig>
+      | ((random: Random, world: World, profile: WorldProfile) => Partial<MemberConfig>);
     /** Settings that differ between members, generated for each one. They override all others. */
-    readonly memberConfig?: (random: Random, world: World, name: string) => Partial<MemberConfig>;
+    readonly memberConfig?: (
+      random: Random,
+      world: World,
+      name: string,
+      profile: WorldProfile,
+    ) => Partial<MemberConfig>;
     /** Further flags of the members' processes in a drill, such as `--backend-batch-limit=1`. */
     readonly flags?: readonly string[] | ((random: Random, name: string) => readonly string[]);
     /** False: all other settings keep their defaults instead of being generated for each seed. */

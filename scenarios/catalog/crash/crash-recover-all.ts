@@ -32,8 +32,8 @@ export default scenario({
   checks: standardChecks,
 });
 
-function loss({ fromMs, untilMs }: Episode, { random, members, world, safetyMs }: GenerationContext): PlannedFault[] {
-  const slow = world === "sim" ? members.filter(() => withProbability(random, 40)) : [];
+function loss({ fromMs, untilMs }: Episode, { random, members, pace, safetyMs }: GenerationContext): PlannedFault[] {
+  const slow = pace.hasExactTiming ? members.filter(() => withProbability(random, 40)) : [];
   const slowByMs = between(random, { min: 20, max: 400 });
   const together = withProbability(random, 40);
   const back = members.map((name): PlannedFault => {

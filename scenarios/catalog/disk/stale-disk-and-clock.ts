@@ -23,7 +23,7 @@ export default scenario({
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 50_000 },
   workload: standardWorkload(),
   faults: (context) => {
-    const { random, members, safetyMs, world } = context;
+    const { random, members, safetyMs, pace } = context;
     const stale = members[random.below(members.length)] ?? "";
     const backMs = between(random, { min: Math.floor(safetyMs * 0.03), max: Math.floor(safetyMs * 0.1) });
     const faults = [at(backMs).kill(stale), at(backMs + 1).clockJump(stale, -3_600_000), at(backMs + 2).restart(stale)];
@@ -33,7 +33,7 @@ export default scenario({
     // more from the copy.
     for (let incarnation = 0; incarnation < 4; incarnation++) {
       // A process on a busy machine needs seconds to start and reach the others.
-      nowMs += between(random, { min: world === "sim" ? 1_000 : 5_000, max: Math.floor(safetyMs * 0.15) });
+      nowMs += between(random, { min: pace.hasExactTiming ? 1_000 : 5_000, max: Math.floor(safetyMs * 0.15) });
       faults.push(incarnation === 0 ? at(nowMs).kill(stale) : at(nowMs).restoreDisk("early"));
       faults.push(at(nowMs + 1 + random.below(500)).restart(stale));
     }

@@ -115,7 +115,7 @@ function swarmWithin(
 function generateLosses(loss: LossContext): TimedFaults {
   const { random, context } = loss;
   // Two variants depend on who has registered what. With real processes that cannot be controlled.
-  if (context.world === "real") return oneOf(random, [bothAtOnce, secondDuringRecovery, secondAfterRecovery])(loss);
+  if (!context.pace.hasExactTiming) return oneOf(random, [bothAtOnce, secondDuringRecovery, secondAfterRecovery])(loss);
   return oneOf(random, [bothAtOnce, secondDuringRecovery, secondAfterRecovery, registrationLost, registrationHalfLost])(
     loss,
   );

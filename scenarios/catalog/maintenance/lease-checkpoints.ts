@@ -3,13 +3,15 @@
  * Leaders crash, lose power or transfer leadership, one fault at a time, so that a working leader is soon elected. A
  * lease that is not renewed must expire although no leader stays for its whole time to live.
  */
+
 import type { MemberConfig, Random } from "../../../core/index.ts";
 import { episodes } from "../../generate/sequence.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario, type World } from "../../plan/scenario.ts";
+import type { Pace } from "../../plan/profile.ts";
+import { inMostSeeds, scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
 
@@ -25,8 +27,8 @@ const quick = (random: Random): Partial<MemberConfig> => ({
 const atEase: Partial<MemberConfig> = { tickMs: 100, electionTicks: 10 };
 
 /** Leases last as long as two or three leaders. */
-const paceOf = (world: World) =>
-  world === "sim"
+const timesOf = ({ hasExactTiming }: Pace) =>
+  hasExactTiming
     ? { ttlSeconds: { min: 6, max: 15 }, leaders: { quietMs: 3_500, lengthMs: 1_000 } }
     : { ttlSeconds: { min: 12, max: 20 }, leaders: { quietMs: 6_000, lengthMs: 2_500 } };
 
@@ -38,11 +40,11 @@ export default scenario({
   ownMembersWhy: "etcd writes lease checkpoints every five minutes, which is longer than a drill",
   cluster: {
     voters: 3,
-    config: (random, world) => ({
+    config: (random, _world, { pace }) => ({
       leaseCheckpoints: true,
       leaseCheckpointMs: oneOf(random, [200, 500, 1_000]),
       checkQuorum: true,
-      ...(world === "sim" ? quick(random) : atEase),
+      ...(pace.hasExactTiming ? quick(random) : atEase),
     }),
   },
   link: { minDelayMs: 1, maxDelayMs: 5, lossPpm: 0, duplicatePpm: 1_000, reorderPpm: 1_000 },
@@ -52,13 +54,13 @@ export default scenario({
       swarm: false,
       // Some leases are used for many seconds, so that renewals meet checkpoints. All are left to expire in the end.
       sources: [
-        leases({ weight: 12, ttlSeconds: paceOf(context.world).ttlSeconds, uses: { min: 3, max: 60 } }),
+        leases({ weight: 12, ttlSeconds: timesOf(context.pace).ttlSeconds, uses: { min: 3, max: 60 } }),
         puts(2),
         gets(2),
       ],
     })(context),
   faults: (context) =>
-    episodes(context.random.fork("ends"), context, paceOf(context.world).leaders).flatMap(
+    episodes(context.random.fork("ends"), context, timesOf(context.pace).leaders).flatMap(
       ({ fromMs, untilMs }, number) => {
         const random = context.random.fork(`end/${number}`);
         return oneOf(random, [

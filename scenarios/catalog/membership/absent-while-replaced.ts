@@ -19,7 +19,7 @@ export default scenario({
   // With strict reconfiguration checks, a cluster refuses to add a member while one is down.
   cluster: { voters: 3, spares: 2, config: { ...catchingUp, strictReconfig: false } },
   workload: standardWorkload(),
-  faults: ({ random, members, spares, safetyMs, world }) => {
+  faults: ({ random, members, spares, safetyMs, pace }) => {
     const [absent = "n1", ...others] = members;
     const stepMs = Math.floor(safetyMs / 8);
     const jitter = (step: string): number => between(random.fork(step), { min: 0, max: Math.floor(stepMs / 3) });
@@ -31,10 +31,9 @@ export default scenario({
       // A new voter counts before its process runs, so the cluster has no majority until then. A real process takes
       // time to start, and the drill would measure that time. So drills add a learner and promote it, as an operator
       // would.
-      const joined =
-        world === "sim"
-          ? [at(beganMs).addVoter(added)]
-          : [at(beganMs).addLearner(added), at(beganMs + stepMs / 2).promoteMember(added)];
+      const joined = pace.hasExactTiming
+        ? [at(beganMs).addVoter(added)]
+        : [at(beganMs).addLearner(added), at(beganMs + stepMs / 2).promoteMember(added)];
       return [...joined, at(beganMs + stepMs + jitter(`remove/${position}`)).removeMember(old)];
     });
     const backMs = (2 + 2 * others.length) * stepMs + jitter("back");

@@ -22,7 +22,7 @@ export const combinedSources = [
 ];
 
 export const combinedWorkload: Workload = (context) => {
-  if (context.world === "real") return standardWorkload()(context);
+  if (!context.pace.hasManyRuns) return standardWorkload()(context);
   if (withProbability(context.random.fork("users"), 15)) return usersAndRights()(context);
   return combinedMix({ sources: combinedSources })(context);
 };
