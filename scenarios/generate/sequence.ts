@@ -23,7 +23,8 @@ interface Rhythm<Item> {
   readonly firstMs: number;
   /** No episode starts at or after this time. Absent: `fill` ends the sequence. */
   readonly endMs?: number;
-  readonly lengthMs: () => number;
+  /** Absent: `fill` chooses the length, because it depends on the fault. */
+  readonly lengthMs?: () => number;
   /** Returns the content of an episode and the start of the next one, or undefined to end the sequence. */
   readonly fill: (episode: Episode) => { readonly items: readonly Item[]; readonly nextMs: number } | undefined;
 }
@@ -31,7 +32,7 @@ interface Rhythm<Item> {
 export function sequence<Item>({ firstMs, endMs = Number.POSITIVE_INFINITY, lengthMs, fill }: Rhythm<Item>): Item[] {
   const items: Item[] = [];
   for (let fromMs = firstMs; fromMs < endMs; ) {
-    const filled = fill({ fromMs, untilMs: fromMs + lengthMs() });
+    const filled = fill({ fromMs, untilMs: fromMs + (lengthMs?.() ?? 0) });
     if (filled === undefined) break;
     items.push(...filled.items);
     fromMs = filled.nextMs;

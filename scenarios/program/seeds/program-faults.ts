@@ -6,7 +6,9 @@
  * grow longer with the time, until they outlast long leases. Each seed uses a subset of the kinds, because one kind can
  * hide another (Groce et al., "Swarm testing", 2012).
  */
+
 import type { Random } from "../../../core/index.ts";
+import { sequence } from "../../generate/sequence.ts";
 import type { Fault } from "../../plan/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { isMemberFault, mayHaveDuration, type ProgramFault } from "../faults.ts";
@@ -173,21 +175,22 @@ export function generateProgramFaults(random: Random, generation: Generation): P
 }
 
 function faultsOfTrack(track: Track, random: Random, { members, untilMs }: Generation): ProgramFault[] {
-  const faults: ProgramFault[] = [];
-  let atMs = between(random, { min: 1, max: Math.min(oneOf(random, [40, 400, 4_000]), untilMs - 1) });
+  const firstMs = between(random, { min: 1, max: Math.min(oneOf(random, [40, 400, 4_000]), untilMs - 1) });
   const sparseness = oneOf(random, [1, 4, 10]);
-  let quietMs = atMs;
-  while (atMs < untilMs) {
-    const fault = track.next(random, members);
-    const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, fault, quietMs), untilMs - atMs) : 0;
-    faults.push(forMs === 0 ? { atMs, fault } : { atMs, fault, forMs });
-    // The program must recover and make progress. Faults of members stop all clients, so they are further apart.
-    const spreadMs = isMemberFault(fault) ? 4_000 * sparseness : Math.min(100 + 2 * atMs, 3_000);
-    const gapMs = forMs + between(random, { min: 1, max: spreadMs + (atMs >> 3) });
-    quietMs += gapMs;
-    atMs += forMs + gapMs;
-  }
-  return faults;
+  let quietMs = firstMs;
+  return sequence({
+    firstMs,
+    endMs: untilMs,
+    fill: ({ fromMs: atMs }) => {
+      const fault = track.next(random, members);
+      const forMs = mayHaveDuration(fault) ? Math.min(durationMs(random, fault, quietMs), untilMs - atMs) : 0;
+      // The program must recover and make progress. Faults of members stop all clients, so they are further apart.
+      const spreadMs = isMemberFault(fault) ? 4_000 * sparseness : Math.min(100 + 2 * atMs, 3_000);
+      const gapMs = forMs + between(random, { min: 1, max: spreadMs + (atMs >> 3) });
+      quietMs += gapMs;
+      return { items: [forMs === 0 ? { atMs, fault } : { atMs, fault, forMs }], nextMs: atMs + forMs + gapMs };
+    },
+  });
 }
 
 /**
