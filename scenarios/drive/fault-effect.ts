@@ -2,7 +2,10 @@
  * Decides whether a run tested anything. A run in which no fault had an effect shows nothing that its scenario is
  * about, so it must not pass. Repairs and preparations are no faults.
  */
+
 import { type CheckResult, resultOf } from "../check/verdict.ts";
+import { countsAsFault } from "../findings/fault-tally.ts";
+import type { FaultEvent } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 
 /** etcd waits seven seconds for open watches, which would delay the next faults. */
@@ -27,10 +30,23 @@ export const skipped = (detail: string, members: readonly string[] = []): FaultR
   skipped: true,
 });
 
+/** The event of a history that tells what came of a fault. */
+export function faultEventOf(fault: string, result: FaultResult, atMs: number): FaultEvent {
+  const { members, detail, powerLoss } = result;
+  const word = result.skipped === true ? "skipped" : "done";
+  return { type: "fault", atMs, fault, members, result: word, ...(powerLoss && { powerLoss }), detail };
+}
+
 export interface Outcome {
   readonly fault: Fault;
   readonly result: FaultResult;
 }
+
+/** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */
+export const checkOutcomes = (outcomes: readonly Outcome[]): readonly CheckResult[] => [
+  ...checkEffect(outcomes),
+  ...checkShutdowns(outcomes),
+];
 
 /** Returns the check `faults` with the verdict unknown, or nothing if the faults had an effect or the plan has none. */
 export function checkEffect(outcomes: readonly Outcome[]): readonly CheckResult[] {
@@ -43,9 +59,8 @@ export function checkEffect(outcomes: readonly Outcome[]): readonly CheckResult[
       `${ignored.fault.fault} had no effect on ${ignored.result.members.join(", ")}: ${ignored.result.detail}`,
     );
   }
-  // An interrupt that occurred is counted by the fault that it made.
   const faults = outcomes.filter(
-    ({ fault, result }) => !breaksNothing(fault) && (fault.fault !== "interrupt" || result.skipped === true),
+    ({ fault, result }) => countsAsFault(fault.fault, result.skipped === true) && !breaksNothing(fault),
   );
   const [first] = faults;
   if (first === undefined || faults.some(({ result }) => result.skipped !== true)) return [];
@@ -56,8 +71,6 @@ export function checkEffect(outcomes: readonly Outcome[]): readonly CheckResult[
 
 function breaksNothing(fault: Fault): boolean {
   switch (fault.fault) {
-    case "copyDisk":
-      return true;
     case "linkLaw":
       return fault.law.maxDelayMs + fault.law.lossPpm + fault.law.duplicatePpm + fault.law.reorderPpm === 0;
     case "slowLinks":
@@ -74,7 +87,7 @@ function breaksNothing(fault: Fault): boolean {
 }
 
 /** Returns the check `shutdowns`, or nothing if the run made no fault `shutDown`. */
-export function checkShutdowns(outcomes: readonly Outcome[]): readonly CheckResult[] {
+function checkShutdowns(outcomes: readonly Outcome[]): readonly CheckResult[] {
   const made = outcomes.filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
   if (made.length === 0) return [];
   const violations = made.flatMap(({ result: { brokenRule: rule, members, detail } }) =>

@@ -4,16 +4,13 @@
 import type { HistoryEvent } from "../history/history.ts";
 import { isRepairName } from "../plan/faults.ts";
 
-/** These events announce a fault that has an event of its own, or prepare one. */
-const notFaults = ["setting", "interrupt", "copyDisk"];
+/** Repairs and preparations are no faults. An interrupt that occurred is counted by the fault that it made. */
+export const countsAsFault = (name: string, isSkipped: boolean): boolean =>
+  name === "interrupt" ? isSkipped : !isRepairName(name) && name !== "setting" && name !== "copyDisk";
 
-/** Counts the faults of a history, without repairs. An interrupt whose moment never came is a skipped fault. */
 export function faultTallyOf(history: readonly HistoryEvent[]): { readonly made: number; readonly skipped: number } {
-  const tally = { made: 0, skipped: 0 };
-  for (const event of history) {
-    if (event.type !== "fault" || isRepairName(event.fault)) continue;
-    if (!notFaults.includes(event.fault)) tally[event.result === "done" ? "made" : "skipped"] += 1;
-    else if (event.fault === "interrupt" && event.result === "skipped") tally.skipped += 1;
-  }
-  return tally;
+  const faults = history.filter((event) => event.type === "fault");
+  const counted = faults.filter(({ fault, result }) => countsAsFault(fault, result === "skipped"));
+  const made = counted.filter(({ result }) => result === "done").length;
+  return { made, skipped: counted.length - made };
 }

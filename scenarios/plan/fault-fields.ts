@@ -37,6 +37,8 @@ export type LinkParameters = ValueOf<typeof linkParameters>;
 
 /** The member that a fault affects: its name, or a role that is looked up when the fault occurs. */
 export type FaultTarget = string | "leader" | "follower";
+export const roles: readonly string[] = ["leader", "follower"];
+export const isRole = (target: FaultTarget): boolean => roles.includes(target);
 
 /**
  * The names that a field accepts. "member": a member of the plan. "joiner": one that joins later. "target": a member or

@@ -7,6 +7,7 @@ import { nestingMax, nestingProblem } from "../../core/text.ts";
 import { describeValue, isRecord, issueText, type ValidationIssue } from "../shape.ts";
 import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./fault-fields.ts";
+import { roles } from "./fault-fields.ts";
 import { type Fault, faultTable, type LinkParameters } from "./faults.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
@@ -99,8 +100,6 @@ function originIssue(value: unknown): ValidationIssue | undefined {
 }
 
 // ---- parts against one another ---------------------------------------------------------------------------------
-
-const roles: readonly string[] = ["leader", "follower"];
 
 function membersIssue({ members }: Plan): ValidationIssue | undefined {
   const place = "plan.members";

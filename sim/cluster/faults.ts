@@ -5,6 +5,8 @@
 
 import type { Output } from "../../core/index.ts";
 import { unreachable } from "../../core/index.ts";
+import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/fault-effect.ts";
+import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import type { Fault, FaultName, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
@@ -36,12 +38,10 @@ interface FaultWorld {
   readonly invariants: Invariants;
 }
 
-/** The members that the fault affected, and the reason when it was skipped. */
-interface Made {
-  readonly hosts: readonly MemberHost[];
-  readonly detail?: string;
-  readonly skipped?: string;
-}
+const made = (hosts: readonly MemberHost[], detail = ""): FaultResult => ({
+  members: hosts.map(({ name }) => name),
+  detail,
+});
 
 /** The faults that this simulator always skips, with the reason. */
 export const unsimulatedFaults = {
@@ -82,8 +82,7 @@ export class Faults {
         done();
       },
       nameOf: (target, answer) => answer(this.#resolve(target)?.name),
-      record: ({ fault }, { member, detail }) =>
-        this.#record(fault, { hosts: this.#world.hosts.filter(({ name }) => name === member), detail }),
+      record: ({ fault }, { member, detail }) => this.#record(fault, { members: [member], detail }),
     });
   }
 
@@ -94,7 +93,7 @@ export class Faults {
     const makeAtOnce = (fault: Fault): boolean => {
       if (fault.fault !== "kill") return false;
       host.killWithinStep({ afterOutputs: due.afterOutputs, powerLoss: fault.powerLoss });
-      this.#record("kill", { hosts: [host], detail: "" });
+      this.#record("kill", made([host]));
       return true;
     };
     this.#interrupts.begin(due.interrupt, { member: host.name, makeAtOnce });
@@ -107,18 +106,11 @@ export class Faults {
     this.#record(fault.fault, this.#make(fault));
   }
 
-  #record(fault: FaultName, { hosts, detail, skipped }: Made): void {
-    this.#recorder.record({
-      type: "fault",
-      atMs: Math.floor(this.#world.timeUs / 1_000),
-      fault,
-      members: hosts.map((host) => host.name),
-      result: skipped === undefined ? "done" : "skipped",
-      detail: skipped ?? detail ?? "",
-    });
+  #record(fault: FaultName, result: FaultResult): void {
+    this.#recorder.record(faultEventOf(fault, result, Math.floor(this.#world.timeUs / 1_000)));
   }
 
-  #make(fault: Fault): Made {
+  #make(fault: Fault): FaultResult {
     const { hosts, network, timeUs } = this.#world;
     if (isMembershipFault(fault)) return this.#ask(fault);
     switch (fault.fault) {
@@ -137,10 +129,10 @@ export class Faults {
       case "failpoint":
       case "delayLink":
       case "stall":
-        return { hosts: [], skipped: unsimulatedFaults[fault.fault] };
+        return skipped(unsimulatedFaults[fault.fault]);
       case "killAll":
         for (const host of hosts) host.kill(fault, "killed");
-        return { hosts };
+        return made(hosts);
       case "restart":
         return fault.target === "all" ? this.#startAll(hosts) : this.#each(fault.target, start);
       case "pause":
@@ -153,7 +145,7 @@ export class Faults {
       case "resume":
         if (fault.target === "all") {
           for (const host of hosts) this.#resume(host);
-          return { hosts };
+          return made(hosts);
         }
         return this.#each(fault.target, (host) => {
           if (!host.paused) return "it is not paused";
@@ -161,40 +153,33 @@ export class Faults {
           return undefined;
         });
       case "isolate":
-        return this.#each(fault.target, (host) => {
-          network.isolate(host.slot);
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => network.isolate(host.slot));
       case "cutOneWay": {
         const from = this.#resolve(fault.from);
         const to = this.#resolve(fault.to);
-        if (from === undefined || to === undefined || from === to)
-          return { hosts: [], skipped: "there is no such pair of members" };
+        if (from === undefined || to === undefined || from === to) return skipped("there is no such pair of members");
         network.cutOneWay(from.slot, to.slot);
-        return { hosts: [from, to] };
+        return made([from, to]);
       }
       case "partition":
         network.partition(fault.groups.map((group) => this.#slotsOf(group)));
-        return { hosts, detail: fault.groups.map((group) => group.join(" ")).join(" | ") };
+        return made(hosts, fault.groups.map((group) => group.join(" ")).join(" | "));
       case "healNetwork":
         network.heal();
-        return { hosts };
+        return made(hosts);
       case "linkLaw":
         network.setParameters(fault.law);
-        return { hosts, detail: JSON.stringify(fault.law) };
+        return made(hosts, JSON.stringify(fault.law));
       case "copyDisk":
-        return this.#each(fault.target, (host) => {
-          this.#copies.set(fault.label, { host, copy: host.disk.copy() });
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => this.#copies.set(fault.label, { host, copy: host.disk.copy() }));
       case "restoreDisk":
       case "rollBackDisk": {
         const kept = this.#copies.get(fault.label);
-        if (kept === undefined) return { hosts: [], skipped: `there is no copy with the label "${fault.label}"` };
-        if (isSoleVoter(kept.host)) return { hosts: [], skipped: soleVoterText };
+        if (kept === undefined) return skipped(`there is no copy with the label "${fault.label}"`);
+        if (isSoleVoter(kept.host)) return skipped(soleVoterText);
         kept.host.kill({ powerLoss: false }, "killed to restore an old disk");
         kept.host.disk.restore(kept.copy, { wholeDisk: fault.fault === "rollBackDisk" });
-        return { hosts: [kept.host] };
+        return made([kept.host]);
       }
       case "wipeDisk":
         return this.#each(fault.target, (host) => {
@@ -204,71 +189,34 @@ export class Faults {
           return undefined;
         });
       case "clockJump":
-        return this.#each(fault.target, (host) => {
-          host.clock.jump(timeUs, fault.byMs);
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => host.clock.jump(timeUs, fault.byMs));
       case "clockDrift":
-        return this.#each(fault.target, (host) => {
-          host.clock.setDrift(timeUs, fault.ppm);
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => host.clock.setDrift(timeUs, fault.ppm));
       case "slowDisk":
       case "slowFile":
-        return this.#each(fault.target, (host) => {
-          host.disk.slow(fault.byMs);
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => host.disk.slow(fault.byMs));
       case "fillDisk":
-        return this.#each(fault.target, (host) => {
-          host.disk.fill();
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => host.disk.fill());
       case "defragment":
-        return this.#each(fault.target, (host) => {
-          host.disk.backend.defragment();
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => host.disk.backend.defragment());
       case "disarmAlarms":
         this.#world.operator.disarm();
-        return { hosts, detail: "asked for" };
+        return made(hosts, "asked for");
       case "failSync":
       case "failFile":
-        return this.#each(fault.target, (host) => {
-          host.disk.failSyncs(fault);
-          return undefined;
-        });
-      case "damageLog": {
-        const host = this.#resolve(fault.target);
-        if (host === undefined) return { hosts: [], skipped: `there is no ${fault.target}` };
-        const place = host.damageLog();
-        return place === undefined
-          ? { hosts: [host], skipped: "its log is empty" }
-          : { hosts: [host], detail: `a bit of ${place} flipped` };
-      }
-      case "flipValue": {
-        const host = this.#resolve(fault.target);
-        if (host === undefined) return { hosts: [], skipped: `there is no ${fault.target}` };
-        const place = host.disk.backend.flipValue(combine32(this.#seed, this.#salt));
-        if (place !== undefined) this.#world.invariants.dataChanged(host.slot);
-        return place === undefined
-          ? { hosts: [host], skipped: "it stores nothing yet" }
-          : { hosts: [host], detail: `a bit of ${place} flipped` };
-      }
+        return this.#on(fault.target, (host) => host.disk.failSyncs(fault));
+      case "damageLog":
+        return this.#flipBit(fault.target, (host) => host.damageLog(), "its log is empty");
+      case "flipValue":
+        return this.#flipBit(fault.target, (host) => this.#flipValue(host), "it stores nothing yet");
       case "mendDisk":
-        return this.#each(fault.target, (host) => {
-          host.disk.repair();
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => host.disk.repair());
       case "clogLinks":
-        return this.#each(fault.target, (host) => {
-          network.clog(host.slot);
-          return undefined;
-        });
+        return this.#on(fault.target, (host) => network.clog(host.slot));
       case "interrupt":
-        if (!simulatedMoments.has(fault.after)) return { hosts: [], skipped: `only a drill sees ${fault.after}` };
+        if (!simulatedMoments.has(fault.after)) return skipped(`only a drill sees ${fault.after}`);
         this.#interrupts.arm(fault);
-        return { hosts: [], detail: `waits until a member ${criticalMoments[fault.after]}` };
+        return made([], `waits until a member ${criticalMoments[fault.after]}`);
       case "changeRelease":
         return this.#each(fault.target, (host) => changeRelease(host, fault.version));
       case "enableDowngrade":
@@ -286,21 +234,21 @@ export class Faults {
   }
 
   /** Hands the change to the operator, who records the result. */
-  #ask(fault: MembershipFault): Made {
+  #ask(fault: MembershipFault): FaultResult {
     const { hosts, operator } = this.#world;
     const change = memberChangeOf(fault, (target) => this.#resolve(target)?.name);
-    if (change === undefined) return { hosts: [], skipped: "there is no such member now" };
+    if (change === undefined) return skipped("there is no such member now");
     const named = hosts.filter(({ name }) => namesOf(change).includes(name));
     const hasJoined = (name: string): boolean => named.find((host) => host.name === name)?.hasJoined === true;
     const objection = objectionTo(change, (name) => (hasJoined(name) ? "now" : "later"));
     if (objection !== undefined) {
-      return { hosts: named.filter(({ name }) => name === objection.member), skipped: `it ${objection.text}` };
+      return skipped(`it ${objection.text}`, [objection.member]);
     }
     operator.begin(change);
-    return { hosts: named, detail: "asked for" };
+    return made(named, "asked for");
   }
 
-  #heal(healed: readonly MemberHost[], what: "core" | "all"): Made {
+  #heal(healed: readonly MemberHost[], what: "core" | "all"): FaultResult {
     const { hosts, network, timeUs } = this.#world;
     this.#interrupts.cancel();
     if (what === "all") network.heal();
@@ -313,7 +261,7 @@ export class Faults {
       host.clock.setDrift(timeUs, this.#drifts[host.slot] ?? 0);
       host.start();
     }
-    return { hosts: healed };
+    return made(healed);
   }
 
   #resume(host: MemberHost): void {
@@ -330,34 +278,49 @@ export class Faults {
     this.#recorder.record({ type: "role", atMs, member: host.name, role, term: raft.term });
   }
 
-  #startAll(hosts: readonly MemberHost[]): Made {
+  #startAll(hosts: readonly MemberHost[]): FaultResult {
     const down = hosts.filter((host) => !host.isUp);
     for (const host of down) host.start();
-    return { hosts: down };
+    return made(down);
   }
 
-  #each(target: FaultTarget, make: (host: MemberHost) => string | undefined): Made {
+  /** @param flip returns the place of the bit, or undefined if the member has none */
+  #flipBit(target: FaultTarget, flip: (host: MemberHost) => string | undefined, whyNone: string): FaultResult {
     const host = this.#resolve(target);
-    if (host === undefined) return { hosts: [], skipped: `there is no ${target}` };
-    const skipped = make(host);
-    return skipped === undefined ? { hosts: [host] } : { hosts: [host], skipped };
+    if (host === undefined) return withoutMember(target);
+    const place = flip(host);
+    return place === undefined ? skipped(whyNone, [host.name]) : made([host], `a bit of ${place} flipped`);
   }
 
-  /**
-   * `leader` is the running leader of the highest term. `follower` is another running member, chosen at random for each
-   * fault.
-   */
+  #flipValue(host: MemberHost): string | undefined {
+    const place = host.disk.backend.flipValue(combine32(this.#seed, this.#salt));
+    if (place !== undefined) this.#world.invariants.dataChanged(host.slot);
+    return place;
+  }
+
+  /** Makes a fault that every member can have. */
+  #on(target: FaultTarget, make: (host: MemberHost) => void): FaultResult {
+    return this.#each(target, (host) => void make(host));
+  }
+
+  /** @param make returns the reason if the member cannot have the fault */
+  #each(target: FaultTarget, make: (host: MemberHost) => string | undefined): FaultResult {
+    const host = this.#resolve(target);
+    if (host === undefined) return withoutMember(target);
+    const reason = make(host);
+    return reason === undefined ? made([host]) : skipped(reason, [host.name]);
+  }
+
   #resolve(target: FaultTarget): MemberHost | undefined {
     const { hosts } = this.#world;
-    if (target !== "leader" && target !== "follower") return hosts.find((host) => host.name === target);
-    let leader: MemberHost | undefined;
-    for (const host of hosts) {
-      if (host.member?.raft.role !== "leader") continue;
-      if (leader?.member === undefined || host.member.raft.term > leader.member.raft.term) leader = host;
-    }
-    if (target === "leader") return leader;
-    const followers = hosts.filter((host) => host.isUp && host !== leader);
-    return followers[combine32(this.#seed ^ 0xf0110, this.#salt) % Math.max(1, followers.length)];
+    const hostOf = (wanted: string | undefined) => hosts.find(({ name }) => name === wanted);
+    const found = memberOfTarget(target, {
+      names: hosts.map(({ name }) => name),
+      leader: () => leaderAmong(hosts, ({ member }) => member?.raft),
+      isRunning: (name) => hostOf(name)?.isUp === true,
+      choose: (count) => combine32(this.#seed ^ 0xf0110, this.#salt) % count,
+    });
+    return hostOf(found);
   }
 
   #slotsOf(names: readonly string[]): readonly number[] {

@@ -1,7 +1,10 @@
 /*
  * Finds the members that a fault names at the moment of the fault, and describes its result.
  */
+
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { memberOfTarget, withoutMember } from "../../../scenarios/drive/fault-targets.ts";
+import { isRole } from "../../../scenarios/plan/fault-fields.ts";
 import type { Fault, FaultTarget } from "../../../scenarios/plan/faults.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
@@ -12,8 +15,6 @@ export interface FaultContext {
   readonly processes: MemberProcesses;
 }
 
-const isRole = (target: FaultTarget): target is "leader" | "follower" => target === "leader" || target === "follower";
-
 /** The end of a detail: the role that the fault named. */
 export const roleNote = (target: FaultTarget): string => (isRole(target) ? ` to the ${target}` : "");
 
@@ -23,9 +24,7 @@ export const skippedFault = (fault: Fault, reason: string): FaultResult =>
 
 /** The member that has the role or the name now. */
 export async function nameOf(target: FaultTarget, cluster: Cluster): Promise<string | undefined> {
-  if (!isRole(target)) return cluster.names.includes(target) ? target : undefined;
-  const leader = await cluster.leader();
-  return target === "leader" ? leader : cluster.follower(leader);
+  return memberOfTarget(target, cluster.candidates(isRole(target) ? await cluster.leader() : undefined));
 }
 
 /** Calls `make` with the member that has the role now, or with the named member. */
@@ -35,7 +34,5 @@ export async function withMember(
   make: (name: string) => Promise<FaultResult>,
 ): Promise<FaultResult> {
   const name = await nameOf(target, cluster);
-  if (name !== undefined) return make(name);
-  if (target === "leader") return skipped("no member knows a leader now");
-  return skipped(target === "follower" ? "no follower is running now" : `no member is called ${target}`);
+  return name === undefined ? withoutMember(target) : make(name);
 }

@@ -3,7 +3,13 @@
  * not support, or that would change nothing, is recorded as skipped, with the reason.
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import { checkEffect, checkShutdowns, type FaultResult, type Outcome } from "../../../scenarios/drive/fault-effect.ts";
+import {
+  checkOutcomes,
+  type FaultResult,
+  faultEventOf,
+  type Outcome,
+  skipped,
+} from "../../../scenarios/drive/fault-effect.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
@@ -54,14 +60,7 @@ export class Faults {
     if (result === undefined) return;
     this.#record(fault, result);
     if (noLoss === undefined || result.skipped === true) return;
-    record({
-      type: "fault",
-      atMs: nowMs(),
-      fault: "powerLoss",
-      members: result.members,
-      result: "skipped",
-      detail: noLoss,
-    });
+    record(faultEventOf("powerLoss", skipped(noLoss, result.members), nowMs()));
   }
 
   /** Records a fault that the drill does not try. */
@@ -78,23 +77,13 @@ export class Faults {
     return this.#interrupts.close();
   }
 
-  /** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */
   check(): readonly CheckResult[] {
-    return [...checkEffect(this.#outcomes), ...checkShutdowns(this.#outcomes)];
+    return checkOutcomes(this.#outcomes);
   }
 
   #record(fault: Fault, result: FaultResult): void {
     const { nowMs, record } = this.#options;
-    const { members, detail, powerLoss } = result;
     this.#outcomes.push({ fault, result });
-    record({
-      type: "fault",
-      atMs: nowMs(),
-      fault: fault.fault,
-      members,
-      result: result.skipped ? "skipped" : "done",
-      ...(powerLoss && { powerLoss }),
-      detail,
-    });
+    record(faultEventOf(fault.fault, result, nowMs()));
   }
 }

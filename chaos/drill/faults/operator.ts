@@ -3,9 +3,11 @@
  * carries it out through etcd's API, as a user of etcdctl would, and starts the processes of new members. A removed
  * member's process ends by itself, or keeps running and is never started again.
  */
+
 import { setTimeout as pause } from "node:timers/promises";
 import { type MemberRecord, utf8Encode } from "../../../core/index.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { memberOfTarget, withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
 import {
   joiningOf,
@@ -31,13 +33,13 @@ const majorityAnswersMs = 1_000;
 export async function makeMembershipFault(fault: MembershipFault, context: FaultContext): Promise<FaultResult> {
   const { cluster, processes } = context;
   const leader = await cluster.leader();
-  const follower = cluster.follower(leader);
+  const follower = memberOfTarget("follower", cluster.candidates(leader));
   const nameOf = (target: FaultTarget): string | undefined =>
     target === "leader" ? leader : target === "follower" ? follower : target;
   const change = memberChangeOf(fault, nameOf);
-  if (change === undefined) return skipped("no member knows a leader now");
+  if (change === undefined) return withoutMember(leader === undefined ? "leader" : "follower");
   const unknown = namesOf(change).find((name) => !processes.names.includes(name));
-  if (unknown !== undefined) return skipped(`no member is called ${unknown}`);
+  if (unknown !== undefined) return withoutMember(unknown);
   const objection = objectionTo(change, (name) => processes.membershipOf(name));
   if (objection !== undefined) return skipped(`${objection.member} ${objection.text}`, [objection.member]);
   const { detail, problem } = await carryOut(change, context);

@@ -2,9 +2,11 @@
  * The cluster of one drill as its clients see it: one client for each member, and the questions that faults and observers
  * ask. It is the same for all targets.
  */
+
 import { availableParallelism, loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
+import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
 import type { EtcdClient } from "../../client/client.ts";
@@ -105,13 +107,14 @@ export class Cluster {
     return this.names[position];
   }
 
-  /** A running member other than the leader, chosen at random for each call. */
-  follower(leader: string | undefined): string | undefined {
-    const followers = this.names
-      .filter((name) => name !== leader && this.stateOf(name) === "running")
-      .filter(this.isMember);
-    const random = this.#options.random.fork(`follower/${this.#followersChosen++}`);
-    return followers[random.below(Math.max(1, followers.length))];
+  /** The members that a fault can name. Each call chooses another random follower. */
+  candidates(leader: string | undefined): Candidates {
+    return {
+      names: this.names,
+      leader: () => leader,
+      isRunning: (name) => this.stateOf(name) === "running" && this.isMember(name),
+      choose: (count) => this.#options.random.fork(`follower/${this.#followersChosen++}`).below(count),
+    };
   }
 
   /** Whether every running member answers a linearizable read soon. */

@@ -2,17 +2,19 @@
  * Makes the faults of a plan on simulated etcd members, and records their results. A fault that this world cannot make,
  * or that would change nothing, is recorded as skipped, with the reason.
  */
+
 import { unreachable } from "../../../core/index.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { allSyncs, type CallRule, patternOf } from "../../../scenarios/disk/call-faults.ts";
 import {
-  checkEffect,
-  checkShutdowns,
+  checkOutcomes,
   type FaultResult,
+  faultEventOf,
   type Outcome,
   skipped,
   terminateWithinMs,
 } from "../../../scenarios/drive/fault-effect.ts";
+import { leaderAmong, memberOfTarget, withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import { diskTraps, Interrupts, type Occasion } from "../../../scenarios/drive/interrupts.ts";
 import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
 import { minorOf } from "../../../scenarios/drive/release-rules.ts";
@@ -66,7 +68,7 @@ export class Faults {
     const reason = whyNotSimulated(fault);
     const targets = "target" in fault && fault.fault !== "interrupt" ? this.#resolve(fault.target) : this.#members;
     if (reason !== undefined) finish(skipped(reason));
-    else if (targets.length === 0) finish(skipped(`there is no ${"target" in fault ? fault.target : "member"} now`));
+    else if (targets.length === 0) finish(withoutMember("target" in fault ? fault.target : "all"));
     else {
       const result = this.#make(fault, targets, finish);
       if (result !== "later") finish(result);
@@ -99,21 +101,13 @@ export class Faults {
     }
   }
 
-  /** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */
   check(): readonly CheckResult[] {
-    return [...checkEffect(this.#outcomes), ...checkShutdowns(this.#outcomes)];
+    return checkOutcomes(this.#outcomes);
   }
 
   #record(fault: Fault, result: FaultResult): void {
-    const { members, detail, powerLoss } = result;
     this.#outcomes.push({ fault, result });
-    const event = { fault: fault.fault, members, detail, ...(powerLoss && { powerLoss }) };
-    this.#stage.record({
-      type: "fault",
-      atMs: this.#stage.nowMs(),
-      result: result.skipped ? "skipped" : "done",
-      ...event,
-    });
+    this.#stage.record(faultEventOf(fault.fault, result, this.#stage.nowMs()));
   }
 
   /** Returns "later" if it will call `done`, and undefined for a fault that records its results itself. */
@@ -174,7 +168,7 @@ export class Faults {
         return made(targets, "NOSPACE alarms are disarmed for some seconds");
       case "enableDowngrade": {
         const [leader] = this.#resolve("leader");
-        if (leader === undefined) return skipped("there is no leader now");
+        if (leader === undefined) return withoutMember("leader");
         this.#operator.enableDowngrade(leader, fault.version, done);
         return "later";
       }
@@ -321,18 +315,17 @@ export class Faults {
     machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
   }
 
-  /** "leader" is the leader of the highest term, and "follower" another member that runs. */
   #resolve(target: FaultTarget): Members {
     const members = this.#members;
     if (target === "all") return members;
-    if (target !== "leader" && target !== "follower") return members.filter(({ name }) => name === target);
-    const leaders = members.filter(({ belief }) => belief?.role === "leader");
-    const leader = leaders.sort((a, b) => (b.belief?.term ?? 0) - (a.belief?.term ?? 0)).slice(0, 1);
-    if (target === "leader") return leader;
-    const followers = members.filter((each) => each.isRunning && each.membership === "now" && each !== leader[0]);
-    // The stream depends on the time, so that removing another fault does not change the choice.
-    const random = this.#stage.random.fork(`follower/${Math.floor(this.#stage.nowMs())}`);
-    return followers.splice(random.below(Math.max(1, followers.length)), 1);
+    const found = memberOfTarget(target, {
+      names: namesOf(members),
+      leader: () => leaderAmong(members, ({ belief }) => belief),
+      isRunning: (name) => members.some((each) => each.name === name && each.isRunning && each.membership === "now"),
+      // The stream depends on the time, so that removing another fault does not change the choice.
+      choose: (count) => this.#stage.random.fork(`follower/${Math.floor(this.#stage.nowMs())}`).below(count),
+    });
+    return members.filter(({ name }) => name === found);
   }
 }
 

@@ -1,0 +1,39 @@
+/*
+ * Finds the member that a fault names, at the moment of the fault. A world supplies what it knows about its members.
+ */
+import { type FaultTarget, isRole } from "../plan/fault-fields.ts";
+import { type FaultResult, skipped } from "./fault-effect.ts";
+
+export interface Candidates {
+  readonly names: readonly string[];
+  readonly leader: () => string | undefined;
+  /** Whether the member can be the "follower" of a fault. */
+  readonly isRunning: (name: string) => boolean;
+  /** A random position below `count`. The world chooses the stream, so that shrinking keeps the choice. */
+  readonly choose: (count: number) => number;
+}
+
+/** "follower" is a running member other than the leader. */
+export function memberOfTarget(target: FaultTarget, candidates: Candidates): string | undefined {
+  const { names, isRunning, choose } = candidates;
+  if (!isRole(target)) return names.includes(target) ? target : undefined;
+  const leader = candidates.leader();
+  if (target === "leader") return leader;
+  const followers = names.filter((name) => name !== leader && isRunning(name));
+  return followers[choose(Math.max(1, followers.length))];
+}
+
+/** A deposed leader may not know it yet, so the one with the highest term counts. */
+export function leaderAmong<Member extends { readonly name: string }>(
+  members: readonly Member[],
+  beliefOf: (member: Member) => { readonly role: string; readonly term: number } | undefined,
+): string | undefined {
+  const termOf = (member: Member): number => beliefOf(member)?.term ?? 0;
+  return members.filter((member) => beliefOf(member)?.role === "leader").sort((a, b) => termOf(b) - termOf(a))[0]?.name;
+}
+
+/** The result of a fault whose target no member is. */
+export function withoutMember(target: FaultTarget): FaultResult {
+  if (target === "leader") return skipped("no member knows a leader now");
+  return skipped(target === "follower" ? "no follower is running now" : `no member is called ${target}`);
+}
