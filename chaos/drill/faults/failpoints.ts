@@ -2,10 +2,12 @@
  * Sets the failpoints of an etcd that was built with gofail. Such a binary lists and changes them over HTTP. A
  * failpoint counts as a fault only once the member has reached it.
  */
+
 import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { messageOf } from "../../../core/text.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { type FaultContext, nameOf } from "./fault-targets.ts";
 import { hasWaited, type Interrupts } from "./interrupts.ts";
@@ -23,7 +25,7 @@ export async function setFailpoint(
 ): Promise<FaultResult | undefined> {
   const { cluster, processes } = context;
   const name = await nameOf(fault.target, cluster);
-  if (name === undefined) return skipped(`there is no ${fault.target}`);
+  if (name === undefined) return withoutMember(fault.target);
   if (processes.stateOf(name) !== "running") return skipped("it is down or paused", [name]);
   const listing = await request(processes.failpointUrlOf(name), "GET");
   if (typeof listing !== "string") return skipped(`it does not list its failpoints: ${listing.problem}`, [name]);
