@@ -21,9 +21,10 @@ import type { Capabilities } from "../machine/abilities.ts";
 import { whyNot } from "../machine/abilities.ts";
 import { runTool } from "../machine/tools.ts";
 import { createNamespaces, deleteNamespaces, drillPeerAddress, inside, type MemberNamespace } from "./namespace.ts";
-import { filterChange, filterTable, type PacketRules, peerInterface, peerPort } from "./packet-rules.ts";
+import { filterChange, filterTable, type PacketRules, peerInterface } from "./packet-rules.ts";
 
 const clientPort = 2379;
+export const peerPort = 2380;
 /** One byte per second: queued packets stay in the queue. */
 const closedBucket = ["rate", "8bit", "burst", "1600", "limit", "8mb"];
 /** Faster than any link here, so that queued packets leave immediately. */
@@ -32,7 +33,9 @@ const openBucket = ["rate", "10gbit", "burst", "10mb", "limit", "8mb"];
 export class NamespaceLinks extends ProxyLinks {
   readonly #capabilities: Pick<Capabilities, "cut" | "loss" | "delay">;
   readonly #directory: string;
-  readonly #proxyPorts = new Map<string, number>();
+  readonly #peerPorts: readonly number[];
+  /** From each peer port of each member to its proxy. */
+  readonly #redirects: PacketRules["redirects"][number][] = [];
   #namespaces: readonly MemberNamespace[] = [];
   /** Cut links as "from→to". */
   readonly #cut = new Set<string>();
@@ -43,14 +46,19 @@ export class NamespaceLinks extends ProxyLinks {
   #isDelayed = false;
   #isSlow = false;
 
-  /** @param options.directory directory for the namespace files; created if missing */
+  /**
+   * @param options.directory directory for the namespace files; created if missing
+   * @param options.peerPorts the TCP ports on which members dial each other. Default: etcd's
+   */
   constructor(options: {
     readonly directory: string;
     readonly capabilities: Pick<Capabilities, "cut" | "loss" | "delay">;
+    readonly peerPorts?: readonly number[] | undefined;
     readonly random: Random;
   }) {
     super(options);
     this.#directory = options.directory;
+    this.#peerPorts = options.peerPorts ?? [peerPort];
     this.#capabilities = options.capabilities;
   }
 
@@ -58,11 +66,11 @@ export class NamespaceLinks extends ProxyLinks {
     this.#namespaces = await createNamespaces(this.#directory, names);
     for (const namespace of this.#namespaces) {
       if (this.#can("cut")) await this.#filter(namespace, filterTable());
-      const to = { host: namespace.peerAddress, port: peerPort };
-      this.#proxyPorts.set(
-        namespace.name,
-        (await this.proxies?.call("addMember", namespace.name, { at: drillPeerAddress, to })) ?? 0,
-      );
+      for (const port of this.#peerPorts) {
+        const own = { host: namespace.peerAddress, port };
+        const proxy = await this.proxies?.call("addMember", namespace.name, { at: drillPeerAddress, to: own });
+        this.#redirects.push({ from: own, to: { host: drillPeerAddress, port: proxy ?? 0 } });
+      }
     }
     return this.#namespaces.map(({ name, peerAddress, clientAddress }) => ({
       name,
@@ -142,20 +150,13 @@ export class NamespaceLinks extends ProxyLinks {
     const isMutual = ({ name }: MemberNamespace): boolean => this.#cut.has(linkName(to.name, name));
     const addressesOf = (namespaces: readonly MemberNamespace[]): string[] =>
       namespaces.map(({ peerAddress }) => peerAddress);
-    const redirectTo = ({ name }: MemberNamespace) => ({
-      host: drillPeerAddress,
-      port: this.#proxyPorts.get(name) ?? 0,
-    });
     return {
       // If both directions are cut, drop all packets.
       dropFrom: addressesOf(cut.filter(isMutual)),
       dropDataFrom: addressesOf(cut.filter((namespace) => !isMutual(namespace))),
       lossPpm: this.#lossPpm,
-      redirects: new Map(
-        this.#isDelayed || this.#isSlow
-          ? others.map((namespace) => [namespace.peerAddress, redirectTo(namespace)])
-          : [],
-      ),
+      redirects:
+        this.#isDelayed || this.#isSlow ? this.#redirects.filter(({ from }) => from.host !== to.peerAddress) : [],
     };
   }
 

@@ -101,9 +101,22 @@ export const inside = (namespace: Pick<MemberNamespace, "file">, command: readon
   ...command,
 ];
 
-/** Unmounts the namespaces. The kernel deletes each one when no process is left in it. */
+/**
+ * Deletes the interfaces, whose names the next run needs, and unmounts the namespaces. The kernel deletes each namespace
+ * some time after its last process.
+ */
 export async function deleteNamespaces(namespaces: readonly MemberNamespace[]): Promise<void> {
-  if (namespaces.length > 0) await runTool(["umount", "--lazy", ...namespaces.map(({ file }) => file)]);
+  if (namespaces.length === 0) return;
+  const devices = [
+    ...namespaces.flatMap(({ bridgePort }, position) => [bridgePort, `c${position}`]),
+    "peers",
+    "clients",
+  ];
+  await batch(
+    ["ip", "-batch", "-"],
+    devices.map((device) => `link delete ${device}`),
+  );
+  await runTool(["umount", "--lazy", ...namespaces.map(({ file }) => file)]);
 }
 
 async function batch(command: readonly string[], lines: readonly string[]): Promise<void> {

@@ -3,6 +3,8 @@
  * and connections to redirect. The rules apply only to the interface towards other members; clients use another one.
  */
 
+import type { Address } from "../../cluster/link/proxy.ts";
+
 /** The current rules of a member's filter; addresses are IPv4. */
 export interface PacketRules {
   /** Drop all packets from these addresses. */
@@ -14,12 +16,11 @@ export interface PacketRules {
   readonly dropDataFrom: readonly string[];
   /** Probability that an incoming packet is dropped. */
   readonly lossPpm: number;
-  /** Redirects connections to a member (by its address) to another address. */
-  readonly redirects: ReadonlyMap<string, { readonly host: string; readonly port: number }>;
+  /** Redirects the connections to a port of a member. */
+  readonly redirects: readonly { readonly from: Address; readonly to: Address }[];
 }
 
 export const peerInterface = "eth0";
-export const peerPort = 2380;
 const table = "ip faultline";
 
 /** Length of a packet without data: 20 bytes of IP header and at most 60 bytes of TCP header. */
@@ -43,6 +44,7 @@ export function filterTable(): string {
     "    type filter hook input priority 0",
     `    iifname != "${peerInterface}" accept`,
     "    ip saddr @cut drop",
+    "    ip saddr @cutdata ip protocol udp drop",
     "    ip saddr @cutdata tcp flags & psh == psh drop",
     `    ip saddr @cutdata ip protocol tcp ip length > ${emptyPacketBytesMax} drop`,
     "    jump loss",
@@ -74,12 +76,11 @@ export function filterChange({ dropFrom, dropDataFrom, lossPpm, redirects }: Pac
   // nft rejects a modulo comparison that is always true.
   const condition = lossPpm < 1_000_000 ? `numgen random mod 1000000 < ${lossPpm} ` : "";
   if (lossPpm > 0) lines.push(`add rule ${table} loss ${condition}drop`);
-  for (const [address, { host, port }] of redirects) {
-    lines.push(`add rule ${table} rerouted ip daddr ${address} tcp dport ${peerPort} dnat to ${host}:${port}`);
+  for (const { from, to } of redirects) {
+    const match = `ip daddr ${from.host} tcp dport ${from.port}`;
+    lines.push(`add rule ${table} rerouted ${match} dnat to ${to.host}:${to.port}`);
     // Reset connections from before the redirection; they would bypass it. Their clients connect again.
-    lines.push(
-      `add rule ${table} bypassing ip daddr ${address} tcp dport ${peerPort} tcp flags & rst == 0 reject with tcp reset`,
-    );
+    lines.push(`add rule ${table} bypassing ${match} tcp flags & rst == 0 reject with tcp reset`);
   }
   return `${lines.join("\n")}\n`;
 }

@@ -12,13 +12,13 @@ import { unshared, whyNoNamespaces } from "./namespaces/why.ts";
 vi.setConfig({ testTimeout: 180_000 });
 
 test("a filter change first removes all old rules, in the same transaction", () => {
-  const nothing = filterChange({ dropFrom: [], dropDataFrom: [], lossPpm: 0, redirects: new Map() });
+  const nothing = filterChange({ dropFrom: [], dropDataFrom: [], lossPpm: 0, redirects: [] });
   expect(nothing.split("\n").filter((line) => line !== "" && !line.startsWith("flush "))).toEqual([]);
   const all = filterChange({
     dropFrom: ["10.99.1.11", "10.99.1.12"],
     dropDataFrom: ["10.99.1.13"],
     lossPpm: 20_000,
-    redirects: new Map([["10.99.1.12", { host: "10.99.1.1", port: 4_000 }]]),
+    redirects: [{ from: { host: "10.99.1.12", port: 2_380 }, to: { host: "10.99.1.1", port: 4_000 } }],
   });
   expect(all).toContain("add element ip faultline cut { 10.99.1.11, 10.99.1.12 }");
   expect(all).toContain("add element ip faultline cutdata { 10.99.1.13 }");
@@ -51,6 +51,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with network namespaces ${whyNoN
         law: "delay 5..9 ms by a proxy, 0 ppm of packets lost",
         "delayed and cut: b hears a": false,
         "all is lost: b hears c": false,
+        "interfaces for the next run": ["lo"],
       });
     } finally {
       rmSync(directory, { recursive: true });

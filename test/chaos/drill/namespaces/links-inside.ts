@@ -7,8 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { networkInterfaces } from "node:os";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
-import { NamespaceLinks } from "../../../../chaos/drill/link/namespace-links.ts";
-import { peerPort } from "../../../../chaos/drill/link/packet-rules.ts";
+import { NamespaceLinks, peerPort } from "../../../../chaos/drill/link/namespace-links.ts";
 import { programTarget } from "../../../../chaos/drill/targets/program.ts";
 import { probeMachine } from "../../../../chaos/drill/targets/target.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
@@ -151,4 +150,5 @@ try {
   for (const child of children.values()) child.kill("SIGKILL");
   await links.close();
 }
+seen["interfaces for the next run"] = Object.keys(networkInterfaces());
 process.stdout.write(`${JSON.stringify(seen)}\n`);
