@@ -6,6 +6,7 @@
 import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { quoteBytes } from "../../scenarios/history/operation-text.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 
 /** A change that one member showed for a revision. */
@@ -38,7 +39,7 @@ export function divergenceOf(history: readonly HistoryEvent[]): Divergence | und
   let first: readonly [Sighting, Sighting] | undefined;
   for (const sighting of sightingsOf(history, pairs)) {
     const { member, revision, key, isWhole } = sighting;
-    if (first !== undefined && revision >= first[0].revision) continue;
+    if (revision === unreported || (first !== undefined && revision >= first[0].revision)) continue;
     const others = seen.get(revision) ?? new Map<string, Sighting>();
     const id = `${member} ${isWhole} ${key}`;
     if (others.has(id)) continue;

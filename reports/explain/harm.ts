@@ -5,6 +5,7 @@
 
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
 import { amountText } from "../html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
 import { groupBy } from "./groups.ts";
@@ -86,7 +87,7 @@ function proofsOf(history: readonly HistoryEvent[]): Proof[] {
       const isRead = operation.op === "range" && !operation.serializable;
       if (isRead || operation.op === "put") open.set(id, { member, called: position, writes: isRead ? 0 : 1 });
     }
-    if (event.type !== "return" || event.outcome !== "ok") return [];
+    if (event.type !== "return" || event.outcome !== "ok" || event.revision === unreported) return [];
     const call = open.get(event.id);
     return call ? { ...call, returned: position, before: event.revision - call.writes, after: event.revision } : [];
   });

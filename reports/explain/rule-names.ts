@@ -18,7 +18,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
-  "data appeared that no client wrote": "revision-without-author revision-beyond-writes set-unexpected",
+  "data appeared that no client wrote": "revision-without-author revision-beyond-writes set-unexpected unwritten-value",
   "a write took effect twice": "set-duplicate committed-twice",
   "a later call saw an older store": "real-time",
   "a client got a wrong answer": `wrong-answer serializable-state no-order wrong-validation response-malformed

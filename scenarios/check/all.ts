@@ -11,6 +11,7 @@ import { checkDurable } from "./guarantees/durable.ts";
 import { checkLeases } from "./guarantees/leases.ts";
 import { checkLocks } from "./guarantees/locks.ts";
 import { checkProgress } from "./guarantees/progress.ts";
+import { checkDurableValues, checkStaleValues } from "./guarantees/registers.ts";
 import { checkReplicas } from "./guarantees/replicas.ts";
 import { checkRetention } from "./guarantees/retention.ts";
 import { checkRights } from "./guarantees/rights.ts";
@@ -48,7 +49,7 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
   serializable: {
     meaning:
       "A serializable read returns the state at the revision it reports, and no member goes back to older revisions.",
-    run: checkSerializable,
+    run: (context) => (context.history.revisioned ? checkSerializable(context) : checkStaleValues(context.history)),
   },
   replicas: {
     meaning: "Members with the same revision have the same hash, and all members end at the same revision.",
@@ -56,7 +57,7 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
   },
   durable: {
     meaning: "Every acknowledged write is in the final reads, unless a later write replaced it.",
-    run: checkDurable,
+    run: (context) => (context.history.revisioned ? checkDurable(context) : checkDurableValues(context.history)),
   },
   progress: {
     meaning: "A write is acknowledged within the time limit after healing.",

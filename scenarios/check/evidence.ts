@@ -41,7 +41,9 @@ function lackOf({ name, judged }: CheckResult, history: CompactHistory): string 
   if (name === "watch" && watches.length > 0 && watches.every(({ replies }) => replies.length === 0)) {
     return `none of ${watches.length} watches received a reply`;
   }
-  const isCluster = (meta?.members?.length ?? 0) > 1 && events.some((event) => event.type === "phase");
+  // A store without revisions has no hashes either.
+  const isCluster =
+    history.revisioned && (meta?.members?.length ?? 0) > 1 && events.some((event) => event.type === "phase");
   return name === "replicas" && isCluster && judged < 2 ? "fewer than two members reported a hash" : undefined;
 }
 

@@ -8,8 +8,11 @@ import { messageOf } from "../../core/text.ts";
 /** The result of a call: the inputs of a session, without time and call id. */
 export type CallResult =
   | { readonly type: "reply"; readonly reply: { readonly ok: true; readonly header: Header; readonly answer: Answer } }
-  /** The server's status: name of the gRPC code and complete message. */
-  | { readonly type: "status"; readonly code: string; readonly text: string }
+  /**
+   * The server's status: name of the gRPC code and complete message. `isNotDone`: the client knows that the call had no
+   * effect, although the status is none of etcd's refusals.
+   */
+  | { readonly type: "status"; readonly code: string; readonly text: string; readonly isNotDone?: true }
   /** The request was not sent. `reason`: why there is no connection, unless the port is closed. */
   | { readonly type: "connectionRefused"; readonly reason?: string }
   /** The request may have been sent, and may have taken effect. */

@@ -8,21 +8,20 @@ import { defaultCheckOptions } from "../check/context.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { Later } from "../later.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
+import type { FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
 import type { Recorder } from "../session/recorder.ts";
 import { ClientLinks, type LinkOptions } from "./client-links.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { PlannedSessions } from "./sessions.ts";
 
-export interface PlanWorld extends FaultWorld, Pick<LinkOptions, "clientsOf"> {
+export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "clientsOf"> {
   readonly plan: Plan;
   readonly recorder: Recorder;
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
   readonly members: readonly string[];
   /** Whether the final reads include the member at that position. */
   readonly servesClients: (member: number) => boolean;
-  /** The server cannot hash its keys. */
-  readonly withoutHashes?: boolean;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -153,7 +152,9 @@ export class PlanRunner {
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {
-    const { nowMs, makeFault, withoutHashes } = this.#world;
+    const { nowMs, makeFault, keyByKey, plan } = this.#world;
+    // Another store may need as long for each of its nodes as for its first write.
+    const finalBoundMs = keyByKey && plan.phases.progressBoundMs;
     for (const output of outputs) {
       switch (output.type) {
         case "fault":
@@ -164,7 +165,7 @@ export class PlanRunner {
           break;
         case "beginFinal":
           // Wait for the faults: a membership change can take long, and healing follows it.
-          this.#inTurn(() => this.#sessions.beginFinal(withoutHashes));
+          this.#inTurn(() => this.#sessions.beginFinal(this.#world, finalBoundMs));
           break;
         case "endRun":
           this.#end({ interrupted: false });

@@ -11,6 +11,7 @@ import type {
   StreamRequest,
   WatchReply,
 } from "../../core/index.ts";
+import type { CallResult } from "./member-client.ts";
 
 /** Identifies a caller: its position in the order in which callers were connected. */
 export type CallerId = number;
@@ -18,7 +19,7 @@ export type CallerId = number;
 /** A message that reaches a session. */
 export type SessionResult =
   | { readonly type: "reply"; readonly callId: number; readonly reply: Reply | KeepAliveReply }
-  | { readonly type: "status"; readonly callId: number; readonly code: string; readonly text: string }
+  | (Extract<CallResult, { type: "status" }> & { readonly callId: number })
   /** Refused: the request never reached a member. Lost: it may have taken effect. */
   | { readonly type: "connectionRefused" | "connectionLost"; readonly callId: number }
   | { readonly type: "watchReply"; readonly watch: number; readonly reply: WatchReply }

@@ -7,7 +7,7 @@ import { unreachable } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../session/client.ts";
-import { FinalSession } from "../session/final.ts";
+import { type FinalReads, FinalSession } from "../session/final.ts";
 import type { Recorder } from "../session/recorder.ts";
 import { type WatchInput, type WatchOutput, WatchSession } from "../session/watch.ts";
 import type { CallerId, SessionLinks, SessionResult } from "./session-links.ts";
@@ -66,11 +66,10 @@ export class PlannedSessions {
     this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
   }
 
-  /** @param withoutHashes the server cannot hash its keys */
-  beginFinal(withoutHashes = false): void {
+  beginFinal({ withoutHashes, keyByKey }: FinalReads = {}, boundMs?: number): void {
     const isAsked = (member: number): boolean => this.#world.servesClients(member);
-    const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser, withoutHashes };
-    const session = new FinalSession(options);
+    const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
+    const session = new FinalSession({ ...options, withoutHashes, keyByKey, boundMs });
     this.#world.wakeAt(this.#add({ client: 0 }, { kind: "final", requireLeader: false, session }), this.#world.nowMs());
   }
 

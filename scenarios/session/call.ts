@@ -31,6 +31,7 @@ export type ClientInput =
       readonly callId: number;
       readonly code: string;
       readonly text: string;
+      readonly isNotDone?: true;
     }
   /** No connection could be made, so the request was not sent. */
   | { readonly type: "connectionRefused"; readonly nowMs: number; readonly callId: number }
@@ -93,7 +94,8 @@ export function outcomeOf(operation: Operation, result: CallResult, keyValues: H
     case "status": {
       const refusal = refusalOfStatus(result.code, result.text);
       if (refusal !== undefined) return outcomeOfRefusal(refusal);
-      return { kind: "unknown", error: statusErrorOf(result.code, result.text), moveOn: true };
+      const kind = result.isNotDone === true ? "failed" : "unknown";
+      return { kind, error: statusErrorOf(result.code, result.text), moveOn: true };
     }
     case "connectionRefused":
       return { kind: "failed", error: connectionRefused, moveOn: true };

@@ -4,12 +4,16 @@
  *
  * Refused and failed requests are repeated until a time limit. If the revision for the hashes was compacted in the
  * meantime, all steps start again.
+ *
+ * A store without ranges gets one read of each written key through each member, and has no hashes.
  */
 
 import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import { connectionLost, connectionRefused } from "../history/call-errors.ts";
+import { compileHistory } from "../history/compile-history.ts";
 import type { OperationAnswer, RangeOperation } from "../history/history.ts";
+import { RegisterWrites } from "../history/register-writes.ts";
 import {
   type ClientInput,
   type ClientOutput,
@@ -22,6 +26,17 @@ import {
 import type { UnaryOperation } from "./convert.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
+
+/** How a server differs from etcd in its final reads. */
+export interface FinalReads {
+  /** It cannot hash its keys. */
+  readonly withoutHashes?: boolean | undefined;
+  /**
+   * It reads only single keys. "catching-up": a read may be stale, and is repeated until it shows the last write.
+   * "none": it has no read at all.
+   */
+  readonly keyByKey?: "linearizable" | "catching-up" | "stale" | "none" | undefined;
+}
 
 export type FinalOutput =
   | ClientOutput
@@ -58,6 +73,8 @@ const everyKey: RangeOperation = { op: "range", key: "\0", rangeEnd: "\0" };
 interface Step {
   readonly kind: "read" | "hash";
   readonly member: number;
+  /** Absent: all keys. */
+  readonly key?: string;
 }
 interface Attempt {
   readonly callId: number;
@@ -77,6 +94,12 @@ export class FinalSession {
   readonly #missing: Violation[] = [];
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
   readonly #fallenBack = new Set<number>();
+  readonly #keyByKey: FinalReads["keyByKey"];
+  readonly #writes: RegisterWrites | undefined;
+  readonly #boundMs: number;
+  /** Members that have failed the read of one key. They are not asked for the others. */
+  readonly #givenUp = new Set<number>();
+  #catchUpEndsMs: number | undefined;
   #client: number;
   /** Array position of the current step. */
   #position = 0;
@@ -93,15 +116,17 @@ export class FinalSession {
    * @param options.isAsked whether the member at that position takes part; absent: all do. Evaluated before each
    * attempt, because a membership change may complete in the meantime: removed members and learners need not answer
    * @param options.user the user of the requests, authenticated by a certificate; undefined: none
-   * @param options.withoutHashes for a server that has no such call
+   * @param options.boundMs time limit of each step, and for stale reads to catch up. Default: `stepBoundMs`
    */
-  constructor(options: {
-    readonly members: readonly string[];
-    readonly recorder: Recorder;
-    readonly isAsked?: (member: number) => boolean;
-    readonly user?: string | undefined;
-    readonly withoutHashes?: boolean | undefined;
-  }) {
+  constructor(
+    options: FinalReads & {
+      readonly members: readonly string[];
+      readonly recorder: Recorder;
+      readonly isAsked?: (member: number) => boolean;
+      readonly user?: string | undefined;
+      readonly boundMs?: number | undefined;
+    },
+  ) {
     this.#user = options.user;
     this.#members = options.members;
     this.#recorder = options.recorder;
@@ -110,7 +135,14 @@ export class FinalSession {
     const members = [...options.members.keys()];
     const reads = members.map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
-    this.#steps = options.withoutHashes === true ? reads : [...reads, ...hashes];
+    const { keyByKey, withoutHashes, recorder } = options;
+    this.#keyByKey = keyByKey;
+    this.#writes = keyByKey && new RegisterWrites(compileHistory(recorder.history));
+    this.#boundMs = options.boundMs ?? stepBoundMs;
+    const keys = keyByKey === "none" ? [] : this.#writes?.keys;
+    this.#steps =
+      keys?.flatMap((key) => reads.map((read) => ({ ...read, key }))) ??
+      (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
 
   /** `stop` abandons all remaining steps. */
@@ -140,9 +172,9 @@ export class FinalSession {
       return;
     }
     if (nowMs < this.#notBeforeMs) return;
-    this.#stepEndsMs ??= nowMs + stepBoundMs;
+    this.#stepEndsMs ??= nowMs + this.#boundMs;
     const callId = this.#recorder.freshCall();
-    const operation: UnaryOperation = step.kind === "read" ? everyKey : { op: "hashKv", revision: this.#revision };
+    const operation = this.#operationOf(step);
     const seenRevision = this.#recorder.revisions.newest;
     this.#attempt = { callId, operation, deadlineMs: nowMs + attemptMs, seenRevision };
     const call = { id: callId, client: this.#client, atMs: nowMs, member: this.#nameOf(step), operation };
@@ -150,9 +182,15 @@ export class FinalSession {
     outputs.push(callOutputOf({ callId, member: step.member, operation, credential: certificateOf(this.#user) }));
   }
 
+  #operationOf({ kind, key }: Step): UnaryOperation {
+    if (kind === "hash") return { op: "hashKv", revision: this.#revision };
+    if (key === undefined) return everyKey;
+    return this.#keyByKey === "linearizable" ? { op: "range", key } : { op: "range", key, serializable: true };
+  }
+
   #isStepSkipped(): boolean {
     const step = this.#steps[this.#position];
-    return step !== undefined && !this.#isAsked(step.member);
+    return step !== undefined && (!this.#isAsked(step.member) || this.#givenUp.has(step.member));
   }
 
   #giveUp(outputs: FinalOutput[], attempt: Attempt, nowMs: number): void {
@@ -169,7 +207,8 @@ export class FinalSession {
       this.#recorder.record(returnEventOf(outcome, { id: attempt.callId, client: this.#client, atMs: nowMs }));
       if (outcome.kind === "unknown") this.#client = this.#recorder.freshClient();
     }
-    if (outcome.kind === "ok") {
+    if (outcome.kind === "ok" && step.key !== undefined) this.#handleValue(step, step.key, outcome.answer, nowMs);
+    else if (outcome.kind === "ok") {
       if (step.kind === "read" && outcome.revision < attempt.seenRevision) this.#fallenBack.add(step.member);
       if (step.kind === "read") this.#revision = Math.max(this.#revision, outcome.revision);
       else this.#recordReplica(step, outcome.answer, nowMs);
@@ -180,6 +219,21 @@ export class FinalSession {
       this.#skip(outcome.error);
     } else if (nowMs >= (this.#stepEndsMs ?? nowMs) || this.#fallenBack.has(step.member)) this.#skip(outcome.error);
     else this.#notBeforeMs = nowMs + pauseMs;
+  }
+
+  /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
+  #handleValue(step: Step, key: string, answer: OperationAnswer, nowMs: number): void {
+    const value = answer.op === "range" ? answer.kvs[0]?.value : undefined;
+    const missed = this.#keyByKey === "catching-up" ? this.#writes?.replacing(key, value) : undefined;
+    this.#advance();
+    if (missed === undefined) return;
+    this.#catchUpEndsMs ??= nowMs + this.#boundMs;
+    if (nowMs < this.#catchUpEndsMs) {
+      this.#position -= step.member + 1;
+      this.#notBeforeMs = nowMs + pauseMs;
+    } else if (!this.#missing.some(({ member }) => member === this.#nameOf(step))) {
+      this.#noteMissing(step, `the acknowledged call ${missed.id} is still missing after ${this.#boundMs} ms`);
+    }
   }
 
   /** A member that lacks the revision for long is read again. The read waits for it, or shows that it has diverged. */
@@ -200,13 +254,17 @@ export class FinalSession {
 
   #skip(error: string): void {
     const step = this.#steps[this.#position];
-    if (step !== undefined && this.#isAsked(step.member)) {
-      const member = this.#nameOf(step);
-      const text = `${step.kind} through ${member}: ${error}`;
-      const late = lateErrors.includes(error) && ({ isLate: true } as const);
-      this.#missing.push({ rule: "final-reads", text, calls: [], watches: [], member, message: error, ...late });
-    }
+    if (step !== undefined && !this.#isStepSkipped()) this.#noteMissing(step, error);
+    if (step?.key !== undefined) this.#givenUp.add(step.member);
     this.#advance();
+  }
+
+  #noteMissing(step: Step, error: string): void {
+    const member = this.#nameOf(step);
+    const text = `${step.kind} through ${member}: ${error}`;
+    // The errors of other stores are not known, so a slow machine may explain each.
+    const late = (step.key !== undefined || lateErrors.includes(error)) && ({ isLate: true } as const);
+    this.#missing.push({ rule: "final-reads", text, calls: [], watches: [], member, message: error, ...late });
   }
 
   /**

@@ -1,0 +1,99 @@
+/*
+ * Histories without revisions: lost writes, stale reads, and the final reads that wait for them.
+ */
+import { expect, test } from "vitest";
+import { bytesOfText, type Reply } from "../../core/index.ts";
+import { divergenceOf } from "../../reports/explain/divergence.ts";
+import { checkByName } from "../../scenarios/check/all.ts";
+import {
+  compareAndSet,
+  compareAndSetAnswer,
+  foreignAnswer,
+  foreignCall,
+  foreignFailure,
+  foundAnswer,
+} from "../../scenarios/check/formats/foreign.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
+import { type FinalOutput, FinalSession } from "../../scenarios/session/final.ts";
+import { Recorder } from "../../scenarios/session/recorder.ts";
+
+let lastId = 1_000;
+
+function call(operation: Operation, end: OperationAnswer | "failed" | "unknown", member = "n1"): HistoryEvent[] {
+  const id = ++lastId;
+  const returned = typeof end === "string" ? foreignFailure(id, id, end, "error") : foreignAnswer(id, id, end);
+  return [Object.assign(foreignCall(id, id, operation), { member }), returned];
+}
+const put = (value: string, end?: "failed" | "unknown") => call({ op: "put", key: "k", value }, end ?? { op: "put" });
+const get = (value: string | undefined, member?: string) =>
+  call({ op: "range", key: "k", serializable: true }, foundAnswer("k", value), member);
+const swap = (from: string, to: string, succeeded: boolean) =>
+  call(compareAndSet("k", from, to), compareAndSetAnswer(succeeded));
+const final: HistoryEvent = { type: "phase", atMs: 0, phase: "final" };
+/** Both calls are in flight at once. */
+const overlap = (a: HistoryEvent[], b: HistoryEvent[]) => [...a.slice(0, 1), ...b, ...a.slice(1)];
+
+const verdictOf = (name: string, parts: readonly (HistoryEvent | HistoryEvent[])[]) =>
+  checkByName(name)?.check(parts.flat(), { steps: 1_000 }).verdict;
+
+test.each([
+  ["the last value is read", "holds", [put("a"), put("b"), final, get("b")]],
+  ["the key is missing", "violated", [put("a"), final, get(undefined)]],
+  ["a replaced value is back", "violated", [put("a"), put("b"), final, get("a")]],
+  ["either of two overlapping writes is read", "holds", [overlap(put("a"), put("b")), final, get("b")]],
+  ["a write with an unknown outcome came late", "holds", [put("a", "unknown"), put("b"), final, get("a")]],
+  ["a swap has seen that write", "violated", [put("a", "unknown"), swap("a", "b", true), final, get("a")]],
+  ["a refused swap changes nothing", "holds", [put("a"), swap("x", "b", false), final, get("a")]],
+  ["only one member lags", "holds", [put("a"), final, get(undefined), get("a", "n2")]],
+  ["the member catches up", "holds", [put("a"), final, get(undefined), get("a")]],
+  ["the last member that had it rolls back", "violated", [put("a"), final, get("a"), get(undefined)]],
+])("durable: if %s, the verdict is %s", (_case, verdict, parts) => {
+  expect(verdictOf("durable", parts)).toBe(verdict);
+});
+
+test.each([
+  ["an old value", "holds", [put("a"), put("b"), get("a"), get(undefined)]],
+  ["the value of a write with an unknown outcome", "holds", [put("a"), put("b", "unknown"), get("b")]],
+  ["the value of a failed write", "violated", [put("a"), put("b", "failed"), get("b")]],
+  ["the value of a later write", "violated", [get("a"), put("a")]],
+])("serializable: for a stale read of %s, the verdict is %s", (_case, verdict, parts) => {
+  expect(verdictOf("serializable", parts)).toBe(verdict);
+});
+
+test("members without revisions never differ at a revision", () => {
+  expect(divergenceOf([put("a"), put("b"), get("a", "n2")].flat())).toBeUndefined();
+});
+
+/** Answers each final read one second after its call. Returns the members that were asked, and the missing reads. */
+function finalReads(valueAt: (member: number, nowMs: number) => string | undefined) {
+  const recorder = new Recorder({ plan: { clients: [], watches: [] } });
+  for (const event of [...put("a"), final]) recorder.record(event);
+  const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey: "catching-up", boundMs: 5_000 });
+  const asked: number[] = [];
+  let outputs: readonly FinalOutput[] = [];
+  for (let nowMs = 0; ; nowMs += 1_000) {
+    const finished = outputs.find((output) => output.type === "finished");
+    if (finished !== undefined) return { asked, missing: finished.missing.map(({ member }) => member) };
+    const sent = outputs.find((output) => output.type === "call");
+    if (sent === undefined) {
+      outputs = session.step({ type: "wake", nowMs });
+      continue;
+    }
+    asked.push(sent.member);
+    const keyValues = [valueAt(sent.member, nowMs) ?? []]
+      .flat()
+      .map((value) => ({ key: bytesOfText("k"), value: bytesOfText(value), modRevision: unreported, lease: 0n }));
+    const reply = { ok: true, header: { revision: unreported }, answer: { type: "range", keyValues } };
+    outputs = session.step({ type: "reply", nowMs, callId: sent.callId, reply: reply as unknown as Reply });
+  }
+}
+
+test("after a stale final read, all members are read again until it has caught up", () => {
+  const result = finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? undefined : "a"));
+  expect(result).toEqual({ asked: [0, 1, 0, 1], missing: [] });
+});
+
+test("a member that does not catch up in time is reported once", () => {
+  expect(finalReads((member) => (member === 1 ? undefined : "a")).missing).toEqual(["n2"]);
+});
