@@ -1,6 +1,6 @@
 /*
  * The entry point `faultline`: real clusters and members for tests and programs (chaos/cluster/README.md), and the parts
- * of a scenario file (scenarios/README.md).
+ * of a scenario file (scenarios/README.md) and of a store file (chaos/drill/targets/store/README.md).
  */
 import type { MemberOptions } from "./chaos/cluster/membership/member-options.ts";
 import type { EmbeddedMember, ListedMember } from "./chaos/cluster/membership/start-member.ts";
@@ -12,6 +12,7 @@ export type { Credentials } from "./chaos/cluster/credentials.ts";
 export type { ClusterOptions } from "./chaos/cluster/options.ts";
 export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";
+export { type Store, type StoreNode, type StoreNodes, setting, store } from "./chaos/drill/targets/store/store.ts";
 export type { Log } from "./chaos/member/log/log.ts";
 export * from "./scenarios/authoring/index.ts";
 export type { EmbeddedMember, ListedMember, MemberOptions };

@@ -88,7 +88,7 @@ export function programNamed(name: string): string | undefined {
   return directories.map((directory) => join(directory, name)).find(isProgram);
 }
 
-function isProgram(path: string): boolean {
+export function isProgram(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);
     return statSync(path).isFile();

@@ -26,6 +26,7 @@ export const bundledPrograms = {
   "proxy-worker": "chaos/cluster/link/proxy-worker",
   "check-worker": "chaos/drill/observe/check-worker",
   "page-worker": "chaos/drill/record/page-worker",
+  "store-host": "chaos/drill/targets/store/host/host",
   "disk-server": "chaos/drill/disk/fuse/server",
 } as const;
 

@@ -112,6 +112,12 @@ const targetForms = [
     help: "nodes:FILE (your own nodes)",
     elsewhere: "Only faultline drill works on your own nodes",
   },
+  {
+    name: "store",
+    pattern: /^(?:zookeeper|consul|redis|redis-sentinel|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
+    help: "zookeeper, consul, redis, redis-sentinel, FILE.ts (any other store)",
+    elsewhere: "Only faultline drill tests other stores",
+  },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
 ] as const;
 
@@ -120,7 +126,7 @@ type TargetForm = (typeof targetForms)[number]["name"];
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
 export const simulatedTargets: readonly TargetForm[] = ["faultline", "build"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary"];
-export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "endpoints"];
+export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "store", "endpoints"];
 
 /** `--target`. It refuses the other forms, and names the command that takes them. */
 export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {

@@ -16,6 +16,17 @@ const ofMembership = "it depends on earlier changes; the topics changing-members
 const ofStateLoss = "a cluster survives it only under conditions; the topic lost-disks plans it";
 const ofReleases = "it needs a second release";
 
+export const slowLinks: FaultClass = {
+  name: "slowLinks",
+  generate: ({ fromMs, untilMs }, context) => [
+    at(fromMs).slowLinks(swarm.anyMember(context), {
+      delayMs: anyMagnitude(context.random, { min: 1, max: 300 }),
+      bytesPerSecond: anyMagnitude(context.random, { min: 20_000, max: 20_000_000 }),
+    }),
+    at(untilMs).healNetwork(),
+  ],
+};
+
 /** Rows for which arbitrary values would break an assumption of the checks: their class, or why they have none. */
 const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
   partition: swarm.partitions,
@@ -25,16 +36,7 @@ const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
   clockDrift: swarm.clockDrifts,
   slowDisk: swarm.slowDisks,
   transferLeader: swarm.transfers,
-  slowLinks: {
-    name: "slowLinks",
-    generate: ({ fromMs, untilMs }, context) => [
-      at(fromMs).slowLinks(swarm.anyMember(context), {
-        delayMs: anyMagnitude(context.random, { min: 1, max: 300 }),
-        bytesPerSecond: anyMagnitude(context.random, { min: 20_000, max: 20_000_000 }),
-      }),
-      at(untilMs).healNetwork(),
-    ],
-  },
+  slowLinks,
   delayLink: oneWayDelays,
   stall: stalls,
   shutDown: "its time limit holds only without other faults; the topic graceful-stops plans it",

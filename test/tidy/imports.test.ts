@@ -67,6 +67,8 @@ function violations(file: SourceFile): string[] {
     const target = resolveImport(file, specifier);
     if (!specifier.startsWith(".")) {
       if (file.path.startsWith("core/wire/") && target.startsWith("@bufbuild/protobuf")) return [];
+      // The built-in stores are files as a user writes them: no module imports them.
+      if (file.path.startsWith("chaos/drill/targets/store/examples/")) return [];
       const cliPackage = isCli(file) && (node.test(target) || target === "commander");
       return cliPackage || rule.packages.some((pattern) => pattern.test(target))
         ? []

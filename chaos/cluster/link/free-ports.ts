@@ -35,7 +35,7 @@ export async function retryTakenPorts<Result>(start: () => Promise<Result>): Pro
     try {
       return await start();
     } catch (error) {
-      const isPortTaken = error instanceof Error && error.message.includes("address already in use");
+      const isPortTaken = error instanceof Error && /address already in use/i.test(error.message);
       if (!isPortTaken || attempt === attemptsMax) throw error;
     }
   }

@@ -23,7 +23,7 @@ import { ToldCauses } from "../../../reports/explain/campaign/causes.ts";
 import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
-import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
+import { compileStore } from "../../../reports/files/scenario-file/compile-store.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
@@ -47,11 +47,12 @@ import {
   generateDrill,
   writeOverview,
 } from "../record/drill-plans.ts";
-import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
+import { chooseSearch, type SearchFlags, scenarioFor, shrinkSDefault } from "../search/choose-search.ts";
 import { profileOf } from "../search/drill-profile.ts";
-import { parseTarget, type TargetOptions } from "../targets/parse-target.ts";
+import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
 import { runSearch } from "./search-command.ts";
+import { runTrial } from "./trial.ts";
 
 interface DrillFlags extends SearchFlags, TargetOptions {
   readonly target: string;
@@ -61,6 +62,8 @@ interface DrillFlags extends SearchFlags, TargetOptions {
   readonly out: string;
   readonly json?: boolean;
 }
+/** The default of `--network` depends on the target. */
+type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
 
 /**
  * @param argv the arguments after `drill`
@@ -87,8 +90,7 @@ export function run(argv: readonly string[]): Promise<number> {
       .option("--plan <file>", "run this plan.json instead of a scenario")
       .option(
         "--network <kind>",
-        "proxy (a TCP proxy per member), netns (a network namespace per member), or auto (netns if possible)",
-        "proxy",
+        "proxy (a TCP proxy per member), netns (a network namespace per member), or auto (netns if possible) (default: proxy, or auto for a store with several nodes)",
       )
       .addOption(flag("--tls"))
       .addOption(flag("--member-flag"))
@@ -102,7 +104,7 @@ export function run(argv: readonly string[]): Promise<number> {
       .addOption(flag("--out").default(defaultOut))
       .addOption(flag("--json", "one object for each run, or one for a whole search"))
       .addHelpText("after", help)
-      .action(async (names: string[], flags: DrillFlags) => setExit(await drill(names, flags)));
+      .action(async (names: string[], flags: GivenFlags) => setExit(await drill(names, flags)));
   });
 }
 
@@ -125,22 +127,25 @@ Examples:
   faultline drill --probe --network netns --target etcd
   faultline drill leader-killed --target nodes:staging.yaml
   faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
+  faultline drill leader-killed --target zookeeper
+  faultline drill --search-s 300 --target ./my-store.ts
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
 /** Runs the drills of a command line. Returns the exit code. */
 type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
 
-async function drill(names: readonly string[], flags: DrillFlags): Promise<number> {
-  const target = parseTarget(flags.target, flags);
+async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
+  const target = await loadTarget(given.target, given, compileStore);
   if ("problem" in target) throw new UsageError(target.problem);
+  const flags = { ...given, network: given.network ?? (target.prefersNamespaces === true ? "auto" : "proxy") };
   const seeds = seedsOf(flags, Math.floor(Date.now() / 1_000) % 1_000_000);
   const seed = "seed" in seeds ? seeds.seed : seeds.from;
   const { from = [], network } = flags;
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
-  const search = await chooseSearch(names, { ...flags, seed }, (scenario) => whyNotDrilled(scenario, target));
+  const search = await chooseSearch(names, { ...flags, seed }, target, (scenario) => whyNotDrilled(scenario, target));
   if (search !== undefined && !target.startsMembers) {
     throw new UsageError("--search-s starts a new cluster for each run; give a --target that the drill starts itself");
   }
@@ -149,8 +154,8 @@ async function drill(names: readonly string[], flags: DrillFlags): Promise<numbe
   const json = flags.json === true;
   let work: Work;
   if (search === undefined) {
-    const given = flags.plan === undefined ? undefined : readPlan(flags.plan, [...names, ...from]);
-    const plansFor = given === undefined ? await plansOf({ names, from, runsAll }, target, seeds) : () => [given];
+    const plan = flags.plan === undefined ? undefined : readPlan(flags.plan, [...names, ...from]);
+    const plansFor = plan === undefined ? await plansOf({ names, from, runsAll }, target, seeds) : () => [plan];
     work = (options) => reportDrills(fittedPlans(plansFor(profileOf(options)), options.target, runsAll), options, json);
   } else {
     const how = { json, flags: flagsOfShards(flags), memberFlags: flags.memberFlag ?? [] };
@@ -194,7 +199,7 @@ async function plansOf(
   const files = await loadScenarioFiles(from, names);
   const builtIn = runsAll
     ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
-    : names.map(builtInScenario);
+    : names.map((name) => scenarioFor(name, target));
   const chosen = [...builtIn, ...files.map((file) => file.scenario)];
   for (const scenario of chosen) {
     const why = whyNotDrilled(scenario, target);
@@ -205,8 +210,8 @@ async function plansOf(
   // A mistake in a file shows here, before the machine is probed.
   const makers = runs.map(({ scenario, seed }): ((profile: WorldProfile) => Plan | []) => {
     // As in a search, this plan depends on what the probe has found.
-    if (scenario === combined) {
-      return (world) => generatePlan(combined, { seed, random: seededRandom(String(seed)), world });
+    if (scenario === combined || scenario === target.searchScenario) {
+      return (world) => generatePlan(scenario, { seed, random: seededRandom(String(seed)), world });
     }
     const file = files.find((one) => one.scenario === scenario)?.compiled;
     const plan = file === undefined ? generateDrill(scenario, seed) : verifiedPlanOfFile(file, seed, generateDrill);
@@ -297,9 +302,11 @@ async function runDrills(
   try {
     const { signal } = interruption;
     const logFile = join(flags.out, "server-probe.log");
-    if (flags.probe !== true || given.examine !== undefined) requireWritableDirectory("--out", flags.out);
+    if (flags.probe !== true || (given.examine ?? given.trial) !== undefined)
+      requireWritableDirectory("--out", flags.out);
     if (given.examine !== undefined) replaceTextFile(logFile, "");
     const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
+    if (target.trial !== undefined) await runTrial(target.trial, { target, network, out: flags.out, signal });
     const machine = await probeMachine(target, network);
     const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
     const text = [title, ...capabilityLines(machine.capabilities), ...lines].join("\n");

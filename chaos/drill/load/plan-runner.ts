@@ -3,20 +3,21 @@
  */
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { EtcdClient } from "../../client/client.ts";
-import { withCallbacks } from "../../client/with-callbacks.ts";
+import type { FinalReads } from "../../../scenarios/session/final.ts";
+import { type PlanClient, withCallbacks } from "../../client/with-callbacks.ts";
 import { Timers } from "./timers.ts";
 
 export type { PlanOutcome };
 
 export interface PlanRunnerOptions
-  extends Pick<PlanWorld, "plan" | "recorder" | "members" | "servesClients" | "withoutHashes" | "nowMs" | "skipFault"> {
+  extends FinalReads,
+    Pick<PlanWorld, "plan" | "recorder" | "members" | "servesClients" | "nowMs" | "skipFault"> {
   /** In the order of `members`. */
-  readonly clients: readonly EtcdClient[];
+  readonly clients: readonly PlanClient[];
   /** The clients that authenticate as a user of the plan. Absent: `clients` serve for all users. */
-  readonly clientsOf?: (user: string) => readonly EtcdClient[];
+  readonly clientsOf?: (user: string) => readonly PlanClient[];
   /** The clients of the watches and the final reads, if they need other credentials. */
-  readonly observers?: readonly EtcdClient[];
+  readonly observers?: readonly PlanClient[];
   /** Resolves when the result of the fault is in the history. */
   readonly makeFault: (fault: Fault) => Promise<void>;
   /** Whether every running member serves. Absent: the plan does not wait for restarts. */

@@ -4,10 +4,10 @@
  * as Go programs do, are not affected, so the drill tests this first.
  */
 
-import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jsonLogFlags } from "../../cluster/member-flags.ts";
-import { runProgram } from "../../cluster/process/run-program.ts";
+import { type ProgramResult, type RunOptions, runProgram } from "../../cluster/process/run-program.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
 import type { Answer } from "./abilities.ts";
 
@@ -80,18 +80,48 @@ const probeTimeoutMs = 60_000;
 export async function probeWallClock(target: MemberProgram, scratch: string): Promise<Answer> {
   const library = findLibrary();
   if (library === undefined) return { whyNot: "libfaketime is not installed" };
-  const clocks = new WallClocks(scratch);
-  clocks.jump("probe", probeOffsetMs);
   const { command, args } = etcdCommand(target, [...jsonLogFlags, "--heartbeat-interval=0"]);
-  // Set by `env`, so that the library is not loaded into the shell too.
-  const variables = Object.entries(clocks.environmentOf("probe")).map((entry) => entry.join("="));
   const options = { env: memberEnvironment(target), signal: AbortSignal.timeout(probeTimeoutMs) };
-  const { pid, stderr: log } = await runProgram(["env", ...variables, command, ...args], options);
-  if (pid !== undefined) clocks.forget(pid);
+  const { stderr: log } = await runWithOffset([command, ...args], options, scratch);
   const shown = /"ts":"([^"]+)"/.exec(log)?.[1];
   if (shown === undefined) return { whyNot: `libfaketime cannot be tried: ${command} writes no time to its log` };
   const isReached = Math.abs(Date.parse(shown) - Date.now() - probeOffsetMs) < Math.abs(probeOffsetMs) / 2;
   return isReached
     ? { how: "libfaketime moves its wall clock" }
     : { whyNot: "libfaketime has no effect on this program, which asks the kernel for the time directly" };
+}
+
+/**
+ * For a server that the drill cannot ask for its time. It does not see through a script that starts a Go program.
+ *
+ * @param server.version a command of the server that ends by itself. With some allocators libfaketime hangs at the start
+ */
+export async function probeWallClockOf(
+  server: { readonly programs: readonly string[]; readonly version: readonly string[]; readonly timeoutMs: number },
+  scratch: string,
+): Promise<Answer> {
+  if (findLibrary() === undefined) return { whyNot: "libfaketime is not installed" };
+  const isStatic = (file: Buffer): boolean => file.toString("latin1", 0, 4) === "\x7fELF" && !file.includes("libc.");
+  const isGo = (file: Buffer): boolean => file.includes("\xff Go buildinf:", 0, "latin1");
+  const direct = server.programs.find((path) => [readFileSync(path)].some((file) => isStatic(file) || isGo(file)));
+  if (direct !== undefined)
+    return { whyNot: `libfaketime has no effect on ${direct}, which asks the kernel for the time directly` };
+  const { exitCode, stderr } = await runWithOffset(
+    server.version,
+    { env: process.env, signal: AbortSignal.timeout(server.timeoutMs) },
+    scratch,
+  );
+  return exitCode === 0 && !stderr.includes("libfaketime")
+    ? { how: "libfaketime moves its wall clock" }
+    : { whyNot: `${server.version[0]} does not run with libfaketime` };
+}
+
+async function runWithOffset(words: readonly string[], options: RunOptions, scratch: string): Promise<ProgramResult> {
+  const clocks = new WallClocks(scratch);
+  clocks.jump("probe", probeOffsetMs);
+  // Set by `env`, so that the library is not loaded into the shell too.
+  const variables = Object.entries(clocks.environmentOf("probe")).map((entry) => entry.join("="));
+  const result = await runProgram(["env", ...variables, ...words], options);
+  if (result.pid !== undefined) clocks.forget(result.pid);
+  return result;
 }

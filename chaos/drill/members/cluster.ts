@@ -1,6 +1,6 @@
 /*
  * The cluster of one drill as its clients see it: one client for each member, and the questions that faults and observers
- * ask. It is the same for all targets.
+ * ask. It asks them through etcd's API; the cluster of a store without that API overrides the questions.
  */
 
 import { availableParallelism, loadavg } from "node:os";
@@ -9,8 +9,10 @@ import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
+import { requestOf } from "../../../scenarios/session/convert.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
+import type { PlanClient } from "../../client/with-callbacks.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../cluster/process/supervisor.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
@@ -31,7 +33,7 @@ export interface KnownMembers {
 }
 
 export interface Connections {
-  /** One for each member. They act as root. */
+  /** One for each member, or none if the members lack etcd's API. They act as root. */
   readonly clients: readonly EtcdClient[];
   /** Creates the clients of another user. Absent: `clients` serve for all. */
   readonly connectAs?: (user: string) => readonly EtcdClient[];
@@ -71,7 +73,8 @@ export class Cluster {
     this.#alarms = new AlarmDisarmer({ members: this.names.length, canAnswer });
   }
 
-  clientsOf(user: string): readonly EtcdClient[] {
+  /** The clients that make the calls of a plan as that user. */
+  clientsOf(user: string): readonly PlanClient[] {
     const { connectAs } = this.#connections;
     if (user === "root" || connectAs === undefined) return this.clients;
     const clients = this.#clientsOfUser.get(user) ?? connectAs(user);
@@ -120,10 +123,37 @@ export class Cluster {
   /** Whether every running member answers a linearizable read soon. */
   async allServe(timeoutMs = 300): Promise<boolean> {
     const answers = this.names.map(async (name, member) => {
-      if (this.stateOf(name) !== "running" || !this.servesClients(member)) return true;
-      return (await this.clients[member]?.call(emptyRead, { timeoutMs }).result)?.type === "reply";
+      return this.stateOf(name) !== "running" || !this.servesClients(member) || this.serves(member, timeoutMs);
     });
     return (await Promise.all(answers)).every(Boolean);
+  }
+
+  async serves(member: number, timeoutMs: number): Promise<boolean> {
+    return (await this.clients[member]?.call(emptyRead, { timeoutMs }).result)?.type === "reply";
+  }
+
+  /**
+   * Returns the current revision of an empty store. The store must be empty because the checks know only what the drill
+   * wrote.
+   *
+   * @throws ClusterError when the store has keys
+   */
+  async emptyStoreRevision(): Promise<number> {
+    const count = requestOf({ op: "range", key: "\0", rangeEnd: "\0", countOnly: true });
+    const read = () => this.clients[0]?.call(count, { timeoutMs: 10_000 }).result;
+    let result = await read();
+    // A read fails if the leader changes meanwhile.
+    for (let attempts = 1; attempts < firstReadsMax && result?.type !== "reply"; attempts++) result = await read();
+    if (result?.type !== "reply" || result.reply.answer.type !== "range") {
+      throw new ClusterError(`${this.names[0]} did not answer how many keys it has`);
+    }
+    const { header, answer } = result.reply;
+    if (answer.count > 0) {
+      throw new ClusterError(
+        `the cluster holds ${answer.count} keys; a drill needs an empty key space, because its checks know only what it wrote; with --target nodes:FILE it keeps to a prefix`,
+      );
+    }
+    return header.revision;
   }
 
   /** Disarms NOSPACE alarms for some seconds. */
@@ -183,6 +213,8 @@ export class Cluster {
     }
   }
 }
+
+const firstReadsMax = 3;
 
 /** On an idle machine, a member needs less than a second to start. */
 const startMs = 5_000;

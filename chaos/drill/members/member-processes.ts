@@ -46,6 +46,13 @@ export interface MemberSetup {
   readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
   /** The program makes disk faults at the drill's request, and reports a failed disk by its exit code. */
   readonly hasFaultPoints?: boolean;
+  /** Its words for a disk error are not known, so a broken disk explains every end of its process. */
+  readonly hasUnknownLog?: boolean;
+  /**
+   * The members dial each other directly, on these ports. Only network namespaces can then break their links. Absent:
+   * they have one peer port, and advertise the address that the drill gives them.
+   */
+  readonly directPorts?: readonly number[];
   readonly tls?: boolean | undefined;
   readonly fileSystem?: FileSystemKind | undefined;
 }
@@ -97,7 +104,12 @@ export class MemberProcesses extends LocalMembers {
   /** The caller calls `close`, also after an error. */
   constructor(setup: MemberSetup, options: ClusterOptions) {
     const names = options.planned.map(({ name }) => name);
-    super({ ...options, names, prefix: "faultline-drill-", linksOf: (directory) => linksOf(options, directory) });
+    super({
+      ...options,
+      names,
+      prefix: "faultline-drill-",
+      linksOf: (directory) => linksOf(setup, options, directory),
+    });
     this.setup = setup;
     this.#options = options;
     for (const { name, joins } of options.planned) this.#membership.set(name, joins === true ? "later" : "now");
@@ -175,6 +187,7 @@ export class MemberProcesses extends LocalMembers {
   isCausedByFault({ name, exitCode }: ProcessEnd): boolean {
     if (this.endedAtFailpoint(name)) return true;
     if (!this.#failingDisks.has(name)) return false;
+    if (this.setup.hasUnknownLog === true) return true;
     return this.setup.hasFaultPoints
       ? exitCode === diskExitCode
       : this.lastLog(name).some((line) => diskErrors.test(line));
@@ -372,12 +385,18 @@ export class MemberProcesses extends LocalMembers {
   }
 }
 
-function linksOf({ machine, random, planned }: ClusterOptions, directory: string): ProxyLinks {
+function linksOf(
+  { directPorts }: MemberSetup,
+  { machine, random, planned }: ClusterOptions,
+  directory: string,
+): ProxyLinks {
   const own = random.fork("links");
-  if (machine?.network !== "netns") return new ProxyLinks({ random: own, isDirect: planned.length === 1 });
+  if (machine?.network !== "netns")
+    return new ProxyLinks({ random: own, isDirect: planned.length === 1 || directPorts !== undefined });
   return new NamespaceLinks({
     directory: join(directory, "networks"),
     capabilities: machine.capabilities,
+    peerPorts: directPorts,
     random: own,
   });
 }

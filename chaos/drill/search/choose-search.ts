@@ -8,6 +8,7 @@ import { type KnownFailures, openKnownFailures } from "../../../reports/files/kn
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -17,6 +18,7 @@ import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { seededRandom } from "../../member/random.ts";
 import { situationsMetIn } from "../observe/situations.ts";
 import { generateDrill } from "../record/drill-plans.ts";
+import type { Target } from "../targets/target.ts";
 
 export interface SearchFlags {
   readonly searchS?: number;
@@ -50,6 +52,10 @@ export interface Search {
 /** A search before the machine is probed. Its plans depend on what the machine and the target can do. */
 export type ChosenSearch = (profile: WorldProfile) => Search;
 
+/** @throws UsageError if neither the target nor the catalog has a scenario of that name */
+export const scenarioFor = (name: string, { searchScenario }: Target): Scenario =>
+  name === searchScenario?.name ? searchScenario : builtInScenario(name);
+
 export const shrinkSDefault = 120;
 /** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
 const jobsDefaultMax = 2;
@@ -63,6 +69,7 @@ const jobsMax = 16;
 export async function chooseSearch(
   names: readonly string[],
   flags: SearchFlags & { readonly seed: number },
+  target: Target,
   whyNotDrilled: (scenario: Scenario) => string | undefined,
 ): Promise<ChosenSearch | undefined> {
   const { searchS, known, shrinkS, jobs } = flags;
@@ -89,7 +96,10 @@ export async function chooseSearch(
     throw new UsageError(`--network ${flags.network} has room for one cluster; leave --jobs out`);
   }
   const files = await loadScenarioFiles(flags.from ?? [], names);
-  const builtIn = names.length + files.length === 0 ? [combined] : names.map(builtInScenario);
+  const builtIn =
+    names.length + files.length === 0
+      ? [target.searchScenario ?? combined]
+      : names.map((name) => scenarioFor(name, target));
   const scenarios = [...builtIn, ...files.map(({ scenario }) => scenario)];
   for (const scenario of scenarios) {
     const why = whyNotDrilled(scenario);
@@ -99,13 +109,15 @@ export async function chooseSearch(
   const { index, count } = shard ?? { index: 1, count: 1 };
   const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
   const knownFailures = openKnownFailures(flags);
-  const planOf = (run: number, guided: PlanSearch): Plan => {
+  const planOf = (run: number, guided: PlanSearch, world: WorldProfile): Plan => {
     const seed = firstSeed + run * count;
     // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.
     const position = (run + firstSeed) % scenarios.length;
     const file = files[position - builtIn.length];
     if (file !== undefined) return verifiedPlanOfFile(file.compiled, seed, generateDrill);
     const scenario = scenarios[position] as Scenario;
+    if (scenario === target.searchScenario)
+      return generatePlan(scenario, { seed, random: seededRandom(String(seed)), world });
     return scenario === combined ? guided.next() : generateDrill(scenario, seed);
   };
   return (profile) => {
@@ -121,7 +133,7 @@ export async function chooseSearch(
         const file = files.find(({ scenario }) => scenario.name === name);
         return file === undefined ? [name] : ["--from", file.compiled.path];
       },
-      planOf: (run) => planOf(run, guided),
+      planOf: (run) => planOf(run, guided, profile),
       learn: (run) =>
         guided.learn(run.plan, new Set([...reachedIn(run.history), ...situationsMetIn(run.situations ?? {})])),
       searchMs: searchS * 1_000,

@@ -21,11 +21,38 @@ export interface LocalSetup extends MemberSetup, Pick<Connections, "mayLackLeade
 /** Two large responses exhaust it, so that streams wait for their connection and not only for their own window. */
 const smallWindowBytes = 96 * 1024;
 
-export const openLocal = (setup: LocalSetup, options: ClusterOptions): Promise<OpenTarget> =>
-  retryTakenPorts(() => start(setup, options));
+/** What differs between servers. */
+interface LocalClients {
+  /** Creates the cluster when the members have their addresses, before any of them runs. */
+  readonly create: (processes: MemberProcesses) => Cluster | Promise<Cluster>;
+  /** Returns another cluster for members that serve; undefined if the first one will do. */
+  readonly replace?: (processes: MemberProcesses) => Promise<Cluster | undefined>;
+}
 
-async function start(setup: LocalSetup, options: ClusterOptions): Promise<OpenTarget> {
-  const processes = new MemberProcesses(setup, options);
+/** For members with etcd's API. */
+export function openLocal(setup: LocalSetup, options: ClusterOptions): Promise<OpenTarget> {
+  return openMembers(setup, options, {
+    create(processes) {
+      const { addresses, certificates } = processes;
+      const connectAs = (user: string, windowBytes?: number) =>
+        addresses.map(
+          ({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates, windowBytes),
+        );
+      const hasSmallWindow = withProbability(options.random.fork("windows"), 50);
+      const clients = connectAs("root", hasSmallWindow ? smallWindowBytes : undefined);
+      return new Cluster(processes, { ...setup, clients, connectAs }, options);
+    },
+    async replace(processes) {
+      const clients = await setup.connect?.(processes);
+      return clients && new Cluster(processes, { ...setup, clients }, options);
+    },
+  });
+}
+
+export const openMembers = (setup: MemberSetup, options: ClusterOptions, clients: LocalClients): Promise<OpenTarget> =>
+  retryTakenPorts(() => start(new MemberProcesses(setup, options), clients));
+
+async function start(processes: MemberProcesses, clients: LocalClients): Promise<OpenTarget> {
   let cluster: Cluster | undefined;
   const close = async () => {
     await cluster?.close();
@@ -34,30 +61,15 @@ async function start(setup: LocalSetup, options: ClusterOptions): Promise<OpenTa
   };
   try {
     await processes.prepare();
-    const { addresses, certificates } = processes;
-    const connectAs = (user: string, windowBytes?: number) =>
-      addresses.map(
-        ({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates, windowBytes),
-      );
-    const clients = connectAs(
-      "root",
-      withProbability(options.random.fork("windows"), 50) ? smallWindowBytes : undefined,
-    );
-    cluster = new Cluster(processes, { ...setup, clients, connectAs }, options);
+    cluster = await clients.create(processes);
     await startAll(cluster, processes);
-    const own = await setup.connect?.(processes);
+    const own = await clients.replace?.(processes);
     if (own !== undefined) {
       await cluster.close();
-      cluster = new Cluster(processes, { ...setup, clients: own }, options);
+      cluster = own;
     }
     const pids = () => processes.names.flatMap((name) => processes.pidOf(name) ?? []);
-    return {
-      ...localFaults({ cluster, processes }),
-      cluster,
-      pids,
-      processes,
-      close,
-    };
+    return { ...localFaults({ cluster, processes }), cluster, pids, processes, close };
   } catch (error) {
     await close();
     throw error;

@@ -1,6 +1,6 @@
 /*
  * Turns `--target` and the options of its members into a target: Faultline's own member, a stock etcd binary, another
- * server that a command starts, an operator's nodes, or the endpoints of a running cluster.
+ * server that a command starts, a store without etcd's API, an operator's nodes, or the endpoints of a running cluster.
  */
 import { fileSystemKinds } from "../../../scenarios/disk/file-tree.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
@@ -10,10 +10,14 @@ import { OptionError } from "../../cluster/cluster-error.ts";
 import { stockEtcd } from "../../cluster/programs.ts";
 import { nodesTarget } from "./nodes/nodes.ts";
 import { readNodesFile } from "./nodes/nodes-file.ts";
+import { storeNodesTarget } from "./nodes/store-nodes.ts";
 import { programTarget } from "./program.ts";
 import { runningTarget } from "./running.ts";
 import { serverTarget } from "./server/server.ts";
 import { checkTemplate } from "./server/template.ts";
+import { builtInStores, type CompileStore, loadStore, namesStore } from "./store/load-store.ts";
+import type { LoadedStore } from "./store/store-cluster.ts";
+import { storeTarget } from "./store/store-target.ts";
 import type { Problem, Target } from "./target.ts";
 
 /** The options of `faultline drill` with these names. */
@@ -24,16 +28,42 @@ export interface TargetOptions {
   readonly fileSystem?: string;
 }
 
+/** For the targets with etcd's API. */
 export function parseTarget(text: string, options: TargetOptions = {}): Target | Problem {
   try {
-    return targetOf(text, options);
+    const target = targetOf(text, options);
+    return "store" in target ? { problem: `--target ${text}: only faultline drill tests other stores` } : target;
   } catch (error) {
-    if (error instanceof OptionError) return { problem: error.message };
-    throw error;
+    return problemOf(error);
   }
 }
 
-function targetOf(text: string, options: TargetOptions): Target {
+/** For all targets. It runs the file of a store once, to validate it. */
+export async function loadTarget(
+  text: string,
+  options: TargetOptions,
+  compile: CompileStore,
+): Promise<Target | Problem> {
+  try {
+    const target = targetOf(text, options);
+    return "store" in target ? target.with(await loadStore(target.store, compile)) : target;
+  } catch (error) {
+    return problemOf(error);
+  }
+}
+
+function problemOf(error: unknown): Problem {
+  if (error instanceof OptionError) return { problem: error.message };
+  throw error;
+}
+
+/** A target that needs the file of a store. */
+interface Unloaded {
+  readonly store: string;
+  with(store: LoadedStore): Target;
+}
+
+function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   const { memberFlag: flags = [], release = [] } = options;
   const [, program, overTls] = /^(faultline|etcd)(-tls)?$/.exec(text) ?? [];
   // "command:2379" and "nodes:2379" are endpoints.
@@ -57,14 +87,23 @@ function targetOf(text: string, options: TargetOptions): Target {
     about(kind, () => checkTemplate(rest));
     return serverTarget({ template: rest, fileSystem });
   }
+  if (namesStore(text)) {
+    refuseIf(flags.length > 0, "--member-flag: write the flags into the file of the store");
+    return { store: text, with: (store) => storeTarget(text, store, { fileSystem }) };
+  }
   refuseIf(flags.length > 0, "--member-flag cannot change a cluster that is already running");
   refuseIf(fileSystem !== undefined, "--file-system cannot change a cluster that is already running");
-  if (kind === "nodes") return nodesTarget(about(kind, () => readNodesFile(rest)));
+  if (kind === "nodes") {
+    const file = about(kind, () => readNodesFile(rest));
+    return file.store === undefined
+      ? nodesTarget(file)
+      : { store: file.store, with: (store) => storeNodesTarget(file, store) };
+  }
   const endpoints = endpointsOf(text).map((it) => (/^https:/i.test(it) ? it : (addressOfEndpoint(it) ?? it)));
   const bad = endpoints.length === 0 ? text : endpoints.find((endpoint) => addressOfEndpoint(endpoint) !== endpoint);
   refuseIf(
     bad !== undefined,
-    `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, command:TEMPLATE, nodes:FILE or host:port,host:port,…`,
+    `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, ${builtInStores.join(", ")}, FILE.ts, command:TEMPLATE, nodes:FILE or host:port,host:port,…`,
   );
   return runningTarget(endpoints);
 }

@@ -7,6 +7,9 @@ import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { FaultMaker } from "../faults/faults.ts";
 import type { Capabilities, NetworkKind } from "../machine/abilities.ts";
@@ -32,6 +35,12 @@ export interface Target {
   readonly facilities: readonly Facility[];
   /** Why a drill must not run all scenarios on it by default. */
   readonly whyNotAll?: string;
+  /** Proxies cannot break its links, so `--network` is `auto` by default. */
+  readonly prefersNamespaces?: boolean;
+  /** What a search runs unless the user names scenarios. Absent: `combined`, which is made for etcd's API. */
+  readonly searchScenario?: Scenario;
+  /** A run without faults that precedes all others, for a target whose client is the user's code. */
+  readonly trial?: Trial;
   /** Finds out which calls it supports. Returns the target for all further steps, and its findings as data and text. */
   examine?(
     options: Pick<ClusterOptions, "logFileOf" | "signal">,
@@ -46,12 +55,18 @@ export interface Target {
   open(options: ClusterOptions): Promise<OpenTarget>;
 }
 
+export interface Trial {
+  readonly plan: Plan;
+  /** Returns undefined if the run is as expected. The drill goes on after a warning. */
+  judge(run: RunResult): Problem | { readonly warning: string } | undefined;
+}
+
 /** The target during one run. */
 export interface OpenTarget extends FaultMaker {
   /** Its clients. */
   readonly cluster: Cluster;
-  /** The server cannot hash its keys. */
-  readonly withoutHashes?: boolean;
+  /** Absent: as for etcd. */
+  readonly finalReads?: FinalReads;
   /** The processes that do the members' work. Absent: they may be elsewhere, for example in containers. */
   readonly pids?: (() => readonly number[]) | undefined;
   /** Absent: the drill has not started the members, and does not see them end. */

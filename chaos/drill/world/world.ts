@@ -13,7 +13,6 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { requestOf } from "../../../scenarios/session/convert.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
@@ -130,7 +129,7 @@ class DrillRun {
     let outcome: PlanOutcome;
     let tested: Tested;
     try {
-      const startRevision = await emptyStoreRevision(cluster);
+      const startRevision = await cluster.emptyStoreRevision();
       const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
       tested = await target.tested(this.#plan.members, running);
       this.#zeroMs = performance.now();
@@ -243,12 +242,12 @@ class DrillRun {
       plan: rest ?? this.#plan,
       recorder: this.#recorder,
       members: cluster.names,
-      clients: cluster.clients,
+      clients: cluster.clientsOf("root"),
       allServe: () => cluster.allServe(),
       clientsOf: (user) => cluster.clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
       servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),
-      withoutHashes: target.withoutHashes === true,
+      ...target.finalReads,
       nowMs: this.#nowMs,
       makeFault,
       skipFault: (fault, reason) => this.#faults?.skip(fault, reason),
@@ -362,30 +361,4 @@ function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Abili
 function usersOf({ clients, watches }: Plan): string[] {
   const users = [...clients, ...watches].flatMap(({ user }) => user ?? []);
   return users.length === 0 ? [] : [...new Set(["root", ...users])];
-}
-
-const firstReadsMax = 3;
-
-/**
- * Returns the current revision of an empty store. The store must be empty because the checks know only what the drill
- * wrote.
- *
- * @throws ClusterError when the store has keys
- */
-async function emptyStoreRevision(cluster: Cluster): Promise<number> {
-  const count = requestOf({ op: "range", key: "\0", rangeEnd: "\0", countOnly: true });
-  const read = () => cluster.clients[0]?.call(count, { timeoutMs: 10_000 }).result;
-  let result = await read();
-  // A read fails if the leader changes meanwhile.
-  for (let attempts = 1; attempts < firstReadsMax && result?.type !== "reply"; attempts++) result = await read();
-  if (result?.type !== "reply" || result.reply.answer.type !== "range") {
-    throw new ClusterError(`${cluster.names[0]} did not answer how many keys it has`);
-  }
-  const { header, answer } = result.reply;
-  if (answer.count > 0) {
-    throw new ClusterError(
-      `the cluster holds ${answer.count} keys; a drill needs an empty key space, because its checks know only what it wrote; with --target nodes:FILE it keeps to a prefix`,
-    );
-  }
-  return header.revision;
 }

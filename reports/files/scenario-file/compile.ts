@@ -4,8 +4,9 @@
  * also works outside a project that has the package installed.
  */
 import { statSync } from "node:fs";
+import { SourceMap } from "node:module";
 import { resolve, sep } from "node:path";
-import type { BuildFailure, Message, Plugin } from "esbuild";
+import type { BuildFailure, BuildOptions, Message, Plugin } from "esbuild";
 import { nestingProblem } from "../../../core/text.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import { UsageError } from "../../exit-code.ts";
@@ -55,13 +56,22 @@ export async function compileScenario(path: string): Promise<CompiledScenario> {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
     throw new UsageError(`--from ${path} is not a file; give a .ts or .js file whose default export is a scenario`);
   }
+  return compileUsersFile(path, {
+    format: "cjs",
+    logOverride: { "empty-import-meta": "error" },
+    plugins: [runningProgram],
+  });
+}
+
+/** Joins the file and its imports. @throws UsageError with file, line and column */
+export async function compileUsersFile(path: string, options: BuildOptions): Promise<CompiledScenario> {
   const { build } = await import("esbuild");
   try {
     const { outputFiles } = await build({
+      ...options,
       entryPoints: [resolve(path)],
       bundle: true,
       platform: "node",
-      format: "cjs",
       target: "node20",
       minifyWhitespace: true,
       sourcemap: "external",
@@ -69,8 +79,7 @@ export async function compileScenario(path: string): Promise<CompiledScenario> {
       outfile: "compiled-scenario.cjs",
       write: false,
       logLevel: "silent",
-      logOverride: { "empty-import-meta": "error" },
-      plugins: [runningProgram, usersFiles],
+      plugins: [...(options.plugins ?? []), usersFiles],
     });
     const textOf = (ending: string) => outputFiles.find((file) => file.path.endsWith(ending))?.text ?? "";
     return { path, code: textOf(".cjs"), sourceMap: textOf(".map") };
@@ -87,6 +96,18 @@ const isBuildFailure = (error: unknown): error is BuildFailure => error instance
 function lineOf({ location, text }: Message): string {
   const place = location === null ? "" : `${location.file}:${location.line}:${location.column + 1}: `;
   const hint = text.includes("scenario-api:") ? `; a scenario can import ${Object.keys(authoring).join(", ")}` : "";
-  const problem = text.replace("scenario-api:", "").replace(/with the "cjs" output format.*/, "in a scenario");
+  const problem = text.replace(/\w+-api:/, "").replace(/with the "cjs" output format.*/, "in a scenario");
   return `  ${place}${problem}${hint}`;
+}
+
+/** The name of the compiled code in stack traces. */
+export const scriptName = "compiled-scenario";
+
+/** File, line and column of the innermost frame in the user's code; only the file if the stack has no such frame. */
+export function placeOf({ path, sourceMap }: CompiledScenario, stack: string): string {
+  const frame = new RegExp(`${scriptName}:(\\d+):(\\d+)`).exec(stack);
+  if (frame === null) return path;
+  const entry = new SourceMap(JSON.parse(sourceMap)).findEntry(Number(frame[1]) - 1, Number(frame[2]) - 1);
+  if (!("originalSource" in entry)) return path;
+  return `${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
 }

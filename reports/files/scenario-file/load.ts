@@ -3,7 +3,7 @@
  * place in the source. The file runs again for each plan: otherwise a variable of the file would make a plan depend on
  * the seeds that the same thread generated before.
  */
-import { createRequire, SourceMap } from "node:module";
+import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import { nestingMax } from "../../../core/text.ts";
@@ -13,7 +13,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { UsageError } from "../../exit-code.ts";
-import { type CompiledScenario, compileScenario } from "./compile.ts";
+import { type CompiledScenario, compileScenario, placeOf, scriptName } from "./compile.ts";
 import { forbiddenGlobals } from "./forbidden-globals.ts";
 
 /** How a world generates the plan of a seed. */
@@ -66,8 +66,6 @@ export function verifiedPlanOfFile(compiled: CompiledScenario, seed: number, gen
   );
 }
 
-const scriptName = "compiled-scenario";
-
 function evaluate({ path, code }: CompiledScenario): Scenario {
   const module: { exports: { default?: unknown } } = { exports: {} };
   const require = (name: string): unknown => (name === "faultline" ? authoring : createRequire(resolve(path))(name));
@@ -89,13 +87,4 @@ function withPlace<Result>(compiled: CompiledScenario, prefix: string, body: () 
     const problem = message.startsWith("Maximum call stack size") ? tooDeep : message;
     throw new UsageError(`${placeOf(compiled, stack)}: ${prefix}${problem}`, { cause });
   }
-}
-
-/** File, line and column of the innermost frame in the user's code; only the file if the stack has no such frame. */
-function placeOf({ path, sourceMap }: CompiledScenario, stack: string): string {
-  const frame = new RegExp(`${scriptName}:(\\d+):(\\d+)`).exec(stack);
-  if (frame === null) return path;
-  const entry = new SourceMap(JSON.parse(sourceMap)).findEntry(Number(frame[1]) - 1, Number(frame[2]) - 1);
-  if (!("originalSource" in entry)) return path;
-  return `${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
 }

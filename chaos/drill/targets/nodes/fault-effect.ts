@@ -3,9 +3,7 @@
  * service, or filter another port.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Request } from "../../../../core/index.ts";
 import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
-import type { EtcdClient } from "../../../client/client.ts";
 import type { NodeFault } from "./node-commands.ts";
 import type { Node } from "./nodes-file.ts";
 
@@ -13,6 +11,9 @@ import type { Node } from "./nodes-file.ts";
 export const effectWithinMs = 5_000;
 const answerWithinMs = 1_000;
 const probePauseMs = 50;
+
+/** Whether the node at that position answers a certain request in time. */
+export type Probe = (node: number, timeoutMs: number) => Promise<boolean>;
 
 export interface EffectTest {
   /** The commands. Their failure ends the test. */
@@ -22,16 +23,12 @@ export interface EffectTest {
 }
 
 /**
- * Sends the request again and again, from the start of the commands on: a supervisor may have replaced a killed process
+ * Probes the node again and again, from the start of the commands on: a supervisor may have replaced a killed process
  * when they end.
  *
  * @returns whether the node answered every request
  */
-export async function keepsAnswering(
-  client: EtcdClient,
-  request: Request,
-  { making, graceMs }: EffectTest,
-): Promise<boolean> {
+export async function keepsAnswering(probe: Probe, node: number, { making, graceMs }: EffectTest): Promise<boolean> {
   let endMs = Number.POSITIVE_INFINITY;
   making.then(
     () => {
@@ -42,8 +39,7 @@ export async function keepsAnswering(
     },
   );
   while (performance.now() < endMs) {
-    const { type } = await client.call(request, { timeoutMs: answerWithinMs }).result;
-    if (type !== "reply") return false;
+    if (!(await probe(node, answerWithinMs))) return false;
     await pause(probePauseMs);
   }
   return true;

@@ -1,16 +1,15 @@
 /*
  * Makes the faults of a plan on an operator's nodes. Disks, clocks, alarms and the member list are never changed.
  */
-import type { Request } from "../../../../core/index.ts";
 import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-effect.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Link } from "../../../cluster/link/links.ts";
 import { roleNote, skippedFault, withMember } from "../../faults/fault-targets.ts";
 import { makeCut } from "../../faults/link-faults.ts";
 import { whyNot } from "../../machine/abilities.ts";
-import { type Cluster, emptyRead } from "../../members/cluster.ts";
+import type { Cluster } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import { cutOffNodes, type EffectTest, effectWithinMs, keepsAnswering } from "./fault-effect.ts";
+import { cutOffNodes, type EffectTest, effectWithinMs, keepsAnswering, type Probe } from "./fault-effect.ts";
 import { commandOf, type NodeFault } from "./node-commands.ts";
 import type { NodeControl } from "./node-control.ts";
 import { abilityOnNodes, notOnNodes } from "./node-plan.ts";
@@ -21,6 +20,8 @@ export interface Nodes {
   readonly file: NodesFile;
   readonly control: NodeControl;
   readonly cluster: Cluster;
+  /** The requests that a fault must stop. Without `hasMajority`, the effect of cuts is not tested. */
+  readonly signs: { readonly isAlive: Probe; readonly hasMajority?: Probe };
   readonly onEnd: ClusterOptions["onEnd"];
   /** A sentence for each fault whose command succeeded without an effect. */
   readonly faultsWithoutEffect: string[];
@@ -73,7 +74,7 @@ async function stop(nodes: Nodes, damage: "kill" | "pause", names: readonly stri
   if (skip !== undefined) return skip;
   const faults = chosen.map((node) => ({ node, damage }));
   const making = control.make(faults);
-  const answering = await answeringOf(nodes, faults, { type: "status" }, { making, graceMs: effectWithinMs });
+  const answering = await answeringOf(nodes, faults, nodes.signs.isAlive, { making, graceMs: effectWithinMs });
   const made = { members: chosen.map(({ name }) => name), detail: `the command ${damage}${note}` };
   // The drill must not take a node that serves for one that is down.
   await control.repair((fault) => answering.includes(fault));
@@ -85,25 +86,25 @@ async function stop(nodes: Nodes, damage: "kill" | "pause", names: readonly stri
 
 /** A node without a majority must not answer a linearizable read. Other cuts have no effect that a client can rely on. */
 async function cutWithoutEffect(nodes: Nodes): Promise<FaultResult | undefined> {
-  const { file, control } = nodes;
+  const { file, control, signs } = nodes;
+  if (signs.hasMajority === undefined) return undefined;
   const cuts = control.due.filter(({ damage }) => damage === "cut");
   const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
   const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
-  const [first] = await answeringOf(nodes, faults, emptyRead, test);
+  const [first] = await answeringOf(nodes, faults, signs.hasMajority, test);
   return first && withoutEffect(nodes, first, "still reaches a majority");
 }
 
-/** Returns the faults whose nodes keep answering the request. @throws the error of the commands */
+/** Returns the faults whose nodes keep answering the probe. @throws the error of the commands */
 async function answeringOf(
-  { file, cluster: { clients } }: Nodes,
+  { file }: Nodes,
   faults: readonly NodeFault[],
-  request: Request,
+  probe: Probe,
   test: EffectTest,
 ): Promise<NodeFault[]> {
-  const all = faults.map(async (fault) => {
-    const client = clients[file.nodes.indexOf(fault.node)];
-    return client !== undefined && (await keepsAnswering(client, request, test)) ? [fault] : [];
-  });
+  const all = faults.map(async (fault) =>
+    (await keepsAnswering(probe, file.nodes.indexOf(fault.node), test)) ? [fault] : [],
+  );
   const [answering] = await Promise.all([Promise.all(all), test.making]);
   return answering.flat();
 }

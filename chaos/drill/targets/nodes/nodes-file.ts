@@ -17,6 +17,7 @@ import { readText } from "../../../client/text-file.ts";
 import { nestingProblem } from "../../../client/yaml-limits.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import type { Credentials } from "../../../cluster/credentials.ts";
+import { builtInStores, namesStore, storeBeside } from "../store/load-store.ts";
 
 /** Each command that makes a fault, with the command that repairs it. */
 export const repairOf = { cut: "heal", pause: "resume", kill: "start" } as const;
@@ -35,11 +36,15 @@ export interface Node {
   readonly container?: string;
   /** The address that other nodes see. It replaces `{peer}` in their commands. */
   readonly address: string;
+  /** The further ports of a store, by their names in its file. */
+  readonly ports?: { readonly [name: string]: number };
   readonly commands: Commands;
 }
 
 export interface NodesFile {
   readonly path: string;
+  /** As in `--target`; a file is relative to the working directory. Absent: the nodes have etcd's API. */
+  readonly store?: string;
   readonly nodes: readonly Node[];
   readonly sshOptions: readonly string[];
   readonly credentials: Credentials;
@@ -49,8 +54,9 @@ export interface NodesFile {
 }
 
 interface Written {
-  readonly nodes: readonly (Pick<Node, "endpoint" | "ssh" | "container"> &
+  readonly nodes: readonly (Pick<Node, "endpoint" | "ssh" | "container" | "ports"> &
     Partial<Pick<Node, "address" | "commands">>)[];
+  readonly store?: string;
   readonly commands?: Commands;
   readonly "ssh-options"?: readonly (string | number)[];
   readonly "election-timeout"?: number;
@@ -72,12 +78,16 @@ const matching =
 const endpointPattern = /^(?:https?:\/\/)?(?:\[([\da-f:.]+)\]|([\w.-]+)):\d{1,5}\/?$/i;
 const text = matching(/\S/, "a string that is not empty");
 const commands = objectOf({}, { kill: text, start: text, pause: text, resume: text, cut: text, heal: text });
+const port = wholeNumber({ min: 1, max: 65_535 });
+const ports: Shape = (value, place) =>
+  objectOf(Object.fromEntries(Object.keys(Object(value)).map((name) => [name, port])))(value, place);
 const node = objectOf(
   { endpoint: matching(endpointPattern, "a client URL such as https://10.0.0.1:2379") },
   {
     ssh: matching(/^\w\S*$/, "HOST or USER@HOST; options belong in ssh-options"),
     container: matching(/^\w[\w./-]*$/, "the name of a container or a pod"),
     address: matching(/^[\w:][\w.:-]*$/, "an IP address or a host name"),
+    ports,
     commands,
   },
 );
@@ -90,6 +100,7 @@ const standardCommandSeconds = 120;
 const file = objectOf(
   { nodes: listOf(node) },
   {
+    store: text,
     commands,
     "ssh-options": listOf(word),
     "election-timeout": wholeNumber({ min: 10, max: 50_000 }),
@@ -135,6 +146,18 @@ export function readNodesFile(path: string): NodesFile {
   const nodes = nodesOf(written);
   if (nodes.length === 0) refuse({ place: ".nodes", problem: "is empty", remedy: "list each voter of the cluster" });
   for (const each of nodes) refuse(issueOf(each, nodes));
+  const { store } = written;
+  if (store !== undefined && !namesStore(store)) {
+    refuse({
+      place: ".store",
+      problem: `"${store}" is no store`,
+      remedy: `write FILE.ts, or one of ${builtInStores.join(", ")}`,
+    });
+  }
+  const ofEtcd = ["user", "password", "cacert", "cert", "key", "election-timeout"].find((key) => key in written);
+  if (store !== undefined && ofEtcd !== undefined) {
+    refuse({ place: `.${ofEtcd}`, problem: "applies only to etcd's API", remedy: "set it in the file of the store" });
+  }
   const { user: name, password = process.env["ETCDCTL_PASSWORD"] } = written;
   if (name !== undefined && password === undefined) {
     refuse({ place: ".user", problem: "has no password", remedy: "add password, or set ETCDCTL_PASSWORD" });
@@ -146,6 +169,7 @@ export function readNodesFile(path: string): NodesFile {
   const beside = (name: string | undefined) => name && resolve(dirname(path), name);
   return {
     path,
+    ...(store !== undefined && { store: storeBeside(path, store) }),
     nodes,
     sshOptions: written["ssh-options"]?.map(String) ?? [],
     credentials: { caFile: beside(written.cacert), certFile: beside(written.cert), keyFile: beside(written.key), user },

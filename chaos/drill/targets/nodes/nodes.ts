@@ -51,7 +51,11 @@ async function open(file: NodesFile, options: ClusterOptions): Promise<OpenTarge
     );
     const known = { names: file.nodes.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
     const cluster = new Cluster(known, { clients }, options);
-    const nodes: Nodes = { file, control, cluster, onEnd: options.onEnd, faultsWithoutEffect: [] };
+    const signs: Nodes["signs"] = {
+      isAlive: async (node, timeoutMs) => (await cluster.status(node, timeoutMs)) !== undefined,
+      hasMajority: (node, timeoutMs) => cluster.serves(node, timeoutMs),
+    };
+    const nodes: Nodes = { file, control, cluster, signs, onEnd: options.onEnd, faultsWithoutEffect: [] };
     return { cluster, make: (fault) => makeNodeFault(fault, nodes), close: () => close(nodes, admin, scope) };
   } catch (error) {
     admin.close();

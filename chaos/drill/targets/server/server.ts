@@ -53,7 +53,7 @@ export function serverTarget(server: Server): Target {
         options,
       );
       // The command may only start a container, whose processes are not its descendants.
-      return { ...open, pids: undefined, withoutHashes: api?.lacking.hashes !== undefined };
+      return { ...open, pids: undefined, finalReads: { withoutHashes: api?.lacking.hashes !== undefined } };
     },
   };
   return target;

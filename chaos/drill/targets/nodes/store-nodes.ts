@@ -1,0 +1,106 @@
+/*
+ * An operator's nodes of a store without etcd's API. The store's file supplies only the client: the drill never prepares,
+ * starts or sets up such nodes.
+ */
+import { randomBytes } from "node:crypto";
+import { assert } from "../../../../core/index.ts";
+import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
+import type { ClusterOptions } from "../../members/cluster-options.ts";
+import type { StoreNodes } from "../store/store.ts";
+import { finalReadsOf, type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
+import { planOnStore } from "../store/store-plan.ts";
+import { trialOf } from "../store/trial.ts";
+import type { Aftermath, OpenTarget, Target } from "../target.ts";
+import { effectChecks } from "./fault-effect.ts";
+import { checkLogins } from "./node-commands.ts";
+import { NodeControl } from "./node-control.ts";
+import { makeNodeFault, type Nodes } from "./node-faults.ts";
+import { nodesTarget } from "./nodes.ts";
+import type { NodesFile } from "./nodes-file.ts";
+
+const removeMs = 10_000;
+
+/** @throws OptionError */
+export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
+  const store = { ...given, nodes: file.nodes.length, has: given.has.filter((name) => name !== "setUp") };
+  const nodes = addressesOf(file, store);
+  const target = nodesTarget(file);
+  return {
+    ...target,
+    trial: trialOf(store),
+    fit: (plan) => planOnStore(plan, store),
+    tested: async () => ({ program: target.name, flags: [] }),
+    open: (options) => open(file, store, nodes, options),
+  };
+}
+
+/** The endpoint has the first port. */
+function addressesOf({ path, nodes }: NodesFile, { ports: names, file }: LoadedStore): StoreNodes {
+  const [first, ...others] = nodes.map(({ name, endpoint, ports = {} }, position) => {
+    const unknown = Object.keys(ports).find((port) => !names.includes(port));
+    if (unknown !== undefined) {
+      throw new OptionError(
+        `${path}: nodes[${position}].ports: ${file.name} has no port ${unknown}; use ${names.join(", ")}`,
+      );
+    }
+    const [, host = "", port] = /^(?:\w+:\/\/)?\[?(.*?)\]?:(\d+)\/?$/.exec(endpoint) ?? [];
+    return { name, id: position + 1, host, ports: { ...ports, [names[0]]: Number(port) }, directory: "" };
+  });
+  assert(first !== undefined, "a nodes file has a node");
+  return [first, ...others];
+}
+
+async function open(
+  file: NodesFile,
+  store: LoadedStore,
+  addresses: StoreNodes,
+  options: ClusterOptions,
+): Promise<OpenTarget> {
+  await checkLogins(file);
+  const prefix = `faultline-drill-${randomBytes(6).toString("hex")}-`;
+  const control = new NodeControl(file, options.directory);
+  const members = { names: addresses.map(({ name }) => name), stateOf: (name: string) => control.stateOf(name) };
+  const cluster = new StoreCluster(store, { members, nodes: addresses, prefix }, options);
+  const nodes: Nodes = {
+    ...{ file, control, cluster, onEnd: options.onEnd, faultsWithoutEffect: [] },
+    // A store may answer reads without a majority, so no answer shows that a cut has failed.
+    signs: { isAlive: async (node, timeoutMs) => (await cluster.leads(node, timeoutMs)) !== undefined },
+  };
+  try {
+    await cluster.load();
+    const late = await cluster.untilReady();
+    if (late !== undefined)
+      throw new ClusterError(`${late.problem}; a drill begins only when each node of ${file.path} serves`);
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+  const close = async () => {
+    try {
+      await control.close();
+      await clean(cluster, store, prefix);
+    } finally {
+      await cluster.close();
+    }
+    return { revise: (checks) => [...checks, ...effectChecks(nodes.faultsWithoutEffect)] } satisfies Aftermath;
+  };
+  return { cluster, finalReads: finalReadsOf(store), make: (fault) => makeNodeFault(fault, nodes), close };
+}
+
+/** Waits until the repaired nodes serve, and deletes the drill's keys. @throws ClusterError that says what is left to do */
+async function clean(cluster: StoreCluster, { has, file }: LoadedStore, prefix: string): Promise<void> {
+  const remedy = `delete the keys that begin with ${prefix}`;
+  const late = await cluster.untilServing();
+  if (late !== undefined)
+    throw new ClusterError(`a node does not serve after its repair: ${late.problem}\nthen ${remedy}`);
+  if (!has.includes("remove")) return void process.stderr.write(`faultline: ${file.name} has no remove; ${remedy}\n`);
+  let node = 0;
+  for (const key of cluster.usedKeys) {
+    // Only some nodes may take writes.
+    for (let attempts = 1; ; attempts++, node = (node + 1) % cluster.names.length) {
+      const result = await cluster.host.ask(removeMs, "remove", node, key);
+      if ("value" in result) break;
+      if (attempts > cluster.names.length) throw new ClusterError(`${cluster.host.textOf(result.error)}; ${remedy}`);
+    }
+  }
+}

@@ -1,0 +1,140 @@
+/*
+ * Fits a plan to a store: its members to the store's nodes, its faults to those that need nothing of the server, its
+ * load to the store's calls, and its checks to the store's promises. Fitting a fitted plan changes nothing, so a shrunk
+ * plan stays as it is.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { defaultMemberConfig } from "../../../../core/index.ts";
+import { memberNames } from "../../../../scenarios/generate/generate-plan.ts";
+import { type Fault, type FaultName, isRepair } from "../../../../scenarios/plan/faults.ts";
+import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../../../../scenarios/plan/plan.ts";
+import { profiles } from "../../../../scenarios/plan/profile.ts";
+import { seededRandom } from "../../../member/random.ts";
+import type { Problem } from "../target.ts";
+import type { StoreFacts } from "./host/load.ts";
+import type { StoreFault } from "./store.ts";
+import { callsPerSecond, compareAndSet, recoveryMsOf, storeLoad, survives } from "./store-scenario.ts";
+
+/** A fault without a row needs etcd's API, its files or its log. */
+const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {
+  ...{ kill: "kill", killAll: "kill", terminate: "kill", shutDown: "kill", pause: "pause", clockJump: "clockJump" },
+  ...{ isolate: "partition", cutOneWay: "partition", partition: "partition" },
+  ...{ linkLaw: "slowLinks", slowLinks: "slowLinks", clogLinks: "slowLinks" },
+  ...{ slowDisk: "slowDisk", slowFile: "slowDisk" },
+  ...{ failSync: "failingDisk", failFile: "failingDisk", fillDisk: "failingDisk" },
+  ...{ restart: "repair", resume: "repair", healNetwork: "repair", mendDisk: "repair", healAll: "repair" },
+} as const;
+
+export function planOnStore(plan: Plan, store: StoreFacts): Plan | Problem {
+  const names = memberNames(store.nodes);
+  const faults = plan.faults.flatMap((it) => faultOn(it.fault, store, plan.seed).map((fault) => ({ ...it, fault })));
+  const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
+  if (before && !after) {
+    return {
+      problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or is in the store's exceptFaults`,
+    };
+  }
+  const { format, version, scenario, seed, link, syncMs, phases } = plan;
+  const { safetyMs, awaitsRestarts } = phases;
+  const { promises } = store;
+  return {
+    ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
+    members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
+    clients: clientsOf(plan, store).map((client) => ({
+      ...client,
+      home: client.home % names.length,
+      calls: client.calls.flatMap((call) =>
+        operationOn(call, store, safetyMs).map((operation) => ({ ...call, operation })),
+      ),
+    })),
+    phases: {
+      safetyMs,
+      progressBoundMs: recoveryMsOf(store),
+      settleMs: 100,
+      ...(awaitsRestarts && { awaitsRestarts }),
+    },
+    checks: [
+      ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
+      ...(store.has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
+      ...(promises.includes("durable") ? ["durable"] : []),
+      "progress",
+    ],
+  };
+}
+
+function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
+  const kind = kinds[fault.fault];
+  if (kind === undefined || (kind !== "repair" && !survives(store, kind))) return [];
+  if (store.nodes === 1 && (kind === "partition" || kind === "slowLinks")) return [];
+  const names = memberNames(store.nodes);
+  const nodeOf = (target: string): string => {
+    const role = ["leader", "follower"].indexOf(target);
+    if (target === "all" || (role >= 0 && store.nodes > 1 && store.has.includes("isLeader"))) return target;
+    return names[(role >= 0 ? seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
+  };
+  if (fault.fault === "cutOneWay") return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
+  if (fault.fault === "partition") {
+    const groups = fault.groups.map((group) => group.filter((name) => names.includes(name)));
+    return [{ ...fault, groups: groups.filter(({ length }) => length > 0) }];
+  }
+  // How a server ends in order is not known.
+  if (fault.fault === "shutDown") return [{ fault: "terminate", target: nodeOf(fault.target) }];
+  const changes = {
+    ...("target" in fault && { target: nodeOf(fault.target) }),
+    ...("powerLoss" in fault && !survives(store, "powerLoss") && { powerLoss: false }),
+    ...("file" in fault && { file: "any" as const }),
+  };
+  return [{ ...fault, ...changes }];
+}
+
+/** Keeps a load that has only the calls of stores, and replaces every other. */
+function clientsOf(plan: Plan, store: StoreFacts): readonly PlannedClient[] {
+  const isPlain = ({ user, calls }: PlannedClient) =>
+    user === undefined && calls.every(({ operation }) => isStoreCall(operation));
+  if (plan.clients.every(isPlain)) return plan.clients;
+  const { safetyMs } = plan.phases;
+  return storeLoad(callsPerSecond)({
+    ...{
+      ...profiles.real,
+      members: memberNames(store.nodes),
+      spares: [],
+      config: defaultMemberConfig,
+      link: plan.link,
+    },
+    ...{ safetyMs, callsUntilMs: safetyMs + recoveryMsOf(store), random: seededRandom(`${plan.seed}/store-load`) },
+  }).clients;
+}
+
+function isStoreCall(operation: PlannedOperation): boolean {
+  const hasOnly = (...fields: string[]) =>
+    Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
+  if (operation.op === "range") return hasOnly("serializable");
+  if (operation.op === "put") return hasOnly("value", "prevKv");
+  const put = operation.op === "txn" ? operation.success[0] : undefined;
+  const equals = (expected: "absent" | "last-seen") =>
+    put?.op === "put" && isDeepStrictEqual(operation, compareAndSet(put.key, expected, put.value));
+  return equals("absent") || equals("last-seen");
+}
+
+/** A write that the store lacks becomes the other one. A read that may be stale is marked as serializable. */
+function operationOn(
+  { operation, id, atMs }: PlannedCall,
+  { has, promises }: StoreFacts,
+  safetyMs: number,
+): PlannedOperation[] {
+  if (operation.op === "range") {
+    const read = { op: "range", key: operation.key } as const;
+    return has.includes("read")
+      ? [promises.includes("linearizable-reads") ? read : { ...read, serializable: true }]
+      : [];
+  }
+  if (operation.op === "txn") return has.includes("compareAndSet") ? [operation] : [...operation.success];
+  if (operation.op !== "put") return [];
+  const { key, value } = operation;
+  // Only the creation of a new key is certain to prove progress.
+  return [
+    has.includes("write")
+      ? { op: "put", key, value }
+      : compareAndSet(atMs < safetyMs ? key : `w${id}`, "absent", value),
+  ];
+}

@@ -1,0 +1,176 @@
+/*
+ * The target of a store file: the drill starts the store's nodes on this machine, and calls them through the file.
+ */
+import { mkdirSync, rmSync } from "node:fs";
+import { basename } from "node:path";
+import { assert } from "../../../../core/index.ts";
+import { shellWord } from "../../../../core/text.ts";
+import type { Tested } from "../../../../scenarios/history/tested.ts";
+import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
+import { freePorts } from "../../../cluster/link/free-ports.ts";
+import type { Command } from "../../../cluster/link/links.ts";
+import { runProgram } from "../../../cluster/process/run-program.ts";
+import { createTemporaryDirectory } from "../../../cluster/process/temporary-directory.ts";
+import { isProgram, programNamed } from "../../../cluster/programs.ts";
+import type { Answer, Capabilities, NetworkKind } from "../../machine/abilities.ts";
+import { probeWallClockOf } from "../../machine/wall-clock.ts";
+import type { ClusterOptions } from "../../members/cluster-options.ts";
+import type { Launcher, MemberProcesses, MemberSetup } from "../../members/member-processes.ts";
+import { openMembers } from "../local.ts";
+import { localAbilities } from "../local-abilities.ts";
+import type { OpenTarget, Target } from "../target.ts";
+import type { StoreNodes } from "./store.ts";
+import { finalReadsOf, type LoadedStore, StoreCluster, startMsOf } from "./store-cluster.ts";
+import { planOnStore } from "./store-plan.ts";
+import { loadMs, onThisMachine } from "./store-process.ts";
+import { storeScenario, survives } from "./store-scenario.ts";
+import { trialOf } from "./trial.ts";
+
+type Setup = Pick<MemberSetup, "fileSystem">;
+
+/** @param name the text of `--target` @throws OptionError */
+export function storeTarget(name: string, store: LoadedStore, setup: Setup): Target {
+  if (!store.has.includes("start")) {
+    throw new OptionError(`${store.file.name}: store.start: is missing; add it, or name the file in a nodes file`);
+  }
+  /** What the nodes have run so far. The trial comes first, so the abilities can depend on them. */
+  const programs = new Set<string>();
+  let tested: Promise<Tested> | undefined;
+  return {
+    name,
+    shortName: basename(store.file.name).replace(/\.\w+$/, ""),
+    selection: { options: setup.fileSystem ? ["--file-system", setup.fileSystem] : [], environment: {} },
+    startsMembers: true,
+    facilities: [],
+    prefersNamespaces: store.nodes > 1,
+    searchScenario: storeScenario(store),
+    trial: trialOf(store),
+    abilities: (network) => abilitiesOf(store, network, [...programs]),
+    fit: (plan) => planOnStore(plan, store),
+    tested: () => (tested ??= testedOf(name, store)),
+    open: (options) => open(store, { ...setup, programs }, options),
+  };
+}
+
+async function abilitiesOf(
+  store: LoadedStore,
+  network: NetworkKind,
+  programs: readonly string[],
+): Promise<Capabilities> {
+  const all = await localAbilities(undefined, network);
+  const noLinks = {
+    whyNot: store.nodes === 1 ? "a sole node has no links" : "the links of a store need --network netns",
+  };
+  const links =
+    store.nodes > 1 && network === "netns"
+      ? {}
+      : { cut: noLinks, loss: noLinks, delay: noLinks, clog: noLinks, slowLinks: noLinks };
+  const ofEtcd = { whyNot: "the drill does not know the files or the API of this store" };
+  return {
+    ...all,
+    ...links,
+    clockJump: await clockOf(store, programs),
+    oldDisk: ofEtcd,
+    valueFlip: ofEtcd,
+    manyChanges: ofEtcd,
+    otherRelease: ofEtcd,
+    failpoints: ofEtcd,
+  };
+}
+
+async function clockOf(store: LoadedStore, programs: readonly string[]): Promise<Answer> {
+  if (!survives(store, "clockJump")) return { whyNot: "it is in the store's exceptFaults" };
+  if (store.version === undefined) return { whyNot: "add version to the file; the drill tries libfaketime with it" };
+  const scratch = createTemporaryDirectory("faultline-probe-");
+  const server = { programs, version: store.version.map(String), timeoutMs: onThisMachine(2_000) };
+  return probeWallClockOf(server, scratch).finally(() => rmSync(scratch, { recursive: true, force: true }));
+}
+
+async function testedOf(program: string, { version: command }: LoadedStore): Promise<Tested> {
+  const signal = AbortSignal.timeout(onThisMachine(10_000));
+  const printed = command && (await runProgram(command.map(String), { signal }));
+  const version = printed?.exitCode === 0 ? /\d+(?:\.\d+)+/.exec(printed.stdout + printed.stderr)?.[0] : undefined;
+  return { program, ...(version === undefined ? {} : { version }), flags: [] };
+}
+
+async function open(
+  store: LoadedStore,
+  { programs, ...setup }: Setup & { readonly programs: Set<string> },
+  options: ClusterOptions,
+): Promise<OpenTarget> {
+  // In its own namespace, each node can have the same ports.
+  const shared = options.machine?.network === "netns" ? await freePorts(store.ports.length) : undefined;
+  let cluster: StoreCluster | undefined;
+  const launcher: Launcher = async ({ name }) => {
+    assert(cluster !== undefined, "the cluster exists before its first node starts");
+    const commands = await cluster.host.require(loadMs, "start", cluster.names.indexOf(name));
+    for (const [program = ""] of commands) programs.add(pathOf(program, store));
+    return { ...joined(commands), env: process.env, notes: [] };
+  };
+  const create = async (processes: MemberProcesses): Promise<StoreCluster> => {
+    const created = new StoreCluster(
+      store,
+      { members: processes, nodes: await nodesOf(store, processes, shared) },
+      options,
+    );
+    await prepare(created, store, processes).catch((error: unknown) =>
+      created.close().then(() => Promise.reject(error)),
+    );
+    cluster = created;
+    return created;
+  };
+  const opened = await openMembers({ ...setup, launcher, hasUnknownLog: true, directPorts: shared ?? [] }, options, {
+    create,
+  });
+  // A kernel would write the files of a first start within half a minute, and many servers rely on that.
+  for (const name of opened.cluster.names) await opened.processes?.changeFiles(name, { kills: false }, () => undefined);
+  const close = async () => {
+    const end = cluster?.host.end;
+    const aftermath = await opened.close();
+    if (end !== undefined) throw new ClusterError(`${store.file.name}: ${end}; see ${options.logFileOf("client")}`);
+    return aftermath;
+  };
+  return { ...opened, finalReads: finalReadsOf(store), close };
+}
+
+async function nodesOf(
+  store: LoadedStore,
+  { addresses }: MemberProcesses,
+  shared: readonly number[] | undefined,
+): Promise<StoreNodes> {
+  const [first, ...others] = await Promise.all(
+    addresses.map(async ({ name, peerListenUrl, dataDir: directory }, position) => {
+      const numbers = shared ?? (await freePorts(store.ports.length));
+      const ports = Object.fromEntries(store.ports.map((port, at) => [port, numbers[at] ?? 0]));
+      return { name, id: position + 1, host: new URL(peerListenUrl).hostname, ports, directory };
+    }),
+  );
+  assert(first !== undefined, "a store has a node");
+  return [first, ...others];
+}
+
+async function prepare(cluster: StoreCluster, store: LoadedStore, processes: MemberProcesses): Promise<void> {
+  await cluster.load();
+  for (const [position, name] of cluster.names.entries()) {
+    await processes.changeFiles(name, { kills: false }, async (directory) => {
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      await cluster.host.require(Math.max(loadMs, startMsOf(store)), "prepare", position);
+    });
+  }
+}
+
+/** @throws OptionError if the program is missing */
+function pathOf(program: string, { file, install }: LoadedStore): string {
+  const path = program.includes("/") ? [program].find(isProgram) : programNamed(program);
+  if (path !== undefined) return path;
+  const remedy = install === undefined ? "install it, or give its whole path in start" : `run: ${install}`;
+  throw new OptionError(`${file.name}: the program ${program} is not installed; ${remedy}`);
+}
+
+/** The processes of a node share a process group. When one of them ends, the node ends. */
+function joined(commands: readonly (readonly string[])[]): Command {
+  const [[command = "", ...args] = [], second] = commands;
+  if (second === undefined) return { command, args };
+  const jobs = commands.map((words) => `{ ${words.map(shellWord).join(" ")}; kill 0; } &`);
+  return { command: "/bin/sh", args: ["-c", `${jobs.join(" ")} wait`] };
+}

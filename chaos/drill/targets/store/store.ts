@@ -1,0 +1,106 @@
+/*
+ * What a store file imports from "faultline": the description of a store that lacks etcd's API (README.md).
+ */
+
+/** One node of the store. Its addresses are the same for clients and for other nodes. */
+export interface StoreNode<Port extends string = string> {
+  /** n1, n2, … */
+  readonly name: string;
+  /** 1, 2, … */
+  readonly id: number;
+  /** The only address on which the node may listen. */
+  readonly host: string;
+  readonly ports: { readonly [Name in Port]: number };
+  /** For all files of the node. It is empty when a run begins, and disk faults act on it. */
+  readonly directory: string;
+}
+
+/** All nodes of a run, in the order of their ids. */
+export type StoreNodes<Port extends string = string> = readonly [StoreNode<Port>, ...StoreNode<Port>[]];
+
+export const storePromises = ["linearizable-writes", "linearizable-reads", "durable"] as const;
+export type StorePromise = (typeof storePromises)[number];
+
+export const storeFaults = [
+  "kill",
+  "powerLoss",
+  "pause",
+  "partition",
+  "slowLinks",
+  "slowDisk",
+  "failingDisk",
+  "clockJump",
+] as const;
+export type StoreFault = (typeof storeFaults)[number];
+
+type Awaitable<Value> = Value | PromiseLike<Value>;
+/** A program and its arguments. No shell reads them. */
+export type StoreCommand = readonly (string | number)[];
+
+/** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
+export interface Store<Port extends string = string, Client = unknown> {
+  /** The number of nodes in each run. */
+  readonly nodes: number;
+  /** A name for each port of a node. Clients use the first. */
+  readonly ports: readonly [Port, ...Port[]];
+  /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
+  readonly promises: readonly StorePromise[];
+  /** The faults that the store does not promise to survive. The drill leaves them out. */
+  readonly exceptFaults?: readonly StoreFault[];
+  /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */
+  readonly failoverMs?: number;
+  /** Time limit for a new cluster to become ready, on an idle machine. Default: 8,000. */
+  readonly startMs?: number;
+  /** A command that prints the server's version, for reports. */
+  readonly version?: StoreCommand;
+  /** The shell command that installs the server. The drill prints it if the server is missing. */
+  readonly install?: string;
+
+  /** Fills the node's directory before its first start. These files count as synced. */
+  prepare?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
+  /**
+   * Returns the command that runs the node in the foreground, or one for each of its processes. Only a file for your own
+   * nodes may lack it.
+   */
+  start?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<StoreCommand | readonly StoreCommand[]>;
+  /** Returns a client of this node. The client must not repeat a write by itself. After an error, the drill closes it. */
+  connect(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<Client>;
+  close?(client: Client): Awaitable<unknown>;
+  /** Runs with a client of n1 when all nodes have started, for example to create a table. Repeated until it succeeds. */
+  setUp?(client: Client, nodes: StoreNodes<Port>): Awaitable<unknown>;
+  /** Whether the node has joined its cluster. The drill also waits until each call has worked once. */
+  isReady?(client: Client, node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<boolean>;
+  /** Whether this very node believes that it leads. Absent: faults of the leader hit any node. */
+  isLeader?(client: Client, node: StoreNode<Port>): Awaitable<boolean>;
+
+  /** Returns undefined or null if the key does not exist. Keys and values are short ASCII texts. */
+  read?(client: Client, key: string): Awaitable<string | undefined | null>;
+  /** Creates or replaces the key. */
+  write?(client: Client, key: string, value: string): Awaitable<unknown>;
+  /** Writes the key if it has the expected value; undefined: if it does not exist. False: it had another value. */
+  compareAndSet?(client: Client, key: string, expected: string | undefined, value: string): Awaitable<boolean>;
+  /** Deletes the key. The drill calls it only on your own nodes, after a run. */
+  remove?(client: Client, key: string): Awaitable<unknown>;
+  /** Whether a call with this error certainly had no effect. Every other error is an unknown outcome. */
+  isNotDone?(error: Error & { readonly code?: unknown }): boolean;
+}
+
+/** Gives the description of a store its types. Make it the default export of the file. */
+export const store = <const Port extends string, Client>(description: Store<Port, Client>): Store<Port, Client> =>
+  description;
+
+/** The values after the colon of `--target`, and the settings that the file has asked for. The file's process fills them. */
+export const settings = { given: new Map<string, string>(), asked: new Set<string>() };
+
+/**
+ * Returns the value of `name` in `--target FILE:name=value,name=value`. Call it at the top level of a store file.
+ *
+ * @param choices the allowed values; the first is the default
+ */
+export function setting<const Value extends string>(name: string, choices: readonly [Value, ...Value[]]): Value {
+  settings.asked.add(name);
+  const given = settings.given.get(name) ?? choices[0];
+  const value = choices.find((choice) => choice === given);
+  if (value === undefined) throw new Error(`the setting ${name} cannot be "${given}"; use ${choices.join(" or ")}`);
+  return value;
+}

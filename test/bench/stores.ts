@@ -1,0 +1,71 @@
+/*
+ * Searches each built-in store in settings that must hold and in settings that must fail, and writes the table of
+ * chaos/drill/targets/store/README.md. It takes about 35 minutes, and fails if a verdict is not the expected one.
+ *
+ *   npm run drill:stores -- [--jobs 2] [--seed 1] [TARGET…]
+ *
+ * With targets, it replaces only their rows.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { parseArgs } from "node:util";
+import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
+
+const root = join(import.meta.dirname, "../..");
+const page = join(root, "chaos/drill/targets/store/README.md");
+const searchS = { holds: 600, violated: 300 };
+
+const rows = [
+  ["zookeeper", "holds"],
+  ["zookeeper:reads=linearizable", "violated"],
+  ["zookeeper:forceSync=no", "violated"],
+  ["consul", "holds"],
+  ["consul:reads=stale", "violated"],
+  ["redis", "holds"],
+  ["redis-sentinel", "violated"],
+] as const;
+
+const { values, positionals } = parseArgs({
+  options: { jobs: { type: "string", default: "1" }, seed: { type: "string", default: "1" } },
+  allowPositionals: true,
+});
+
+/** Stops a search that must fail after its first violation. The seconds include the start and the run without faults. */
+async function measure([target, expected]: (typeof rows)[number]): Promise<void> {
+  const out = join(root, "reports/out/stores", target.replace(/\W/g, "-"));
+  rmSync(out, { recursive: true, force: true });
+  const flags = ["--search-s", `${searchS[expected]}`, "--shrink-s", "0", "--jobs", "1", "--seed", values.seed];
+  const words = [join(root, "dist/faultline.js"), "drill", "--target", target, ...flags, "--out", out];
+  const beganMs = performance.now();
+  let foundMs: number | undefined;
+  const drill = spawn(process.execPath, words, { stdio: ["ignore", "inherit", "pipe"] });
+  createInterface(drill.stderr).on("line", (line) => {
+    process.stderr.write(`${target}: ${line}\n`);
+    if (foundMs !== undefined || !/^[\d\s]+s\s+violated/.test(line)) return;
+    foundMs = performance.now();
+    if (expected === "violated") drill.kill("SIGINT");
+  });
+  await once(drill, "close");
+  const seconds = Math.round(((foundMs ?? performance.now()) - beganMs) / 1_000);
+  const { verdict, tested, runs, faults, causes }: SearchSummary = JSON.parse(
+    readFileSync(join(out, "search.json"), "utf8"),
+  );
+  if (verdict !== expected || (expected === "violated" && seconds > searchS.violated)) process.exitCode = 1;
+  const found = [...new Set(causes.map(({ check, rule }) => `\`${check}\`: ${rule}`))].join(", ");
+  const cells = [`\`${target}\``, tested[0]?.version, expected, verdict, seconds, runs, faults, found || "–"];
+  const lines = readFileSync(page, "utf8").split("\n");
+  const position = lines.findLastIndex((line) => line.startsWith(`| ${cells[0]} |`));
+  writeFileSync(page, lines.with(position, `| ${cells.join(" | ")} |`).join("\n"));
+}
+
+const unknown = positionals.find((name) => !rows.some(([target]) => target === name));
+if (unknown !== undefined) throw new Error(`${unknown} is no row; use ${rows.map(([target]) => target).join(", ")}`);
+const waiting = rows.filter(([target]) => positionals.length === 0 || positionals.includes(target));
+await Promise.all(
+  Array.from({ length: Number(values.jobs) }, async () => {
+    for (let row = waiting.shift(); row !== undefined; row = waiting.shift()) await measure(row);
+  }),
+);
