@@ -162,6 +162,12 @@ export class FileTree {
     return undefined;
   }
 
+  /** How many of these bytes a write takes. A full disk takes the part that fits, and refuses only the next write. */
+  fittingBytes(file: FileNode, offset: number, length: number): number {
+    const room = file.content.size + this.freeBytes - offset;
+    return room > 0 ? Math.min(length, room) : length;
+  }
+
   resize(file: FileNode, size: number): TreeError | undefined {
     if (!this.#allocate(file, size)) return "ENOSPC";
     file.content.resize(size);

@@ -32,6 +32,15 @@ export const failingFiles: FaultClass = {
   },
 };
 
+/** The member fails before its disk has space again, so it loses whatever it held back in memory. */
+export const crashesOnFullDisks: FaultClass = {
+  name: "crashesOnFullDisks",
+  generate: ({ fromMs, untilMs }, context) => {
+    const target = anyMember(context);
+    return [at(fromMs).fillDisk(target), ...repairAt(untilMs, target, context.random)];
+  },
+};
+
 /** One step of a defragmentation fails. The member may stop, or go on with either backend. */
 export const failingDefragments: FaultClass = {
   name: "failingDefragments",

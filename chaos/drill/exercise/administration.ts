@@ -18,6 +18,7 @@ import {
   type Exercise,
   expectEqual,
   expectRefusal,
+  retryMs,
   revisionOf,
   type Story,
   unless,
@@ -25,6 +26,7 @@ import {
 
 export const administration: Exercise = async (story) => {
   for (const task of [alarms, moveLeader, changePeerUrls, compact, downgrade]) if (story.chance(70)) await task(story);
+  await retention(story);
 };
 
 export const idOf = async (member: MemberApi): Promise<bigint> =>
@@ -125,6 +127,18 @@ async function compact(story: Story): Promise<void> {
       /compacted/,
     );
   }
+}
+
+/** The retention by revisions is checked only every five minutes, which no run lasts. */
+async function retention(story: Story): Promise<void> {
+  const { autoCompactionPeriodMs: periodMs } = story.stage.config;
+  if (periodMs === 0) return;
+  const key = bytesOf(`x/${story.name}`);
+  const old = revisionOf(await story.write(KV.method.put, { key }));
+  await story.write(KV.method.put, { key });
+  const read = () => story.anyMember().call(KV.method.range, { key, revision: old });
+  const what = `a read of a revision that is older than the retention of ${periodMs} ms`;
+  await story.eventually(() => expectRefusal("retention-ignored", what, read(), /compacted/), retryMs + 3 * periodMs);
 }
 
 /** A downgrade of etcd also migrates its files, which the scenarios with two releases cover. */

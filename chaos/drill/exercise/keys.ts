@@ -114,11 +114,24 @@ export const keys: Exercise = async (story) => {
       store(key, ignoreValue ? old.value : value, revisionOf(response));
     }
   }
+  if (story.stage.isCalm && story.chance(50)) await manyRefusals(story, prefix);
   await story.keep(async (member: MemberApi) => {
     const { kvs } = await member.call(KV.method.range, prefixRange(prefix));
     expectEqual("keys-differ", `the keys below ${prefix} at ${member.name}`, kvs.map(plainOf), sorted());
   });
 };
+
+/** A refusal that leaks a little of a connection's window or of a limit shows only after many of them. */
+async function manyRefusals(story: Story, prefix: string): Promise<void> {
+  const member = story.anyMember();
+  // gRPC itself refuses a message that exceeds the limit by half a megabyte, before it has arrived completely.
+  const value = new Uint8Array(story.stage.config.requestBytesMax + story.upTo(4_000_000, 250_000));
+  const key = bytesOf(`${prefix}refused`);
+  for (let rounds = story.upTo(12, 4); rounds > 0; rounds--) {
+    const put = member.call(KV.method.put, { key, value }, { isGrpc: true });
+    await expectRefusal("invalid-write-accepted", `a put of ${value.length} bytes`, put, /too large|larger than max/);
+  }
+}
 
 /** A transaction begins with a valid put, which must not stay. */
 function refusedWrite(story: Story, prefix: string): Promise<void> {

@@ -7,20 +7,30 @@ import { someOf } from "../../../scenarios/random-values.ts";
 import { decoded, type MemberApi } from "./member-api.ts";
 import { allKeys, type Exercise, expectEqual, revisionOf, type Story } from "./story.ts";
 
-const ofAllReleases = ["/health", "/version", "/debug/vars"];
-const probes = ["/livez", "/readyz?verbose", "/readyz/linearizable_read", "/health?serializable=true"];
+const pages = ["/version", "/debug/vars"];
+const ownProbes = ["/livez", "/readyz?verbose", "/readyz/linearizable_read", "/health?serializable=true"];
 const ofV2 = ["/v2/members", "/v2/members/leader", "/v2/machines", "/v2/stats/self", "/v2/stats/store"];
 
 export const monitoring: Exercise = async (story) => {
   const { isCalm, isOwn, hasV2, members } = story.stage;
-  const paths = [...ofAllReleases, ...(isOwn ? [...probes, "/?prefix=x/"] : []), ...(hasV2 ? ofV2 : [])];
-  const get = (member: MemberApi, path: string) => member.http("GET", path, { headers: { accept: "text/html" } });
+  const paths = [...probesOf(story), ...pages, ...(isOwn ? ["/?prefix=x/"] : []), ...(hasV2 ? ofV2 : [])];
   if (!isCalm) {
     const member = story.anyMember();
     await Promise.all([metricsOf(member), ...someOf(story.random, paths, 2).map((path) => get(member, path))]);
     return;
   }
-  await story.eventually(async () => {
+  await expectHealthy(story, paths);
+  await story.eventually(() => Promise.all(members().map((member) => compareMetrics(story, member))));
+};
+
+const probesOf = ({ stage }: Story): readonly string[] => ["/health", ...(stage.isOwn ? ownProbes : [])];
+
+const get = (member: MemberApi, path: string) =>
+  member.http("GET", path, { token: "", headers: { accept: "text/html" } });
+
+/** A probe has no credentials, and must pass in every healthy state: with users, and after each procedure. */
+export const expectHealthy = (story: Story, paths = probesOf(story)): Promise<void> =>
+  story.eventually(async () => {
     const member = story.anyMember();
     for (const path of paths) {
       const { status } = await get(member, path);
@@ -29,8 +39,6 @@ export const monitoring: Exercise = async (story) => {
         expectEqual("unhealthy", `the status of ${path} at ${member.name}`, status, 200);
     }
   });
-  await story.eventually(() => Promise.all(members().map((member) => compareMetrics(story, member))));
-};
 
 /** The samples without labels. */
 async function metricsOf(member: MemberApi): Promise<ReadonlyMap<string, number>> {

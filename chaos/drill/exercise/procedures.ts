@@ -19,6 +19,7 @@ import { idOf, setAlarm } from "./administration.ts";
 import { download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { MemberApi } from "./member-api.ts";
+import { expectHealthy } from "./monitoring.ts";
 import { Mismatch } from "./outcomes.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
@@ -188,7 +189,7 @@ export async function followProcedure(
   const alarmed = keepsMembers && story.chance(30) ? await story.read(idOf) : undefined;
   if (alarmed !== undefined) await setAlarm(story, Action.ACTIVATE, alarmed);
   await compareAround(name, story, cluster, async () => undefined);
-  if (alarmed === undefined) return;
+  if (alarmed === undefined) return expectHealthy(story);
   const put = await story.read((member) => unless(/space exceeded/, member.call(KV.method.put, { key: bytesOf("x") })));
   expectEqual(
     "alarm-ignored",

@@ -27,15 +27,18 @@ const waitingMs = 15_000;
 
 export const queues: Exercise = async (story) => {
   const lock = bytesOf(`x/${story.name}/lock`);
-  await takeTurns(story, lock, async (lease, options) => {
+  const takeLock: Acquire = async (lease, options) => {
     const { key } = await story.anyMember().call(Lock.method.lock, { name: lock, lease }, options);
     return () => story.write(Lock.method.unlock, { key });
-  });
+  };
   const name = bytesOf(`x/${story.name}/election`);
-  await takeTurns(story, name, async (lease, options) => {
+  const campaign: Acquire = async (lease, options) => {
     const { leader } = await story.anyMember().call(Election.method.campaign, { name, lease, value: name }, options);
     return () => story.write(Election.method.resign, leader === undefined ? {} : { leader });
-  });
+  };
+  await takeTurns(story, lock, takeLock);
+  await takeTurns(story, name, campaign);
+  if (story.stage.isCalm) await contend(story, story.chance(50) ? takeLock : campaign);
   await proclaim(story, bytesOf(`x/${story.name}/observed`));
 };
 
@@ -86,6 +89,22 @@ async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire): Prom
     await Promise.all(waiting);
   }
   for (const ID of [quitter, waiter]) await story.write(Lease.method.leaseRevoke, { ID });
+}
+
+/** Clients give up each turn at once, so that a release often meets a client that is just beginning to wait. */
+async function contend(story: Story, acquire: Acquire): Promise<void> {
+  const leases = await Promise.all(Array.from({ length: story.upTo(4, 2) }, () => grantLasting(story)));
+  const turns = story.upTo(48, 12);
+  const clients = leases.map(async (lease) => {
+    for (let turn = 0; turn < turns; turn++) {
+      const release = await acquire(lease, { signal: story.stage.signal });
+      await release();
+      await story.pause(story.random.below(8));
+    }
+  });
+  // No client may go on after the story.
+  await Promise.allSettled(clients);
+  await Promise.all(clients);
 }
 
 /** An observer must see the values of two leaders in order, and only the current leader may change its value. */

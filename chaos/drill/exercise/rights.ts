@@ -10,6 +10,7 @@ import { oneOf } from "../../../scenarios/random-values.ts";
 import { putOf } from "./keys.ts";
 import { grantLasting } from "./leases.ts";
 import type { CallOptions, MemberApi } from "./member-api.ts";
+import { expectHealthy } from "./monitoring.ts";
 import { CallFailed, Unsettled } from "./outcomes.ts";
 import { hashedPasswordOf } from "./records.ts";
 import {
@@ -49,6 +50,7 @@ export async function withAuthentication(story: Story, work: () => Promise<void>
       await logInAsRoot(story);
     }, retryMs);
     await work();
+    await expectHealthy(story);
   } finally {
     await story.eventually(async () => {
       await unless(/authentication is not enabled/, logInAsRoot(story));

@@ -3,10 +3,10 @@
  */
 
 import { isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
-import { failingDefragments, failingFiles } from "../../generate/resource-faults.ts";
+import { crashesOnFullDisks, failingDefragments, failingFiles } from "../../generate/resource-faults.ts";
 import { inSuccession } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
-import { closeCompactions } from "../../generate/workload/costly.ts";
+import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
 import { lastingLeases } from "../../generate/workload/lease.ts";
 import { deletes, gets, puts } from "../../generate/workload/register.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
@@ -54,6 +54,25 @@ export const failingDisks: NamedTopic = {
       quietMs: { min: 150, max: 400 },
       lengthMs: { min: 150, max: 400 },
     }),
+  }),
+};
+
+export const fullDisks: NamedTopic = {
+  name: "full-disks",
+  why: "A member whose disk is full must keep all that it has acknowledged, also the deletions that it still accepts.",
+  needs: ["fileCalls", "fullDisk"],
+  isOnlyCombined: true,
+  generate: (random) => ({
+    voters: oneOf(random, [1, 1, 3]),
+    config: { snapshotEntries: oneOf(random, [10, 50]), snapshotCatchUpEntries: 5, segmentBytesMax: 4_096 },
+    load: {
+      keys: 100,
+      groups: [
+        ...everydayLoad.groups,
+        { clients: 2, callsPerSecond: 100, sources: [deletes(8), largePuts(1, { min: 1, max: 20_000 })] },
+      ],
+    },
+    faults: inSuccession([crashesOnFullDisks], { quietMs: { min: 300, max: 900 }, lengthMs: { min: 300, max: 2_000 } }),
   }),
 };
 

@@ -11,7 +11,7 @@ import {
   crashesInLongCompaction,
   crashesInSync,
 } from "./crashes.ts";
-import { anyFaults, changingMembers, failingDisks, gracefulStops, leavingMembers, lostDisks } from "./operations.ts";
+import { anyFaults, changingMembers, failingDisks, fullDisks, gracefulStops, leavingMembers, lostDisks } from "./operations.ts";
 import {
   largestRequests,
   lateMessages,
@@ -57,4 +57,5 @@ export const mainTopics: readonly [NamedTopic, ...NamedTopic[]] = [
   anyFaults,
   leavingMembers,
   lostDisks,
+  fullDisks,
 ];

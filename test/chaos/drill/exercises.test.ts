@@ -5,7 +5,7 @@ import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
-import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
+import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
 import { drillPlanOf, ownTarget } from "./drill-plan.ts";
 
@@ -37,11 +37,12 @@ test("a correct member keeps its state through every procedure", async () => {
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
-const bugs = readBugs(join(import.meta.dirname, "exercise-bugs"));
+const bugs = [join(import.meta.dirname, "exercise-bugs"), join(bugsFolder, "member")].flatMap((each) => readBugs(each));
 
 test.each<[string, Partial<PlannedExercises>, string]>([
   ["defragmentation-skips-roles", { after: ["rights"], procedures: ["defragment"] }, "roles-change"],
   ["gateway-does-not-cancel", { after: ["queues"], gatewayPercent: 100 }, "cancelled-call-stays-when-healed"],
+  ["health-check-needs-a-user", { after: ["rights"] }, "unhealthy-when-healed"],
   ["snapshot-hash-misses-first-pages", { after: ["backups"] }, "snapshot-damaged"],
 ])("the exercises find the bug %s", async (name, planned, rule) => {
   const bug = bugs.find((each) => each.name === name);

@@ -26,6 +26,15 @@ function fileOf(tree: FileTree, name: string): FileNode {
 const rename = (tree: FileTree, from: string, to: string) =>
   tree.rename({ from: { directory: tree.root, name: from }, to: { directory: tree.root, name: to } });
 
+test("a nearly full disk takes the part of a write that fits, and refuses the next write", () => {
+  const tree = newTree("ext4");
+  const file = addFile(tree, "log", "12345");
+  tree.freeBytes = 2;
+  expect(tree.fittingBytes(file, 4, 10)).toBe(3);
+  expect(tree.write(file, 4, new Uint8Array(3))).toBeUndefined();
+  expect(tree.write(file, 7, new Uint8Array(tree.fittingBytes(file, 7, 7)))).toBe("ENOSPC");
+});
+
 const position = fc.nat(200_000);
 const change = fc.oneof(
   fc.record({ offset: position, length: fc.integer({ min: 1, max: 80_000 }), byte: fc.nat(255) }),

@@ -124,8 +124,7 @@ export class FileSystem {
       case "read":
         return fileOf(node).content.read(operation.offset, operation.length);
       case "write":
-        await this.#write(known, operation);
-        return protocol.encodeWritten(operation.bytes.length);
+        return protocol.encodeWritten(await this.#write(known, operation));
       case "sync":
         await this.#sync(known);
         return nothing;
@@ -159,9 +158,15 @@ export class FileSystem {
     return protocol.encodeEntry(this.#idOf(node, known), node);
   }
 
-  #write(known: Known, { offset, bytes }: { readonly offset: number; readonly bytes: Buffer }): Promise<void> {
+  /** @returns the number of bytes written */
+  async #write(known: Known, { offset, bytes }: { readonly offset: number; readonly bytes: Buffer }): Promise<number> {
     const file = fileOf(known.node);
-    return this.#call(known, "write", file, () => known.tree.write(file, offset, bytes));
+    let length = 0;
+    await this.#call(known, "write", file, () => {
+      length = known.tree.fittingBytes(file, offset, bytes.length);
+      return known.tree.write(file, offset, bytes.subarray(0, length));
+    });
+    return length;
   }
 
   #resize(known: Known, size: number): Promise<void> {
