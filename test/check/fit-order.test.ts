@@ -21,6 +21,14 @@ function grant(recorder: Recorder, id: number, revision: number, ttlSeconds: num
   return recorder.call(id, lease).ok(id, revision, lease);
 }
 
+test("a watch that repeats a revision without a known writer is blamed for that, and not for its first event", () => {
+  const [first, second] = [kv("k", "b", 2), { ...kv("k", "a", 3), createRevision: 2, version: 2 }];
+  const recorder = new Recorder().watch(1).watch(2);
+  recorder.call(1, { op: "put", key: "k", value: "a" }).lost(1).call(2, { op: "put", key: "k", value: "b" }).lost(2);
+  for (const watch of [1, 2, 1]) recorder.reply(watch, 3, [putEvent(first), putEvent(second)]);
+  expect([...new Set(outcome("watch", recorder))]).toEqual(["watch-repeat 1"]);
+});
+
 describe("two leases expire, and only the watches show in which order", () => {
   /** Lease 2 with key b expires at revision 4, and lease 1 with key a at 5. A put without a reply writes k at 6. */
   function expired(): Recorder {

@@ -265,10 +265,12 @@ function collectScopes(history: CompactHistory, { writers, maxRevision }: Writer
     for (const { reply } of watch.replies) {
       if (reply.created && start <= 0) start = reply.revision + 1;
       if (reply.progress) covered = Math.max(covered, reply.revision);
+      // A repeated revision is a violation by itself. Its keys would count twice, and no writer would fit any more.
+      const repeated = new Set(reply.events.map(({ kv }) => kv.modRevision).filter((each) => brought.has(each)));
       for (const event of reply.events) {
         const revision = event.kv.modRevision;
         covered = Math.max(covered, revision);
-        if (writers[revision] !== -1) continue;
+        if (writers[revision] !== -1 || repeated.has(revision)) continue;
         const keys = brought.get(revision) ?? [];
         keys.push(history.keyNumbers.get(event.kv.key) ?? -1);
         brought.set(revision, keys);
