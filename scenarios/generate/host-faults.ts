@@ -6,9 +6,9 @@ import { lastSite } from "../plan/fault-fields.ts";
 import type { Interrupt, PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
-import { anyMagnitude, oneOf, someOf, withProbability } from "../random-values.ts";
+import { anyMagnitude, between, oneOf, someOf, withProbability } from "../random-values.ts";
 import type { FaultClass } from "./sequence.ts";
-import { anyTarget } from "./swarm.ts";
+import { anyMember, anyTarget } from "./swarm.ts";
 
 /** One of so many equal parts of all sites. */
 function sitesOf(random: Random, parts: number): { readonly firstSite: number; readonly lastSite: number } {
@@ -68,5 +68,38 @@ export const oneWayDelays: FaultClass = {
       return at(fromMs).delayLink({ ...pair, delayMs });
     });
     return delays.length === 0 ? [] : [...delays, at(untilMs).healNetwork()];
+  },
+};
+
+/**
+ * One link of the leader slows down, and later the others. Unlike a cut, this still delivers what was on its way, so the
+ * leader hears old answers for as long as the others need to replace it.
+ */
+export const fadingLeaders: FaultClass = {
+  name: "fadingLeaders",
+  generate: ({ fromMs, untilMs }, context) => {
+    const { random, members } = context;
+    const leader = anyMember(context);
+    const links = members.flatMap((other) =>
+      other === leader
+        ? []
+        : [
+            { from: other, to: leader },
+            { from: leader, to: other },
+          ],
+    );
+    const [first] = someOf(random, links, 1);
+    const others = links.filter((link) => link !== first);
+    if (first === undefined) return [];
+    const delayMs = untilMs - fromMs;
+    const firstMs = fromMs + 100;
+    const laterMs = firstMs + between(random, { min: delayMs >> 1, max: 2 * delayMs });
+    const longer = { min: delayMs, max: Math.floor(1.5 * delayMs) };
+    return [
+      at(fromMs).transferLeader(leader),
+      at(firstMs).delayLink({ ...first, delayMs }),
+      ...others.map((link) => at(laterMs).delayLink({ ...link, delayMs: between(random, longer) })),
+      at(laterMs + longer.max).healNetwork(),
+    ];
   },
 };

@@ -195,7 +195,7 @@ const client = objectOf(
     failover: trueOrFalse,
     calls: listOf(objectOf({ id: number, atMs: milliseconds, operation })),
   },
-  { requireLeader: trueOrFalse, user: name },
+  { requireLeader: trueOrFalse, followsWrites: trueOrFalse, user: name },
 );
 
 const watch = objectOf(

@@ -79,6 +79,8 @@ export interface PlannedClient {
   readonly failover: boolean;
   /** Members without a leader refuse its calls at once. Drills ignore this field. */
   readonly requireLeader?: true;
+  /** A call that is due waits until any client has seen a newer revision. That is when a stale read would show. */
+  readonly followsWrites?: true;
   /** The user as whom it authenticates: with a certificate, or with a token after a login. Absent: none. */
   readonly user?: string;
   readonly calls: readonly PlannedCall[];

@@ -26,6 +26,8 @@ export type { ClientInput, ClientOutput } from "./call.ts";
 
 /** Pause after a call that found no working member. Without it a client would use up all its calls at once. */
 const pauseAfterFailureMs = 50;
+/** How often a client that follows writes looks for one. */
+const followEveryMs = 5;
 
 interface CallInFlight {
   readonly callId: number;
@@ -38,6 +40,7 @@ export class ClientSession {
   readonly #members: readonly string[];
   readonly #timeoutMs: number;
   readonly #failover: boolean;
+  readonly #followsWrites: boolean;
   readonly #user: string | undefined;
   readonly #recorder: Recorder;
   readonly #observed = new ObservedState();
@@ -54,6 +57,8 @@ export class ClientSession {
   #next = 0;
   #inFlight: CallInFlight | undefined;
   #notBeforeMs = 0;
+  /** The newest revision when the next call became due. */
+  #revisionWhenDue: number | undefined;
   #stopped = false;
 
   constructor(options: {
@@ -67,6 +72,7 @@ export class ClientSession {
     this.#members = options.members;
     this.#timeoutMs = client.timeoutMs;
     this.#failover = client.failover;
+    this.#followsWrites = client.followsWrites === true;
     this.#user = client.user;
     this.#recorder = options.recorder;
     this.#client = client.client;
@@ -97,6 +103,10 @@ export class ClientSession {
   #maybeCall(outputs: ClientOutput[], nowMs: number): void {
     const call = this.#calls[this.#next];
     if (call === undefined || this.#stopped || nowMs < Math.max(call.atMs, this.#notBeforeMs)) return;
+    if (this.#followsWrites && !this.#hasSeenWrite()) {
+      this.#notBeforeMs = nowMs + followEveryMs;
+      return;
+    }
     this.#next += 1;
     if (call.operation.op === "compact" && call.operation.ofAnyClient === true) {
       this.#observed.learnRevision(this.#recorder.revisions.newest);
@@ -119,6 +129,13 @@ export class ClientSession {
     const credential =
       token === undefined ? certificateOf(this.#user) : ({ type: "token", token: token.token } as const);
     outputs.push(callOutputOf({ callId: call.id, member, operation, credential }));
+  }
+
+  #hasSeenWrite(): boolean {
+    const { newest } = this.#recorder.revisions;
+    const hasSeen = newest > (this.#revisionWhenDue ?? newest);
+    this.#revisionWhenDue = hasSeen ? undefined : newest;
+    return hasSeen;
   }
 
   /**

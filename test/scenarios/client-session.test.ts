@@ -65,6 +65,14 @@ const found = (revision: number, ...keyValues: KeyValue[]): Reply =>
 const putDone = (revision: number): Reply => ok({ type: "put", prevKv: undefined }, revision);
 
 describe("calling", () => {
+  test("a client that follows writes calls only after another client has seen a newer revision", () => {
+    const talk = new Conversation(callsOf(get), { followsWrites: true });
+    expect(talk.wake(0)).toEqual([]);
+    expect(talk.wake(talk.wakeAt ?? 0)).toEqual([]);
+    talk.recorder.revisions.newest = 2;
+    expect(talk.wake(talk.wakeAt ?? 0)).toMatchObject([{ callId: 1 }]);
+  });
+
   test("each call is made at its time, to its home member, and recorded before it is sent", () => {
     const talk = new Conversation(callsOf(put, get), { home: 1 });
     const sent = talk.wake(0);

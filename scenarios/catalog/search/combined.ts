@@ -24,7 +24,7 @@ export interface Recipe {
 }
 
 const isTuned = ({ load, faults }: Pick<Recipe, "load" | "faults">): boolean =>
-  load === faults && load.isOnlyCombined !== true;
+  load === faults && load.hasAnyFaults !== true && load.takesFaultRows !== true;
 
 /** @param variant the stream that the scenario's `variant` gets */
 export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {

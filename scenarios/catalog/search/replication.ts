@@ -2,6 +2,7 @@
  * Search topics for the traffic between members: snapshots, reads at a deposed leader, and the largest messages.
  */
 import { defaultMemberConfig } from "../../../core/index.ts";
+import { fadingLeaders, oneWayDelays } from "../../generate/host-faults.ts";
 import {
   absences,
   crashWhileCatchingUp,
@@ -129,6 +130,30 @@ export const lateMessages: NamedTopic = {
       lengthMs: { min: 3_000, max: 4_200 },
     }),
     durationMs: 12_500,
+  }),
+};
+
+export const slowOneWay: NamedTopic = {
+  name: "slow-one-way",
+  why: "A leader that hears only old messages must not answer a read that follows a write of its successor.",
+  needs: ["oneWayDelay"],
+  isOnlyCombined: true,
+  share: 2,
+  generate: () => ({
+    voters: 3,
+    config: { tickMs: 20 },
+    load: {
+      keys: 1,
+      groups: [
+        { clients: 3, callsPerSecond: 30, sources: [puts(1)], stays: true, timeoutMs: 100 },
+        { clients: 3, callsPerSecond: 30, sources: [gets(1)], stays: true, followsWrites: true },
+      ],
+    },
+    faults: inSuccession([fadingLeaders, fadingLeaders, fadingLeaders, oneWayDelays], {
+      quietMs: { min: 300, max: 900 },
+      lengthMs: { min: 600, max: 1_800 },
+    }),
+    durationMs: 14_000,
   }),
 };
 

@@ -18,7 +18,7 @@ export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
   readonly needs?: readonly (Ability | Facility)[];
   /** Its runs in each round of a search. Absent: 1. */
   readonly share?: number;
-  /** True: it is no scenario by itself, because it relies on the features of a combined run. */
+  /** True: it is no scenario by itself, because it relies on the features of a combined run, or on rare abilities. */
   readonly isOnlyCombined?: true;
   /** True: its load suits all faults, so it mostly takes those of another topic. */
   readonly hasAnyFaults?: true;

@@ -11,12 +11,21 @@ import {
   crashesInLongCompaction,
   crashesInSync,
 } from "./crashes.ts";
-import { anyFaults, changingMembers, failingDisks, fullDisks, gracefulStops, leavingMembers, lostDisks } from "./operations.ts";
+import {
+  anyFaults,
+  changingMembers,
+  failingDisks,
+  fullDisks,
+  gracefulStops,
+  leavingMembers,
+  lostDisks,
+} from "./operations.ts";
 import {
   largestRequests,
   lateMessages,
   longSnapshots,
   manySnapshots,
+  slowOneWay,
   snapshotsUnderFlood,
   stalledPeers,
 } from "./replication.ts";
@@ -58,4 +67,5 @@ export const mainTopics: readonly [NamedTopic, ...NamedTopic[]] = [
   leavingMembers,
   lostDisks,
   fullDisks,
+  slowOneWay,
 ];

@@ -20,6 +20,8 @@ export interface ClientGroup {
   readonly burstEveryMs?: number;
   /** True: each client stays at its member and waits long, so that it sees what an isolated member answers. */
   readonly stays?: boolean;
+  /** True: each call waits for a write of another client. */
+  readonly followsWrites?: true;
   /** The clients cancel a call after this time. Absent: after 0.4 to 2 s. */
   readonly timeoutMs?: number;
 }
@@ -56,6 +58,7 @@ export const grouped =
           home: (client - 1) % members.length,
           timeoutMs: group.timeoutMs ?? (group.stays === true ? 5_000 : oneOf(random, [400, 1_000, 2_000])),
           failover: group.stays !== true,
+          ...(group.followsWrites && { followsWrites: true }),
           ...(beside === undefined ? undefined : { user: beside.user }),
           calls,
         });
