@@ -56,7 +56,7 @@ export interface RunResult<Kind = Plan> {
   readonly causes?: readonly RunCause[];
   /** In the result of a shard: the directory of a drill, whose name its scenario and seed do not determine. */
   readonly directoryName?: string;
-  /** The situations that a drill met. */
+  /** The situations that a drill, or a run of a simulated etcd, met. */
   readonly situations?: SituationCounts;
   /** Only in a summary, or beside a history that was left out. */
   readonly faultCounts?: FaultCounts;

@@ -31,6 +31,8 @@ export const bundledPrograms = {
 } as const;
 
 const dist = join(import.meta.dirname, "../..");
+/** The script of the command `faultline`. */
+export const commandFile = join(dist, "faultline.js");
 export const bundlesFolder = join(dist, "bundles");
 export const bundlePath = (name: string): string => join(bundlesFolder, `${name}.cjs`);
 /** The package has only this form. The bundles share much code, and would otherwise be half of its size. */

@@ -9,6 +9,7 @@ import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
 import type { ClusterTrial } from "./cluster-trial.ts";
 import { type Divergence, divergenceText } from "./divergence.ts";
+import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
 import { storyOfHistory } from "./history-story.ts";
 import { repeatLine } from "./repeat-line.ts";
@@ -33,6 +34,7 @@ export type ExplainedSummary = RunSummary & {
   /** That of the shrunk plan, if the summary has `shrinking`. */
   readonly explanation?: Explanation;
   readonly cluster?: ClusterTrial;
+  readonly drill?: DrillTrial;
 };
 
 /** A run or its summary. With its plan, the steps also tell the values of faults, such as the size of a clock's jump. */

@@ -12,6 +12,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
 import { countText, durationText } from "../html.ts";
 import { clusterTrialText } from "./cluster-trial.ts";
+import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
 import { repeatLine } from "./repeat-line.ts";
@@ -151,6 +152,7 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);
   }
   if (run.cluster !== undefined) lines.push(`  cluster  ${shortened(clusterTrialText(run.cluster))}`);
+  if (run.drill !== undefined) lines.push(`  drill    ${drillTrialText(run.drill)}`);
   lines.push(...linesOfTested([run]));
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
   if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);

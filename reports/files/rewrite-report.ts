@@ -23,10 +23,16 @@ export interface RewrittenReport {
  * The page keeps its simulator, because that is the code that made the run.
  *
  * @param simulator for a page that has none
+ * @param added what became known after the run
  * @throws UsageError if the directory is not that of a run
  */
-export function rewriteReport(path: string, simulator: string): RewrittenReport {
-  const { run, shrunk, steps, missing } = readRun(path);
+export function rewriteReport(
+  path: string,
+  simulator: string,
+  added: Pick<ExplainableRun, "drill"> = {},
+): RewrittenReport {
+  const { run: stored, shrunk, steps, missing } = readRun(path);
+  const run = { ...stored, ...added };
   const page = join(path, "report.html");
   const kept = existsSync(page) ? simulatorOfPage(readFileSync(page, "latin1")) : undefined;
   const extras = { shrunk, steps, simulator: kept ?? simulator };

@@ -28,7 +28,7 @@ export const toolVersion = `faultline ${faultlineVersion}`;
 /** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */
 const resultFiles = [
   ...["junit.xml", "report.html", "verdict.json", "shrunk.json", "shrunk-run.json"],
-  ...["members", "history.jsonl", "explanation.json", "trace.json", "cluster"],
+  ...["members", "history.jsonl", "explanation.json", "trace.json", "cluster", "drill"],
 ];
 
 /** The content of explanation.json, which a small scope has in place of a history. */

@@ -8,6 +8,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { clusterTrialText } from "../explain/cluster-trial.ts";
+import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
@@ -74,6 +75,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     commandBox(["repeat", repeatLine(pictured)]),
     markupText(pictureOf(pictured)),
     clusterNote(run),
+    drillNote(run),
     causes.sections,
     sections,
   ].join("\n");
@@ -118,6 +120,12 @@ function clusterNote({ cluster }: PicturedRun): string {
     : `<p><b>In a whole cluster</b> (<a href="cluster/report.html">its report</a>): ${text}</p>`;
 }
 
+function drillNote({ drill }: PicturedRun): string {
+  if (drill === undefined) return "";
+  const link = "problem" in drill ? "" : ` (<a href="${escapeHtml(drill.directory)}/report.html">its report</a>)`;
+  return `<p><b>As a drill</b>${link}: ${escapeHtml(drillTrialText(drill))}.</p>`;
+}
+
 function replayButtons(run: PicturedRun, shrunk: PicturedRun | undefined): string[] {
   const button = (offered: PicturedRun, label: string, isFirst: boolean): string[] => {
     const plan = replayablePlanOf(offered);
@@ -138,10 +146,18 @@ function replayablePlanOf({ world, target, scope, story, plan }: PicturedRun): A
   return world === "sim" && target === "faultline" && !isProgram ? plan : undefined;
 }
 
+/** Only the explained run has the logs of its members, and they say more than the calls that shrinking has removed. */
+function timelineSection(run: PicturedRun, history: readonly ShownEvent[], shrunk: PicturedRun | undefined): string {
+  if (shrunk === undefined) return timeSection(timelineOf(history, run.checks, run.trace), "Timeline");
+  return shrunk.trace?.some(({ isLog }) => isLog)
+    ? timeSection(timelineOf(shownHistoryOf(shrunk.history), shrunk.checks, shrunk.trace), "Timeline of the shrunk run")
+    : timeSection(timelineOf(history, run.checks), "Timeline of the whole run");
+}
+
 function historySections(run: PicturedRun, history: readonly ShownEvent[], { shrunk, file }: PageExtras): string[] {
   if (history.every(({ type }) => type === "meta")) return [];
   return [
-    timeSection(timelineOf(history, run.checks), shrunk === undefined ? "Timeline" : "Timeline of the whole run"),
+    timelineSection(run, history, shrunk),
     file?.hasTimes === false ? "" : operationSection(pairOperations(history)),
   ];
 }

@@ -43,9 +43,12 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "The run reached the end of its plan.",
     addedBy: ["simulator", "etcd simulator", "drill", "runbook"],
   },
-  flags: { meaning: "The members had all flags that the user gave.", addedBy: ["drill"] },
+  flags: { meaning: "The members had all flags that the user gave.", addedBy: ["etcd simulator", "drill"] },
   "faults-take-effect": { meaning: "The commands of a nodes file have their effect.", addedBy: ["drill"] },
-  situations: { meaning: "The run met the situations that its scenario is about.", addedBy: ["drill"] },
+  situations: {
+    meaning: "The run met the situations that its scenario is about.",
+    addedBy: ["etcd simulator", "drill"],
+  },
   learners: { meaning: "Every learner catches up after all faults have ended.", addedBy: ["drill"] },
   responses: { meaning: "Each response can be decoded, and ends once it has begun.", addedBy: ["drill"] },
   exercises: {

@@ -30,6 +30,10 @@ export function causeOf({ checks }: Checked): string | undefined {
   return undecided.length === 0 ? undefined : `unknown: ${undecided.join(", ")}`;
 }
 
+/** The causes of all violations, without their circumstances. */
+export const symptomsOf = ({ checks }: Checked): string[] =>
+  checks.flatMap(({ name, violations }) => violations.map((violation) => symptomOf(name, violation)));
+
 /** The checks of the stored data, the most direct one first. */
 export const storeChecks = ["linearizable", "durable", "replicas"];
 /** Wrong stored data also violates these. A single wrong answer does not. */

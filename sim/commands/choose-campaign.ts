@@ -42,6 +42,7 @@ export interface CampaignFlags {
   readonly shrinkS?: number;
   /** False with --no-shrink. */
   readonly shrink?: boolean;
+  readonly drills?: number;
   readonly seed?: number;
   readonly seeds?: SeedRange;
   readonly jobs?: number;
@@ -88,6 +89,8 @@ interface Selection {
 export const knownShrinkSDefault = 60;
 /** A run on etcd takes seconds. */
 export const etcdShrinkSDefault = 90;
+/** Real processes repeat about half of their own failures. */
+export const drillsDefault = 3;
 export const smallSeedsDefault = 10_000;
 
 /** @throws UsageError */
@@ -143,6 +146,9 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (ofCore !== undefined && isEtcdTarget(flags)) {
     throw new UsageError(`${ofCore} applies only to Faultline's own core: leave it or --target ${flags.target} out`);
   }
+  if (flags.drills !== undefined && !isEtcdTarget(flags)) {
+    throw new UsageError("--drills applies only to a simulated etcd: add --target etcd@RELEASE, or leave it out");
+  }
   if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
     throw new UsageError(`--search-s chooses its own scenarios: leave ${scenarios.join(" ")} out, or use --seeds`);
   }
@@ -153,13 +159,14 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
 
 /** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. @throws UsageError */
 export function shrinkLimitsOf(
-  { shrink, shrinkS, known }: Pick<CampaignFlags, "shrink" | "shrinkS" | "known">,
+  { shrink, shrinkS, known, drills }: Pick<CampaignFlags, "shrink" | "shrinkS" | "known" | "drills">,
   causeS = shrinkSDefault,
 ): ShrinkLimits {
   if (shrink === false && shrinkS !== undefined) throw new UsageError("give --no-shrink or --shrink-s, not both");
-  if (shrink === false) return { causeMs: 0, totalMs: 0 };
-  if (known === undefined) return { causeMs: (shrinkS ?? causeS) * 1_000, totalMs: Number.POSITIVE_INFINITY };
-  return { causeMs: causeS * 1_000, totalMs: (shrinkS ?? knownShrinkSDefault) * 1_000 };
+  if (shrink === false) return { causeMs: 0, totalMs: 0, drills: 0 };
+  if (known === undefined)
+    return { causeMs: (shrinkS ?? causeS) * 1_000, totalMs: Number.POSITIVE_INFINITY, drills: drills ?? drillsDefault };
+  return { causeMs: causeS * 1_000, totalMs: (shrinkS ?? knownShrinkSDefault) * 1_000, drills: drills ?? 0 };
 }
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {

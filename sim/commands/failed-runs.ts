@@ -7,9 +7,12 @@ import type { Progress } from "../../reports/cli/command.ts";
 import { causesOf, groupOf, type ListedRun, linesOfCause } from "../../reports/explain/campaign/causes.ts";
 import { explanationOf } from "../../reports/explain/explanation.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
+import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { tryAsDrill } from "../campaign/try-as-drill.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
@@ -21,6 +24,8 @@ export const directoriesPerCauseMax = 3;
 export interface ShrinkLimits {
   readonly causeMs: number;
   readonly totalMs: number;
+  /** The most drills in which a shrunk failure of etcd is tried. */
+  readonly drills: number;
 }
 
 interface Group {
@@ -74,14 +79,17 @@ export class FailedRuns {
   }
 
   /** Shrinks and prints each cause. After an abort it only prints. */
-  async explain({ causeMs, totalMs }: ShrinkLimits, signal: AbortSignal): Promise<void> {
+  async explain({ causeMs, totalMs, drills }: ShrinkLimits, signal: AbortSignal): Promise<void> {
     const endMs = performance.now() + totalMs;
     let left = this.#groups.size;
     for (const { smallest } of this.#groups.values()) {
       const shrinkMs = Math.min(causeMs, (endMs - performance.now()) / left--);
       const directory = join(this.#out, runNameOf(smallest.run));
       const how = { mode: this.#mode, shrinkMs, progress: this.#progress, signal };
-      this.runs[smallest.position] = { summary: await explainRun(directory, smallest.run, how), directory };
+      const summary = await explainRun(directory, smallest.run, how);
+      const drill = await tryAsDrill(directory, { ...how, attemptsMax: drills });
+      if (drill !== undefined) rewriteReport(directory, simulatorScript(), { drill });
+      this.runs[smallest.position] = { summary: { ...summary, ...(drill && { drill }) }, directory };
     }
     this.#progress.print(causesOf(this.runs).flatMap(linesOfCause));
   }

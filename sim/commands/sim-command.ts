@@ -11,6 +11,7 @@ import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import {
   type CampaignFlags,
   chooseCampaign,
+  drillsDefault,
   etcdShrinkSDefault,
   knownShrinkSDefault,
   smallSeedsDefault,
@@ -57,6 +58,11 @@ export function run(argv: readonly string[]): Promise<number> {
         ),
       )
       .addOption(flag("--no-shrink"))
+      .option(
+        "--drills <n>",
+        `on etcd: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
+        wholeNumber({ min: 0, max: 100 }),
+      )
       .addOption(flag("--verify", "also encode and decode every message"))
       .addOption(flag("--without-invariants"))
       .addOption(
@@ -110,6 +116,7 @@ const randomFlags = [
   "from",
   "known",
   "shrinkS",
+  "drills",
   "jobs",
   "shard",
   "blob",

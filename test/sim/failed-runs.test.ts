@@ -29,7 +29,7 @@ async function tell(causeMs: number) {
   const print = vi.spyOn(progress, "print").mockReturnValue();
   const failed = new FailedRuns({ out, mode: defaultMode, progress });
   for (const seed of [1, 2, 3, 4, 5]) failed.add(stalledRun(seed), false);
-  await failed.explain({ causeMs, totalMs: Number.POSITIVE_INFINITY }, new AbortController().signal);
+  await failed.explain({ causeMs, totalMs: Number.POSITIVE_INFINITY, drills: 0 }, new AbortController().signal);
   return { text: print.mock.calls.flat(2).join("\n"), keptSeeds: readdirSync(out).map((name) => name.at(-1)) };
 }
 

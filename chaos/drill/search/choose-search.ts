@@ -8,6 +8,7 @@ import { type KnownFailures, openKnownFailures } from "../../../reports/files/kn
 import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import { situationsMetIn } from "../../../scenarios/findings/situations.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -16,7 +17,6 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { seededRandom } from "../../member/random.ts";
-import { situationsMetIn } from "../observe/situations.ts";
 import { generateDrill } from "../record/drill-plans.ts";
 import type { Target } from "../targets/target.ts";
 

@@ -7,6 +7,7 @@ import type { Random } from "../../../core/index.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
 import { type CheckResult, resultOf, type Violation, worstVerdict } from "../../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../../scenarios/drive/member-log.ts";
+import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
@@ -34,7 +35,6 @@ import { LostTime } from "../observe/lost-time.ts";
 import { MemberLogs } from "../observe/member-logs.ts";
 import { checkResponses, responseSilenceMs } from "../observe/responses.ts";
 import { RoleObserver } from "../observe/roles.ts";
-import { checkSituations, situationsOf } from "../observe/situations.ts";
 import type { Aftermath, OpenTarget, Target } from "../targets/target.ts";
 
 /** A running drill, for code that makes its own calls and faults. */

@@ -5,6 +5,7 @@
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
+import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { groupBy } from "../groups.ts";
 import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
@@ -69,6 +70,8 @@ export interface Timeline {
   readonly watches: readonly WatchLane[];
   /** The events of each process of a program under test, by its name. */
   readonly processes: readonly ProcessLane[];
+  /** The log lines of each member, if the run has them. */
+  readonly logs: readonly ProcessLane[];
   /** Accepted operations that were left out because the page cannot hold more. */
   readonly omitted: number;
   /** Each accepted operation that is shown stands for this many. */
@@ -78,7 +81,11 @@ export interface Timeline {
 /** Of more operations, accepted ones that are not evidence are left out, evenly over the run. */
 export const operationsShownMax = 150_000;
 
-export function timelineOf(history: readonly ShownEvent[], checks: readonly CheckResult[]): Timeline {
+export function timelineOf(
+  history: readonly ShownEvent[],
+  checks: readonly CheckResult[],
+  trace: readonly TraceEvent[] = [],
+): Timeline {
   const endMs = Math.max(1, lastMs(history));
   const pairs = pairOperations(history);
   const evidence = {
@@ -102,6 +109,7 @@ export function timelineOf(history: readonly ShownEvent[], checks: readonly Chec
     clients: clientLanes(shown, endMs, evidence.calls),
     watches: watchLanes(history, endMs, evidence.watches),
     processes: processLanes(history),
+    logs: logLanes(trace),
     omitted: pairs.length - shown.length,
     sampledEvery: every,
   };
@@ -118,6 +126,21 @@ function processLanes(history: readonly ShownEvent[]): ProcessLane[] {
       atMs: event.atMs,
       text: programText(event),
       isOfState: !["log", "output"].includes(event.kind),
+    })),
+  }));
+}
+
+/** The files in `members/` have the whole lines. */
+const logLineLengthMax = 600;
+
+function logLanes(trace: readonly TraceEvent[]): ProcessLane[] {
+  const lines = trace.filter(({ isLog }) => isLog);
+  return groupBy(lines, ({ lane }) => lane).map(([label, own]) => ({
+    label,
+    events: own.map(({ atMs = 0, text, label: message, isRoutine }) => ({
+      atMs,
+      text: (message === undefined || message === text ? text : `${message} ${text}`).slice(0, logLineLengthMax),
+      isOfState: isRoutine !== true,
     })),
   }));
 }

@@ -1,8 +1,9 @@
 /*
- * Compiles etcd to WebAssembly, from its Go module or from a working tree.
+ * Compiles etcd to WebAssembly or for this machine, from its Go module or from a working tree.
  */
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
+import { arch, platform } from "node:process";
 import { type CachedProgram, cachedOrBuilt, hashOf } from "./cache.ts";
 import { type EtcdSource, serverModule } from "./etcd-source.ts";
 import { overlayFolder, overlayHash, writeOverlay } from "./overlay.ts";
@@ -18,23 +19,46 @@ export interface BuildObserver {
 
 /** @throws BuildError */
 export function buildEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
-  const label = source.localModules.size === 0 ? source.version : "tree";
-  const key = `etcd-${label}-${hashOf(`${goRelease} ${overlayHash()} ${source.fingerprint}`)}`;
+  const key = `etcd-${labelOf(source)}-${hashOf(`${goRelease} ${overlayHash()} ${source.fingerprint}`)}`;
   return cachedOrBuilt({ ...observer, key, build: (work) => compile(source, work, observer) });
+}
+
+/** The same source without any replaced file, for drills. @throws BuildError */
+export function buildNativeEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
+  const key = `etcd-${labelOf(source)}-${hashOf(`${goRelease} ${platform} ${arch} ${source.fingerprint}`)}`;
+  return cachedOrBuilt({ ...observer, key, isNative: true, build: (work) => compileNative(source, work, observer) });
+}
+
+const labelOf = ({ localModules, version }: EtcdSource): string => (localModules.size === 0 ? version : "tree");
+
+async function compileNative(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
+  const { signal, onNote, onProgress } = observer;
+  onNote(`compiling etcd@${source.name} for real processes; the first build takes a few minutes`);
+  const go = await findToolchain({ work, signal, onLine: onProgress });
+  await createModule(source, go, work);
+  const onThisMachine = { folder: work, variables: { GOOS: "", GOARCH: "" } };
+  await go
+    .ask(onThisMachine, "build", "-v", "-mod=mod", "-trimpath", "-o", "etcd.bin", serverModule)
+    .catch(failedAs(`etcd@${source.name} does not compile for this machine`));
+  return join(work, "etcd.bin");
 }
 
 async function compile(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
   const { signal, onNote, onProgress } = observer;
   onNote(`compiling etcd@${source.name} with ${goRelease}; the first build takes a few minutes`);
   const go = await findToolchain({ work, signal, onLine: onProgress });
-  copyFileSync(join(overlayFolder, "etcd", "main.go"), join(work, "main.go"));
-  await go.run("mod", "init", "etcd").catch(failedAs(`Go cannot create a module in ${work}`));
-  await fetchModules(source, go);
+  await createModule(source, go, work);
   const overlay = writeOverlay({ goRoot: go.goRoot, work });
   await go
     .run("build", "-v", "-mod=vendor", `-overlay=${overlay}`, "-trimpath", "-ldflags=-buildid=", "-o", "etcd.wasm", ".")
     .catch(failedAs(`etcd@${source.name} does not compile for the simulator`));
   return join(work, "etcd.wasm");
+}
+
+async function createModule(source: EtcdSource, go: Toolchain, work: string): Promise<void> {
+  copyFileSync(join(overlayFolder, "etcd", "main.go"), join(work, "main.go"));
+  await go.run("mod", "init", "etcd").catch(failedAs(`Go cannot create a module in ${work}`));
+  await fetchModules(source, go);
 }
 
 /** The versions of all dependencies are those in etcd's own `go.mod`. */

@@ -17,6 +17,8 @@ export interface CachedProgram {
 export interface CacheRequest {
   /** Begins the names of the files. Equal keys must give equal programs. */
   readonly key: string;
+  /** The program runs on this machine, not in the simulator. */
+  readonly isNative?: true;
   readonly signal: AbortSignal;
   readonly onNote: (text: string) => void;
   /** Builds the program in an empty folder, and returns its path. */
@@ -65,11 +67,14 @@ export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgra
   }
 }
 
-function lookUp(folder: string, { key, onNote }: CacheRequest): CachedProgram | undefined {
-  for (const file of readdirSync(folder).filter((name) => name.startsWith(`${key}-`) && name.endsWith(".wasm"))) {
+const extensionOf = ({ isNative }: CacheRequest): string => (isNative ? ".bin" : ".wasm");
+
+function lookUp(folder: string, request: CacheRequest): CachedProgram | undefined {
+  const [{ key, onNote }, extension] = [request, extensionOf(request)];
+  for (const file of readdirSync(folder).filter((name) => name.startsWith(`${key}-`) && name.endsWith(extension))) {
     const path = join(folder, file);
     const hash = hashOf(readFileSync(path));
-    if (file === `${key}-${hash}.wasm`) return { path, hash };
+    if (file === `${key}-${hash}${extension}`) return { path, hash };
     onNote(`${path} is damaged, and is built again`);
     rmSync(path, { force: true });
   }
@@ -105,7 +110,7 @@ async function buildLocked(lock: string, request: CacheRequest): Promise<CachedP
   try {
     const built = await request.build(mkdtempSync(join(lock, "work-")));
     const hash = hashOf(readFileSync(built));
-    const path = join(cacheFolder(), `${request.key}-${hash}.wasm`);
+    const path = join(cacheFolder(), `${request.key}-${hash}${extensionOf(request)}`);
     renameSync(built, path);
     return { path, hash };
   } finally {

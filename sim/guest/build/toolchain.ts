@@ -22,6 +22,13 @@ export interface Toolchain {
   readonly goRoot: string;
   /** @throws GoFailure */
   run(...args: readonly string[]): Promise<void>;
+  /** Runs Go in another folder, and returns its standard output. @throws GoFailure */
+  ask(place: GoPlace, ...args: readonly string[]): Promise<string>;
+}
+
+export interface GoPlace {
+  readonly folder: string;
+  readonly variables: NodeJS.ProcessEnv;
 }
 
 /** A command of Go failed. The message is the end of its output. */
@@ -56,7 +63,9 @@ export async function findToolchain(context: GoContext): Promise<Toolchain> {
   const goRoot = join(context.work, "_go");
   symlinkSync(installed, goRoot);
   const env = { ...process.env, ...settings, GOROOT: goRoot, GOTOOLCHAIN: "local" };
-  return { goRoot, run: async (...args) => void (await runGo(join(goRoot, "bin", "go"), args, env, context)) };
+  const ask: Toolchain["ask"] = ({ folder, variables }, ...args) =>
+    runGo(join(goRoot, "bin", "go"), args, { ...env, ...variables }, context, folder);
+  return { goRoot, ask, run: async (...args) => void (await ask({ folder: context.work, variables: {} }, ...args)) };
 }
 
 async function pinnedGoRoot(context: GoContext): Promise<string> {
@@ -80,16 +89,22 @@ async function pinnedGoRoot(context: GoContext): Promise<string> {
     }
     if ((error as NodeJS.ErrnoException).syscall !== "spawn go" || context.signal.aborted) throw error;
     throw new BuildError(
-      'the simulator compiles etcd with Go, and the command "go" was not found: install Go 1.19 or later (https://go.dev/dl), and put it into PATH',
+      'the simulator compiles with Go, and the command "go" was not found: install Go 1.19 or later (https://go.dev/dl), and put it into PATH',
     );
   }
 }
 
 /** Returns the standard output. */
-function runGo(go: string, args: readonly string[], env: NodeJS.ProcessEnv, context: GoContext): Promise<string> {
+function runGo(
+  go: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv,
+  context: GoContext,
+  cwd = context.work,
+): Promise<string> {
   const { work, signal, onLine } = context;
   // Go keeps its temporary files if it is ended, so they go where the caller removes them.
-  const child = spawn(go, args, { cwd: work, env: { ...env, GOTMPDIR: work }, signal, stdio: "pipe" });
+  const child = spawn(go, args, { cwd, env: { ...env, GOTMPDIR: work }, signal, stdio: "pipe" });
   let output = "";
   const errors: string[] = [];
   child.stdout.setEncoding("utf8").on("data", (text: string) => {

@@ -94,8 +94,8 @@ export class Faults {
     this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id) });
   }
 
-  /** A member that got an error just before its repair ends after it, and is started again. */
-  noticeDiskExit(member: EtcdMember): void {
+  /** A member that got a disk error or a signal just before its repair ends after it, and is started again. */
+  noticeLateEnd(member: EtcdMember): void {
     if (this.#healed.has(member)) {
       this.#stage.timeline.later(0, () => this.make({ fault: "restart", target: member.name }, () => undefined));
     }
@@ -233,7 +233,10 @@ export class Faults {
       else this.#operator.changeRelease(member, programOf(build), done);
     } else {
       const withinMs = fault.fault === "shutDown" ? fault.withinMs : terminateWithinMs;
-      member.shutDown(withinMs, (exit) => done({ members, ...shutdownResultOf(exit, withinMs) }));
+      member.shutDown(withinMs, (exit) => {
+        this.noticeLateEnd(member);
+        done({ members, ...shutdownResultOf(exit, withinMs) });
+      });
     }
   }
 

@@ -6,8 +6,10 @@ import { checkFlags } from "../../../scenarios/check/flags.ts";
 import { type CheckResult, resultOf, unknownResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
 import { focusedOn } from "../../../scenarios/findings/causes.ts";
 import { sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
+import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import { beliefsText, roleText } from "../../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { SituationCounts } from "../../../scenarios/plan/situations.ts";
 import type { RunResult, Trace } from "../../../scenarios/run.ts";
 import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../../scope.ts";
@@ -69,7 +71,8 @@ function withWorld<Result>(
 
 function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
   const { plan, timeline, recorder } = world;
-  const checks = checksOf(world);
+  const situations = situationsOf(recorder.history, world.installedSnapshots);
+  const checks = checksOf(world, situations);
   return {
     scenario: plan.scenario,
     seed: plan.seed,
@@ -79,6 +82,7 @@ function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
     plan,
     history: recorder.history,
     checks,
+    situations,
     verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
     digest: timeline.digest,
     events: timeline.events,
@@ -89,7 +93,10 @@ function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
 }
 
 /** The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. */
-function checksOf({ plan, recorder, logs, faults, outcome, obstacle }: EtcdWorld): readonly CheckResult[] {
+function checksOf(
+  { plan, recorder, logs, faults, outcome, obstacle }: EtcdWorld,
+  met: SituationCounts,
+): readonly CheckResult[] {
   const members = plan.members.length;
   const ofLogs = logs.check(members);
   if (outcome === undefined) return [...ofLogs, unknownResult("run-complete", 0, obstacle ?? "the run ended early")];
@@ -99,6 +106,7 @@ function checksOf({ plan, recorder, logs, faults, outcome, obstacle }: EtcdWorld
     resultOf("final-reads", outcome.missing, members * 2, "every member answered the final reads"),
     ...faults.check(),
     ...checkFlags(recorder.history),
+    ...(plan.meets === undefined ? [] : [checkSituations(plan.meets, met)]),
   ];
 }
 

@@ -41,6 +41,8 @@ export class EtcdWorld implements Watched {
   outcome: PlanOutcome | undefined;
   /** Why the run cannot give a verdict. */
   obstacle: string | undefined;
+  /** Of all members together. */
+  installedSnapshots = 0;
   readonly #stage: Stage;
   /** By user, one for each member. */
   readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
@@ -69,7 +71,10 @@ export class EtcdWorld implements Watched {
         new EtcdMember(stage, planned, programOf(buildOf(plan, planned)), {
           started: (member) => this.#recordSettings(member),
           line: (member, line) => this.#read(member, line),
-          moment: (member, moment) => this.faults.notice(member, moment),
+          moment: (member, moment) => {
+            if (moment === "snapshotInstalled") this.installedSnapshots += 1;
+            this.faults.notice(member, moment);
+          },
           exited: (member, exit) => this.#handleExit(member, exit),
         }),
     );
@@ -166,7 +171,7 @@ export class EtcdWorld implements Watched {
   }
 
   #handleExit(member: EtcdMember, exit: Exit): void {
-    if (exit.reason === "disk") this.faults.noticeDiskExit(member);
+    if (exit.reason === "disk") this.faults.noticeLateEnd(member);
     if (exit.reason === "disk" || exit.reason === "removal") return;
     const end = this.logs.endOf(member.name, exit);
     if (end.type === "orderly" || (end.type === "outdatedList" && this.#operator.repeatJoin(member))) return;

@@ -66,6 +66,20 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     expect(made.map(({ fault }) => fault)).toEqual(["interrupt", "kill", "restart", "shutDown", "healAll"]);
   });
 
+  test("a member that is still shutting down when the faults end is started again", () => {
+    const { safetyMs } = putsPlan(builds, []).phases;
+    const { verdict, made } = madeIn([
+      at(safetyMs - 50).interrupt({ after: "hostCalled", by: "terminate", forMs: 10 }),
+    ]);
+    expect([verdict, ...made.map(({ fault }) => fault)]).toEqual([
+      "holds",
+      "interrupt",
+      "healAll",
+      "terminate",
+      "restart",
+    ]);
+  });
+
   const soleMemberPlan = (faults: Plan["faults"], flags: readonly string[] = []): Plan => {
     const plan = putsPlan(builds, faults);
     return { ...plan, members: plan.members.slice(0, 1).map((member) => ({ ...member, flags })) };

@@ -44,7 +44,7 @@ export interface WatchRows {
   readonly watches: readonly Watch[];
 }
 export type Fault = Timeline["faults"][number];
-export interface PageData extends Pick<Timeline, "faultPeriods" | "processes" | "sampledEvery"> {
+export interface PageData extends Pick<Timeline, "faultPeriods" | "processes" | "logs" | "sampledEvery"> {
   readonly endMs: number;
   readonly phases: Timeline["phases"];
   readonly faults: readonly Fault[];
@@ -54,10 +54,10 @@ export interface PageData extends Pick<Timeline, "faultPeriods" | "processes" | 
 }
 
 export function dataOf(timeline: Timeline): PageData {
-  const { endMs, phases, faults, faultPeriods, members, processes, sampledEvery } = timeline;
+  const { endMs, phases, faults, faultPeriods, members, processes, logs, sampledEvery } = timeline;
   const clients = timeline.clients.map(({ label, operations }) => ({ label, operations: operations.map(operationOf) }));
   const watches = timeline.watches.map((lane) => ({ label: lane.label, watches: lane.watches.map(watchOf) }));
-  return { endMs, phases, faults, faultPeriods, members, clients, watches, processes, sampledEvery };
+  return { endMs, phases, faults, faultPeriods, members, clients, watches, processes, logs, sampledEvery };
 }
 
 function operationOf(row: OperationRow): Operation {

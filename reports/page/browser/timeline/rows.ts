@@ -36,7 +36,11 @@ export function layoutOf({ data, onlyEvidence }: View): Layout {
   if (data.phases.length > 0) add("phases", 22, { kind: "phases" });
   if (data.faults.length > 0) add("faults", 26, { kind: "faults" });
   if (data.members.length > 0) addTitle("Members");
-  for (const lane of data.members) add(lane.name, 24, { kind: "member", lane });
+  for (const lane of data.members) {
+    add(lane.name, 24, { kind: "member", lane });
+    const log = data.logs.find(({ label }) => label === lane.name);
+    if (log !== undefined) add(`log of ${lane.name}`, 20, { kind: "process", lane: log });
+  }
 
   const isShown = (items: readonly { readonly isEvidence: boolean }[]): boolean =>
     !onlyEvidence || items.some(({ isEvidence }) => isEvidence);

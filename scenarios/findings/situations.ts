@@ -1,12 +1,12 @@
 /*
- * Counts the situations that a drill met, and checks that it met those that its plan requires. A fault that was made
+ * Counts the situations that a run of real programs met, and checks that it met those that its plan requires. A fault that was made
  * does not prove its effect: an isolated follower may still catch up from the log and never need a snapshot.
  */
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { type Situation, type SituationCounts, situations } from "../../../scenarios/plan/situations.ts";
+import type { CheckResult } from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { type Situation, type SituationCounts, situations } from "../plan/situations.ts";
 
-/** @param snapshots from the members' logs; undefined if the drill cannot read them */
+/** @param snapshots from the members' logs; undefined if the world cannot read them */
 export function situationsOf(history: readonly HistoryEvent[], snapshots: number | undefined): SituationCounts {
   const terms = new Set<number>();
   const ended = new Set<string>();
@@ -56,7 +56,7 @@ export const situationsMetIn = (counts: SituationCounts): string[] =>
     count > 0 ? [name, `${name} ${32 - Math.clz32(count)} bits`] : [],
   );
 
-/** "unknown" if the run missed a required situation. One that the drill cannot observe is not required. */
+/** "unknown" if the run missed a required situation. One that the world cannot observe is not required. */
 export function checkSituations(required: readonly Situation[], met: SituationCounts): CheckResult {
   const observed = required.filter((name) => met[name] !== undefined);
   const missed = observed.filter((name) => met[name] === 0);

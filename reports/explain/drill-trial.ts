@@ -1,0 +1,25 @@
+/*
+ * The result of trying the failure of a simulated etcd on real processes, and its text for the terminal and the page.
+ */
+
+export type DrillTrial =
+  | {
+      /** The drills that gave a result. They end with the first one that shows the failure. */
+      readonly attempts: number;
+      /** The last drill broke the same rule as the simulation. */
+      readonly isShown: boolean;
+      /** The directory of the last drill, below that of the simulated run. */
+      readonly directory: string;
+      /** The faults of the plan that a drill cannot make. */
+      readonly skipped: readonly string[];
+    }
+  | { readonly problem: string };
+
+export function drillTrialText(trial: DrillTrial): string {
+  if ("problem" in trial) return `no drill ran: ${trial.problem}`;
+  const { attempts, isShown, skipped } = trial;
+  const without = skipped.length === 0 ? "" : `, without the faults ${skipped.join(", ")}`;
+  if (isShown) return `real processes broke the same rule in drill ${attempts}${without}`;
+  const drills = attempts === 1 ? "1 drill" : `${attempts} drills`;
+  return `real processes did not break this rule in ${drills}${without}; their timing differs, so this refutes nothing`;
+}

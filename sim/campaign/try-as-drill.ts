@@ -1,0 +1,101 @@
+/*
+ * Tries the failure of a simulated etcd on real processes of the same source, to show whether it needs the simulation.
+ * The drill is a command of its own, because the simulator knows nothing of real processes.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { join, relative } from "node:path";
+import { text } from "node:stream/consumers";
+import { commandFile } from "../../reports/cli/bundles.ts";
+import type { Progress } from "../../reports/cli/command.ts";
+import type { DrillTrial } from "../../reports/explain/drill-trial.ts";
+import { readRun } from "../../reports/files/read-run.ts";
+import { readShrunk } from "../../reports/files/run-directory.ts";
+import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
+import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
+import { BuildError } from "../guest/build/build-error.ts";
+import { buildNativeEtcd } from "../guest/build/build-etcd.ts";
+import { etcdSourceOf } from "../guest/build/etcd-source.ts";
+import { isEtcdPlan } from "../guest/etcd/target.ts";
+
+export interface DrillOrder {
+  readonly attemptsMax: number;
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+}
+
+type PlacedOrder = DrillOrder & { readonly path: string };
+
+/** Returns undefined unless a drill is wanted, and the directory has a shrunk run of etcd. */
+export async function tryAsDrill(path: string, order: DrillOrder): Promise<DrillTrial | undefined> {
+  const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(path);
+  if (failed === undefined || !isEtcdPlan(failed.plan)) return undefined;
+  const { plan } = failed;
+  if (plan.builds.filter(({ members }) => members.length > 0).length > 1) {
+    return { problem: "a drill starts all members with one release" };
+  }
+  try {
+    return await drill(causeOf(failed), await binariesOf(plan.builds, order), { ...order, path });
+  } catch (error) {
+    if (order.signal.aborted) return { problem: "the command was interrupted" };
+    if (error instanceof BuildError) return { problem: error.message };
+    throw error;
+  } finally {
+    order.progress.clear();
+  }
+}
+
+async function binariesOf(builds: readonly PlannedBuild[], { progress, signal }: DrillOrder): Promise<string[]> {
+  const binaries: string[] = [];
+  for (const { source } of builds) {
+    const { path } = await buildNativeEtcd(etcdSourceOf(source), {
+      signal,
+      onNote: (note) => progress.print([note]),
+      onProgress: (line) => progress.show(`etcd@${source}: ${line}`),
+    });
+    binaries.push(path);
+  }
+  return binaries;
+}
+
+async function drill(
+  symptom: string | undefined,
+  binaries: readonly string[],
+  order: PlacedOrder,
+): Promise<DrillTrial> {
+  const { path, attemptsMax, progress } = order;
+  for (let attempts = 1; ; attempts++) {
+    progress.show(`trying real processes: drill ${attempts} of ${attemptsMax}`);
+    const outcome = await runDrill(binaries, order);
+    if ("problem" in outcome) return outcome;
+    const { run } = readRun(outcome.directory);
+    const isShown = symptom !== undefined && symptomsOf(run).includes(symptom);
+    if (!isShown && attempts < attemptsMax) continue;
+    const skipped = run.history.flatMap((event) =>
+      event.type === "fault" && event.result === "skipped" ? event.fault : [],
+    );
+    return { attempts, isShown, directory: relative(path, outcome.directory), skipped: [...new Set(skipped)] };
+  }
+}
+
+async function runDrill(
+  [first, ...others]: readonly string[],
+  { path, signal }: PlacedOrder,
+): Promise<{ readonly directory: string } | { readonly problem: string }> {
+  const flags = ["--plan", join(path, "shrunk.json"), "--target", "etcd", "--out", join(path, "drill"), "--json"];
+  const releases = others.flatMap((binary) => ["--release", binary]);
+  const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
+    env: { ...process.env, FAULTLINE_ETCD: first },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  // The drill ends its members before it ends itself, so this waits for it also after an interruption.
+  const interrupt = (): void => void child.kill("SIGTERM");
+  signal.addEventListener("abort", interrupt);
+  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  signal.removeEventListener("abort", interrupt);
+  signal.throwIfAborted();
+  const { run: directory }: { readonly run?: string } = output === "" ? {} : JSON.parse(output);
+  if (directory !== undefined && existsSync(directory)) return { directory };
+  return { problem: errors.trimEnd().split("\n").at(-1) ?? "" };
+}

@@ -1,0 +1,61 @@
+/*
+ * Replays the shrunk plans of etcd's bugs. The first run on a machine compiles each release that they name.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { readPlanFile } from "../../reports/files/plan-file.ts";
+import { findingsOf } from "../../scenarios/findings/causes.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { withPresentBuilds } from "../../sim/campaign/etcd-builds.ts";
+import { etcdScope } from "../../sim/guest/etcd/scope.ts";
+import { printedBy } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
+import { realBugs } from "./bugs.ts";
+
+const noGo = whyNoGo();
+const folder = join(import.meta.dirname, "simulated");
+const repaired = "etcd@3.7.5";
+/** Each seed schedules the goroutines differently. */
+const variations = 5;
+
+const planOn = async (file: string, target?: string) =>
+  (await withPresentBuilds(readPlanFile(join(folder, file)).plan, target)) as Plan;
+const causesOf = (plan: Plan): string[] => findingsOf(etcdScope.run(plan)).map(({ cause }) => cause);
+
+describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `: ${noGo}`}`, () => {
+  const files = readdirSync(folder);
+  beforeAll(async () => {
+    for (const file of files) await planOn(file).then(() => planOn(file, repaired));
+  }, 4 * buildMsMax);
+
+  describe.each(files.filter((file) => /^\d/.test(file)))("%s", (file) => {
+    const bugs = realBugs.filter(({ issue }) => issue === Number.parseInt(file, 10));
+
+    test("shows its bug", async () => {
+      const causes = causesOf(await planOn(file));
+      expect(
+        causes.filter((cause) => bugs.some((bug) => bug.cause.test(cause))),
+        causes.join("\n"),
+      ).not.toEqual([]);
+    });
+
+    test(`holds in ${variations} variations on ${repaired}`, async () => {
+      const plan = await planOn(file, repaired);
+      const seeds = Array.from({ length: variations }, (_, step) => plan.seed + step);
+      expect(seeds.map((seed) => etcdScope.run({ ...plan, seed }).verdict)).toEqual(seeds.map(() => "holds"));
+    });
+  });
+
+  test("a shrunk failure is tried on real processes, and its report has the result", {
+    timeout: buildMsMax,
+  }, async () => {
+    const out = temporaryFolder();
+    const flags = ["--seed", "1", "--target", "etcd@3.5.2", "--shrink-s", "1", "--out", out];
+    const { stderr } = await printedBy(() => run(["sim", "watch-edges", ...flags]));
+    expect(stderr).toMatch(/^ {2}drill +real processes/m);
+    expect(readFileSync(join(out, "watch-edges-1", "report.html"), "utf8")).toContain("<b>As a drill</b>");
+  });
+});
