@@ -22,7 +22,7 @@ import { ClusterError } from "../cluster/cluster-error.ts";
 import { requestsFor } from "../cluster/users.ts";
 import { Commands } from "./processes/commands.ts";
 import type { Instance } from "./processes/instance.ts";
-import type { Job } from "./processes/job.ts";
+import { CommandFailed, type Job } from "./processes/job.ts";
 import { changedHere } from "./processes/shared-resources.ts";
 import type { RealCluster } from "./real-world.ts";
 import { Waits } from "./waits.ts";
@@ -236,9 +236,9 @@ export class CommandRun {
       const probe = await this.#commands.startHelper("ready", helpers.ready, { number, onExit });
       if (await this.#waits.until(() => isReady, waitMs)) continue;
       const quoted = this.#commands.quote(`ready ${number}`) + this.#commands.quote(`instance ${number}`);
-      throw new MisuseError(
-        `instance ${number} was not ready ${within(waitMs)}; raise --wait-s, or correct --ready${quoted}`,
-      );
+      // The program has made calls, so its report can show why it is stuck.
+      const what = `was not ready ${within(waitMs)}; raise --wait-s, or correct --ready`;
+      throw new CommandFailed(`instance ${number} ${what}${quoted}`, `instance ${what}`);
     }
     this.#beginFaults();
   }

@@ -5,8 +5,8 @@
 
 import type { HistoryEvent } from "../history/history.ts";
 import { type Aim, Learner, type Lessons } from "./aim/lessons.ts";
+import type { Scene } from "./aim/scene.ts";
 import { SituationMaker, type SituationResult } from "./aim/situation-maker.ts";
-import type { Scene } from "./aim/situations.ts";
 import type { FaultDriver, MadeFault } from "./fault-driver.ts";
 import type { FaultTargets } from "./fault-targets.ts";
 import { mayHaveDuration, type ProgramFault } from "./faults.ts";

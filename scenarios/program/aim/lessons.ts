@@ -2,7 +2,8 @@
  * Learns from a run without faults which situations apply to a program, and when it has finished its start.
  */
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
-import { type Scene, type SituationName, situationNames, situations } from "./situations.ts";
+import type { Scene } from "./scene.ts";
+import { type SituationName, situationNames, situations } from "./situations.ts";
 
 /** A situation that applies. */
 export interface Aim {

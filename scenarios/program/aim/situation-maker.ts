@@ -3,7 +3,8 @@
  * until the situation is reached.
  */
 import type { Aim } from "./lessons.ts";
-import { type Opening, type Scene, type SituationName, situations } from "./situations.ts";
+import type { Opening, Scene } from "./scene.ts";
+import { type SituationName, situations } from "./situations.ts";
 
 export interface SituationResult {
   readonly situation: SituationName;

@@ -3,41 +3,12 @@
  * same question to learn which situations apply. A situation has at most three faults, and lasts until it is reached.
  */
 
-import type { ProgramFault } from "../faults.ts";
-import type { Operator } from "../operator.ts";
-import type { Activity } from "../rules/activity.ts";
-import { accessesOf, directoryOf, overlaps } from "../rules/key-ranges.ts";
+import { accessesOf, overlaps } from "../rules/key-ranges.ts";
 import type { LeasedKey } from "../rules/leases.ts";
-import type { Instance, Watch } from "../rules/records.ts";
+import type { Watch } from "../rules/records.ts";
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
-
-/** The run, as a situation sees it. */
-export interface Scene {
-  readonly activity: Activity;
-  readonly nowMs: () => number;
-  /** The instances that run, and the names of those that are processes. */
-  readonly instances: () => readonly Instance[];
-  readonly isProcess: (name: string) => boolean;
-  readonly members: readonly string[];
-  readonly operator: Operator;
-  readonly make: (fault: Omit<ProgramFault, "atMs">) => void;
-  /** No situation waits for a lease with a longer time to live. */
-  readonly ttlMsMax: number;
-  /** The duration of an outage that waits for nothing. */
-  readonly outageMs: number;
-}
-
-/** A situation that can be made now. */
-export interface Opening {
-  readonly faults: readonly Omit<ProgramFault, "atMs">[];
-  /** Called periodically after the faults, with the calls and further faults that the situation needs. */
-  readonly proceed?: () => void;
-  readonly isReached: () => boolean;
-  /** The longest wait for `isReached`. */
-  readonly waitMs: number;
-  /** Returns the time of the healing. */
-  readonly healsAt: (reachedMs: number) => number;
-}
+import { beforeNextWrite, leasedKeys, untilExpired } from "./lease-outages.ts";
+import { type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
 
 interface Situation {
   readonly meaning: string;
@@ -52,12 +23,6 @@ interface Situation {
   readonly findOpening: (scene: Scene) => Opening | undefined;
 }
 
-/** The time for a successor to act after a lease has expired. */
-const successionMs = 3_000;
-/** An instance that polls for a lock asks again within this time. */
-const pollMsMax = 12_000;
-/** The longest wait for a call of Faultline or of the program, beyond the time that it needs without load. */
-const patienceMs = 20_000;
 const recentMs = 1_000;
 const writeCalls = ["txn", "put", "deleteRange"] as const;
 
@@ -67,13 +32,19 @@ export const situations = {
     meaning: "an instance that waits for a lock or an election is cut off until its lease has expired",
     kinds: ["partitions"],
     lack: "no instance waits in the queue of a lock or an election",
-    findOpening: (scene) => cutOff(scene, leasedKeys(scene).waiting[0]),
+    findOpening(scene) {
+      const [held] = leasedKeys(scene).waiting;
+      return held && untilExpired(scene, held, [cutOff(held)]);
+    },
   },
   "holder-cut-off": {
     meaning: "the holder of a lock or a leased key is cut off until its lease has expired",
     kinds: ["partitions"],
     lack: "no instance holds a leased key",
-    findOpening: (scene) => cutOff(scene, leasedKeys(scene).holding[0]),
+    findOpening(scene) {
+      const [held] = leasedKeys(scene).holding;
+      return held && beforeNextWrite(scene, held, cutOff(held));
+    },
   },
   "members-down": {
     meaning: "all members are down",
@@ -106,7 +77,7 @@ export const situations = {
     isVariant: true,
     findOpening(scene) {
       const held = leasedKeys(scene).holding.find(({ instance }) => scene.isProcess(instance.name));
-      return held && untilExpired(scene, held, [{ fault: { fault: "pauseProcess", process: held.instance.name } }]);
+      return held && beforeNextWrite(scene, held, { fault: { fault: "pauseProcess", process: held.instance.name } });
     },
   },
   "cut-off-with-member": {
@@ -134,55 +105,10 @@ export type SituationName = keyof typeof situations;
 export const isSituationName = (name: string): name is SituationName => Object.hasOwn(situations, name);
 export const situationNames = Object.keys(situations).filter(isSituationName);
 
+const cutOff = ({ write, instance }: LeasedKey) =>
+  ({ fault: { fault: "cutOff", client: write.call.event.caller ?? instance.last.client } }) as const;
 const after = (holdMs: number) => (reachedMs: number) => reachedMs + holdMs;
 const wasMade = ({ activity }: Scene, name: string): boolean => activity.faults.some(({ fault }) => fault === name);
-
-/** `holding` has the holders of locks first. */
-function leasedKeys(scene: Scene): { readonly holding: readonly LeasedKey[]; readonly waiting: readonly LeasedKey[] } {
-  const instances = scene.instances();
-  const all = scene.activity.leases.heldAt(scene.nowMs()).toSorted((a, b) => a.write.revision - b.write.revision);
-  const holders = scene.activity.leases.holdersAt(scene.nowMs());
-  const usable = all.filter(({ lease, instance }) => lease.ttlMs <= scene.ttlMsMax && instances.includes(instance));
-  const ofLocks = usable.filter(({ lock }) => lock !== undefined);
-  // The keys of some queues have the names of their instances, so each looks like a lock. A waiter watches an older one.
-  const watchesOlder = ({ key, instance, write }: LeasedKey): boolean =>
-    holders.some(
-      (older) =>
-        older.instance !== instance &&
-        older.write.revision < write.revision &&
-        directoryOf(older.key) === directoryOf(key) &&
-        instance.watches.some(({ open, end }) => end === undefined && overlaps(open, older)),
-    );
-  return {
-    holding: [...ofLocks.filter((held) => holders.includes(held)), ...usable.filter(({ lock }) => !lock)],
-    waiting: ofLocks.filter((held) => !holders.includes(held) || watchesOlder(held)),
-  };
-}
-
-function cutOff(scene: Scene, held: LeasedKey | undefined): Opening | undefined {
-  const client = held?.write.call.event.caller;
-  if (held === undefined || client === undefined) return undefined;
-  return untilExpired(scene, held, [{ fault: { fault: "cutOff", client } }]);
-}
-
-function untilExpired({ nowMs, operator, instances }: Scene, held: LeasedKey, faults: Opening["faults"]): Opening {
-  const { lease } = held;
-  let askedMs = Number.NEGATIVE_INFINITY;
-  const proceed = (): void => {
-    if (nowMs() < Math.max(lease.renewedMs + lease.ttlMs, askedMs + recentMs)) return;
-    askedMs = nowMs();
-    operator.askForLease(lease.id);
-  };
-  const isReached = (): boolean => lease.goneBy !== undefined;
-  // The next instance in a queue holds the lock at once, but a lock with one key must be taken.
-  const awaitsSuccessor = held.lock === held.key && instances().length > 1;
-  const healsAt = (reachedMs: number): number => {
-    const takenMs = awaitsSuccessor ? (held.replacedBy?.call.returned?.atMs ?? reachedMs + pollMsMax) : reachedMs;
-    return Math.max(reachedMs, takenMs) + successionMs;
-  };
-  // A new leader gives the lease its whole time again.
-  return { faults, proceed, isReached, waitMs: 2 * lease.ttlMs + patienceMs, healsAt };
-}
 
 /** A compaction ends a watch only if it removes a revision that the watch needs, so the range must be written twice. */
 function sendWatcherAway(scene: Scene): Opening | undefined {

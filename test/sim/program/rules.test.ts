@@ -8,6 +8,7 @@ import { type Program, type ProgramFault, simulate } from "../../../sim.ts";
 import { failureOf, temporaryOut } from "./kit.ts";
 import {
   candidate,
+  checksThenWrites,
   controller,
   deafHolder,
   follower,
@@ -15,6 +16,7 @@ import {
   registration,
   running,
   withFixedLease,
+  withTwoLeases,
   writer,
 } from "./services.ts";
 
@@ -32,6 +34,8 @@ test.each([
   ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false })))],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false, everyMs: 10_000 })))],
+  ["unfenced-write", "holder-cut-off", running(...twice(checksThenWrites))],
+  ["leased-key-lost", "holder-cut-off", running(withTwoLeases)],
   ["expired-lease-renewed", "holder-cut-off", running(...twice(deafHolder))],
 ])("%s is found in the situation %s, with evidence of the instance that it names", async (rule, situation, program) => {
   const { message, faults } = await failureOf(checked, program);

@@ -129,6 +129,27 @@ export const leader =
     }
   };
 
+/** Takes the lock "leader" for one write. It reads the lock just before, which is no fence. */
+export const checksThenWrites: Service = async (etcd, name, sleep) => {
+  for (; ; await sleep(100)) {
+    const lease = await grant(etcd);
+    if (lease === undefined || !(await claim(etcd, name, lease))) continue;
+    await sleep(200);
+    if ((await etcd.get("leader").string().catch(nothing)) === name) await etcd.put("state").value(name).exec();
+    await etcd.leaseClient.leaseRevoke({ ID: lease }).catch(nothing);
+  }
+};
+
+/** Repairs a key with a short lease, but not one with a long lease. */
+export const withTwoLeases: Service = async (etcd, name, sleep) => {
+  const keepShort = (): void => {
+    const lease = etcd.lease(5).once("lost", keepShort);
+    lease.put(`beats/${name}`).value("").exec().catch(nothing);
+  };
+  keepShort();
+  await registration("stops")(etcd, name, sleep);
+};
+
 /** Takes the lock "leader", and renews its lease three times in a TTL without reading the reply. */
 export const deafHolder: Service = async (etcd, name, sleep) => {
   for (; ; await sleep(500)) {
