@@ -3,10 +3,11 @@
  * before the first response is sent as trailers only. Data that arrives after the end of the call is discarded.
  */
 import { rpcCodeNumbers } from "../../../core/index.ts";
+import { answerHead, refusalHead, trailersOf } from "../../../core/wire/http2/grpc-headers.ts";
 import { framed, type MessageReader, prefixOf } from "../../../core/wire/http2/messages.ts";
 import { type CallStatus, type OpenStream, statusOf } from "../calls/call-bridge.ts";
 import type { CallTarget } from "../calls/call-router.ts";
-import { answerHead, type CallHead, refusalHead, trailersOf } from "./metadata.ts";
+import type { CallHead } from "./metadata.ts";
 import { messageReaderOf, pooled } from "./node-bytes.ts";
 import type { Stream } from "./stream.ts";
 
