@@ -4,9 +4,9 @@
  */
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 
-interface Edit {
+export interface Edit {
   readonly file: string;
   readonly pattern: RegExp;
   /** As for `String.replace`. */
@@ -110,35 +110,77 @@ export function overlayHash(): string {
  * @param work a module with a `vendor` folder. An overlay cannot add files to the module cache
  */
 export function writeOverlay({ goRoot, work }: { readonly goRoot: string; readonly work: string }): string {
-  const [library, vendor] = [join(goRoot, "src"), join(work, "vendor")];
-  const replace = { ...addedFiles("std", library), ...addedFiles("modules", vendor) };
-  const apply = (base: string, { file, pattern, replacement }: Edit): boolean => {
-    const original = join(base, file);
-    const current = replace[original] ?? original;
-    const text = existsSync(current) ? readFileSync(current, "utf8") : "";
-    if (text.search(pattern) < 0) return false;
-    const edited = join(work, "_edited", file);
-    mkdirSync(dirname(edited), { recursive: true });
-    writeFileSync(edited, text.replace(pattern, replacement));
-    replace[original] = edited;
-    return true;
-  };
-  for (const edit of libraryEdits) {
-    if (!apply(library, edit)) throw new Error(`${join(library, edit.file)} does not contain ${edit.pattern}`);
-  }
-  for (const edit of moduleEdits) apply(vendor, edit);
-  const path = join(work, "overlay.json");
-  writeFileSync(path, JSON.stringify({ Replace: replace }));
-  return path;
+  const overlay = new Overlay({ goRoot, work });
+  const vendor = join(work, "vendor");
+  overlay.addFiles(join(overlayFolder, "modules"), (path) => join(vendor, path));
+  for (const edit of moduleEdits) overlay.apply(vendor, edit);
+  return overlay.write();
 }
 
-/** A file is added if its package is in use, unless its first line names a file of the package that does the same. */
-function addedFiles(part: string, base: string): Record<string, string> {
-  const pairs = filesIn(join(overlayFolder, part)).flatMap((file) => {
-    const [own, target] = [join(overlayFolder, part, file), join(base, file)];
-    const rival = /^\/\/ Skipped if (\S+) exists/.exec(readFileSync(own, "utf8"))?.[1];
-    const isNeeded = existsSync(dirname(target)) && (rival === undefined || !existsSync(join(dirname(target), rival)));
-    return isNeeded ? [[target, own] as const] : [];
-  });
-  return Object.fromEntries(pairs);
+/** The packages to which a folder such as `overlay/modules` adds files. */
+export const packagesIn = (folder: string): string[] => filesIn(folder).map(dirname);
+
+/** Begins with the changes of Go's library that every guest needs. */
+export class Overlay {
+  readonly #library: string;
+  readonly #work: string;
+  /** An empty path removes the file. */
+  readonly #replace: Record<string, string> = {};
+
+  constructor({ goRoot, work }: { readonly goRoot: string; readonly work: string }) {
+    this.#library = join(goRoot, "src");
+    this.#work = work;
+    this.changeLibrary(join(overlayFolder, "std"), libraryEdits);
+  }
+
+  changeLibrary(folder: string, edits: readonly Edit[]): void {
+    const library = this.#library;
+    this.addFiles(folder, (path) => join(library, path));
+    for (const edit of edits) {
+      if (!this.apply(library, edit)) throw new Error(`${join(library, edit.file)} does not contain ${edit.pattern}`);
+    }
+  }
+
+  /**
+   * A file is added if its package is in use, unless its first line names a file of the package that does the same. Its
+   * first line may also say that it replaces the package.
+   *
+   * @param folderOf returns the folder of a package
+   */
+  addFiles(folder: string, folderOf: (path: string) => string | undefined): void {
+    for (const file of filesIn(folder)) {
+      const [own, target] = [join(folder, file), folderOf(dirname(file))];
+      const text = readFileSync(own, "utf8");
+      const rival = /^\/\/ Skipped if (\S+) exists/.exec(text)?.[1];
+      if (target === undefined || !existsSync(target) || (rival && existsSync(join(target, rival)))) continue;
+      const removed = text.startsWith("// Replaces the package.") ? readdirSync(target) : [];
+      for (const name of removed) if (name.endsWith(".go")) this.#replace[join(target, name)] = "";
+      this.#replace[join(target, basename(file))] = own;
+    }
+  }
+
+  /** Returns false if the file lacks the pattern. */
+  apply(base: string, { file, pattern, replacement }: Edit): boolean {
+    const original = join(base, file);
+    const current = this.#replace[original] ?? original;
+    const text = existsSync(current) ? readFileSync(current, "utf8") : "";
+    if (text.search(pattern) < 0) return false;
+    this.set(original, file, text.replace(pattern, replacement));
+    return true;
+  }
+
+  /** @param name a relative path that differs for each file */
+  set(original: string, name: string, text: string): void {
+    const edited = join(this.#work, "_edited", name);
+    mkdirSync(dirname(edited), { recursive: true });
+    writeFileSync(edited, text);
+    this.#replace[original] = edited;
+  }
+
+  /** Returns the path of the file for `-overlay`. */
+  write(): string {
+    const path = join(this.#work, "overlay.json");
+    writeFileSync(path, JSON.stringify({ Replace: this.#replace }));
+    return path;
+  }
 }

@@ -1,0 +1,99 @@
+/*
+ * Lets Go work in a user's module without changing it. Go gets a copy of go.mod and go.sum, or of go.work, to which it
+ * may add what is missing. With a vendor folder, Go writes nothing.
+ */
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { BuildError } from "./build-error.ts";
+import { cacheFolder, hashOf } from "./cache.ts";
+import { type GoPlace, goRelease, type Toolchain } from "./toolchain.ts";
+
+/** A module as `go list -json` describes it. */
+export interface ListedModule {
+  readonly Path: string;
+  readonly Version?: string;
+  readonly Dir?: string;
+}
+
+interface WorkFile {
+  readonly Use?: readonly { readonly DiskPath: string }[] | null;
+  readonly Replace?: readonly { readonly Old: ListedModule; readonly New: ListedModule }[] | null;
+}
+
+export interface ModuleCopy {
+  /** Runs a command such as `build` in the folder of the package, with the user's build tags. @throws GoFailure */
+  ask(command: string, ...args: readonly string[]): Promise<string>;
+  /**
+   * Go refuses an overlay for files in the module cache. So such a module is replaced by a link to its own folder.
+   *
+   * @returns the folder in which Go now finds the module
+   */
+  moveOutOfCache(module: ListedModule): Promise<string | undefined>;
+}
+
+/** @throws BuildError, GoFailure */
+export async function copyModule(
+  go: Toolchain,
+  { folder, work }: { readonly folder: string; readonly work: string },
+): Promise<ModuleCopy> {
+  const asUser = { folder, variables: { GOWORK: process.env["GOWORK"], GOFLAGS: process.env["GOFLAGS"] } };
+  const lines = (await go.ask(asUser, "env", "GOMOD", "GOWORK", "GOMODCACHE", "GOFLAGS")).split("\n");
+  const [goMod = "", workSetting = "", moduleCache = "", userFlags = ""] = lines;
+  if (!goMod.endsWith("go.mod")) throw new BuildError(`${folder} belongs to no Go module; run "go mod init" there`);
+  const goWork = ["", "off"].includes(workSetting) ? undefined : workSetting;
+  const [kind, original] = goWork === undefined ? ["mod", goMod] : ["work", goWork];
+  const isVendored =
+    existsSync(join(dirname(original), "vendor", "modules.txt")) && !/-mod=(?:mod|readonly)/.test(userFlags);
+  const copy = join(work, `go.${kind}`);
+  const inWork: GoPlace = { folder: work, variables: {} };
+  const edit = (...changes: readonly string[]) => go.ask(inWork, kind, "edit", ...changes, copy);
+  writeFileSync(copy, withKnownGoLine(readFileSync(original, "utf8")));
+  const sum = goWork === undefined ? "go.sum" : "go.work.sum";
+  if (existsSync(join(dirname(original), sum)))
+    writeFileSync(join(work, sum), readFileSync(join(dirname(original), sum)));
+  if (goWork !== undefined) await edit(...absolutePaths(JSON.parse(await edit("-json")), dirname(goWork)));
+  const mode = isVendored ? ["-mod=vendor"] : goWork === undefined ? ["-mod=mod"] : [];
+  const flags = [...(userFlags.match(/--?tags=\S+/g) ?? []), ...mode, ...(goWork ? [] : [`-modfile=${copy}`])];
+  const place = { folder, variables: { GOWORK: goWork === undefined ? "off" : isVendored ? goWork : copy } };
+  return {
+    ask: (command, ...args) => go.ask(place, command, ...flags, ...args),
+    async moveOutOfCache({ Path: path, Version: version, Dir: cached }) {
+      if (cached === undefined || !cached.startsWith(moduleCache)) return cached;
+      const link = linkTo(cached);
+      await edit(`-replace=${path}@${version}=${link}`);
+      return link;
+    },
+  };
+}
+
+/** Most code for a later release of Go also compiles with the pinned one. The compiler names what does not. */
+function withKnownGoLine(text: string): string {
+  const known = goRelease.replace("go", "");
+  return text.replace(/^go (\S+)/m, (line, version: string) =>
+    version.localeCompare(known, "en", { numeric: true }) > 0 ? `go ${known}` : line,
+  );
+}
+
+/** Returns the changes with which a copy of go.work names the same folders. */
+function absolutePaths({ Use: uses, Replace: replacements }: WorkFile, base: string): readonly string[] {
+  const local = (replacements ?? []).filter(({ New }) => New.Version === undefined);
+  return [
+    "-fmt",
+    ...(uses ?? []).flatMap(({ DiskPath: path }) => [`-dropuse=${path}`, `-use=${resolve(base, path)}`]),
+    ...local.map(
+      ({ Old, New }) => `-replace=${Old.Path}${Old.Version ? `@${Old.Version}` : ""}=${resolve(base, New.Path)}`,
+    ),
+  ];
+}
+
+/** The program contains this path, so it must be the same in each build. */
+function linkTo(folder: string): string {
+  const link = join(cacheFolder(), "modules", hashOf(folder));
+  mkdirSync(dirname(link), { recursive: true });
+  try {
+    symlinkSync(folder, link);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
+  return link;
+}

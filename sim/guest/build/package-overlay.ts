@@ -1,0 +1,39 @@
+/*
+ * What a user's Go package needs beyond the overlay of etcd: the files in `package-overlay/`, and further edits of Go's
+ * library. They are apart, because each change of the other overlay changes the builds of etcd.
+ */
+import { join } from "node:path";
+import { type Edit, Overlay, overlayFolder, packagesIn } from "./overlay.ts";
+
+const folder = join(overlayFolder, "../package-overlay");
+const moduleFolders = [join(overlayFolder, "modules"), join(folder, "modules")];
+
+const libraryEdits: readonly Edit[] = [
+  // The host saves the process before its packages are initialized, because they may read arguments, files or sockets.
+  { file: "runtime/proc.go", pattern: /^\tsimBeforeMain\(\)\n/m, replacement: "" },
+  { file: "runtime/proc.go", pattern: /^\tlast := lastmoduledatap /m, replacement: "\tsimBeforeMain()\n$&" },
+  { file: "os/proc.go", pattern: /Args = runtime_args\(\)/, replacement: "Args = syscall.SimArguments()" },
+  {
+    file: "syscall/env_unix.go",
+    pattern: /^func ((?:Get|Set|Unset|Clear)env|Environ)\(/gm,
+    replacement: "func sim$1(",
+  },
+  { file: "syscall/syscall_wasip1.go", pattern: /^func (Kill|Getrlimit)\(/gm, replacement: "func wasi$1(" },
+  { file: "syscall/syscall_wasip1.go", pattern: /return "wasip1", nil/, replacement: "return simHostname(), nil" },
+  { file: "syscall/net_wasip1.go", pattern: /^func SetsockoptInt\(/m, replacement: "func wasiSetsockoptInt(" },
+  { file: "time/zoneinfo_wasip1.go", pattern: /\[\]string\{\}/, replacement: '[]string{"/usr/share/zoneinfo/"}' },
+];
+
+/** The packages of other modules that get further files. */
+export const changedPackages = (): ReadonlySet<string> => new Set(moduleFolders.flatMap(packagesIn));
+
+/** @param folders of those changed packages that the program imports. None may lie in the module cache */
+export function packageOverlay(
+  place: { readonly goRoot: string; readonly work: string },
+  folders: ReadonlyMap<string, string>,
+): Overlay {
+  const overlay = new Overlay(place);
+  overlay.changeLibrary(join(folder, "std"), libraryEdits);
+  for (const modules of moduleFolders) overlay.addFiles(modules, (path) => folders.get(path));
+  return overlay;
+}
