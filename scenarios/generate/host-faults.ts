@@ -11,7 +11,7 @@ import type { FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
 /** One of so many equal parts of all sites. */
-function sitesOf(random: Random, parts: number): { readonly firstSite: number; readonly lastSite: number } {
+export function sitesOf(random: Random, parts: number): { readonly firstSite: number; readonly lastSite: number } {
   const size = Math.floor(lastSite / parts);
   const firstSite = 1 + random.below(parts) * size;
   return { firstSite, lastSite: firstSite + size - 1 };

@@ -212,6 +212,8 @@ export class FaultDriver {
     if (!this.#processes.make(fault, name)) return;
     if (fault.fault === "moveClock") {
       this.#after(planned.forMs, () => this.#processes.make({ ...fault, byMs: -fault.byMs }, name));
+    } else if (fault.fault === "stallProcess") {
+      this.#repair(planned, `goroutines of ${name}`, () => this.#processes.endStall(name));
     } else {
       const repair = fault.fault === "killProcess" ? "restartProcess" : "resumeProcess";
       this.#repair(planned, `process ${name}`, () => this.#processes.make({ fault: repair, process: name }, name));

@@ -15,6 +15,7 @@ export const programFaultMeanings: { readonly [Name in Exclude<ProgramFault["fau
   pauseProcess: "A process of the program stops running while time goes on (SIGSTOP).",
   resumeProcess: "A paused process of the program continues.",
   moveClock: "The wall clock of a process of the program jumps.",
+  stallProcess: "Goroutines of a Go package sleep before the locks, sends and selects of some functions.",
   compact: "An operator compacts at the current revision.",
 };
 
@@ -27,7 +28,9 @@ export const faultKindMeanings: { readonly [Kind in ProgramFaultKind]: string } 
   criticalMoments: "A client is disconnected or cut off just before or after a request, a reply or an event.",
   processCrashes: "A process of the program is killed and restarted.",
   processPauses: "A process of the program is paused for a while.",
-  clockJumps: "The wall clock of a process of the program is ahead or behind for a while; not in faultline run.",
+  clockJumps:
+    "The wall clock of a process of the program is ahead or behind for a while; in faultline run only for a Go package.",
   slowClients: "The messages of a client take longer for a while.",
   slowDisks: "The syncs of a member take longer for a while.",
+  stalls: "Goroutines of a Go package in virtual time sleep at locks, sends and selects.",
 };

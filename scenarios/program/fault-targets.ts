@@ -5,6 +5,7 @@
 import type { Later } from "../later.ts";
 import { didYouMean } from "../similar-names.ts";
 import type { ClientNetwork } from "./client-network.ts";
+import type { GoroutineStall } from "./faults.ts";
 import type { Moments } from "./moments.ts";
 import type { ProgramCluster } from "./program-cluster.ts";
 
@@ -22,6 +23,8 @@ export interface TargetProcess {
   resume(): void;
   /** Absent: the world cannot move the clock, and the fault is skipped. */
   moveClock?(byMs: number): void;
+  /** Replaces the present stall; undefined ends it. Absent: the process has no goroutines that the world controls. */
+  stall?(stall: GoroutineStall | undefined): void;
 }
 
 /** All that faults can reach. The maps grow while the program runs; their order is that of positions in a plan. */

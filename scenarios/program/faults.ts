@@ -2,7 +2,7 @@
  * The faults of a program under test, as plain data: those of members, and those of the program's own clients and
  * processes. A fault and its repair are one item, so that shrinking removes both.
  */
-import { type Fault, repairOf } from "../plan/faults.ts";
+import { type Fault, type FaultOf, repairOf } from "../plan/faults.ts";
 
 /**
  * A client or a process: its name, or a position among them, modulo their number. In a fault with `when`, "self" is the
@@ -45,7 +45,15 @@ export type ProcessFault =
       readonly fault: "moveClock";
       readonly process: ProgramTarget;
       readonly byMs: number;
-    };
+    }
+  | ({
+      /** Goroutines of a Go package sleep before the locks, sends and selects of some functions. */
+      readonly fault: "stallProcess";
+      readonly process: ProgramTarget;
+    } & GoroutineStall);
+
+/** The fields have the meaning that they have in the fault `stall` of members. */
+export type GoroutineStall = Pick<FaultOf<"stall">, "firstSite" | "lastSite" | "byMs" | "restMs">;
 
 /** The calls at which a fault can wait. Locks and elections consist of these calls. */
 export const momentCalls = [
@@ -125,6 +133,7 @@ const lasting: readonly AnyFault["fault"][] = [
   "killProcess",
   "pauseProcess",
   "moveClock",
+  "stallProcess",
 ];
 
 /** Whether the fault has a repair, which `forMs` can plan. */

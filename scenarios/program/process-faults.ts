@@ -13,6 +13,7 @@ const statesOf: { readonly [Name in ProcessFault["fault"]]: readonly TargetProce
   pauseProcess: ["running"],
   resumeProcess: ["paused"],
   moveClock: ["running", "paused", "killed", "exited"],
+  stallProcess: ["running", "paused"],
 };
 
 export class ProcessFaults {
@@ -40,7 +41,8 @@ export class ProcessFaults {
     const found =
       typeof wanted === "number" ? all[wanted % all.length] : all.find(([, { clients }]) => clients.has(client ?? ""));
     if (found === undefined) return undefined;
-    const [name, { state, isIdle }] = found;
+    const [name, { state, isIdle, stall }] = found;
+    if (fault === "stallProcess" && stall === undefined) return undefined;
     return statesOf[fault].includes(state) && (isIdle !== true || client !== undefined) ? name : undefined;
   }
 
@@ -48,9 +50,8 @@ export class ProcessFaults {
   make(fault: ProcessFault, name: string): boolean {
     const target = this.#targets.processes.get(name);
     assert(target !== undefined, "a process is never removed", name);
-    const canMove = fault.fault !== "moveClock" || target.moveClock !== undefined;
-    if (!canMove || !statesOf[fault.fault].includes(target.state)) {
-      const reason = canMove ? `${name} is ${target.state}` : `the clock of ${name} cannot be moved`;
+    const reason = obstacleOf(fault, name, target);
+    if (reason !== undefined) {
       recordFault(this.#targets, fault.fault, "skipped", reason);
       return false;
     }
@@ -59,9 +60,14 @@ export class ProcessFaults {
     return true;
   }
 
-  /** Sets all clocks right, resumes all paused processes, and restarts all killed ones. */
+  endStall(name: string): void {
+    this.#targets.processes.get(name)?.stall?.(undefined);
+  }
+
+  /** Ends all stalls, sets all clocks right, resumes all paused processes, and restarts all killed ones. */
   heal(): void {
     for (const [name, { state }] of [...this.#targets.processes]) {
+      this.endStall(name);
       const offsetMs = this.#clockOffsetsMs.get(name) ?? 0;
       if (offsetMs !== 0) this.make({ fault: "moveClock", process: name, byMs: -offsetMs }, name);
       if (state === "paused") this.make({ fault: "resumeProcess", process: name }, name);
@@ -94,8 +100,17 @@ export class ProcessFaults {
         this.#clockOffsetsMs.set(name, (this.#clockOffsetsMs.get(name) ?? 0) + fault.byMs);
         target.moveClock?.(fault.byMs);
         return;
+      case "stallProcess":
+        target.stall?.(fault);
+        return;
       default:
         unreachable(fault);
     }
   }
+}
+
+function obstacleOf({ fault }: ProcessFault, name: string, target: TargetProcess): string | undefined {
+  if (fault === "moveClock" && target.moveClock === undefined) return `the clock of ${name} cannot be moved`;
+  if (fault === "stallProcess" && target.stall === undefined) return `${name} is no Go package in virtual time`;
+  return statesOf[fault].includes(target.state) ? undefined : `${name} is ${target.state}`;
 }

@@ -2,6 +2,7 @@
  * Validates the faults that a user writes, in the option `faults` or for `inject`.
  */
 
+import { site } from "../../scenarios/plan/fault-fields.ts";
 import { faultShapes } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
@@ -39,6 +40,14 @@ const anyFault = byTag("fault", {
   pauseProcess: ofProcess,
   resumeProcess: ofProcess,
   moveClock: objectOf({ fault: name, process: target, byMs: wholeNumber({ min: -3_650 * dayMs, max: 3_650 * dayMs }) }),
+  stallProcess: objectOf({
+    fault: name,
+    process: target,
+    firstSite: site,
+    lastSite: site,
+    byMs: duration,
+    restMs: natural,
+  }),
   compact: objectOf({ fault: name }),
 });
 

@@ -48,6 +48,8 @@ function programFaultText(fault: MadeFault["fault"], event: FaultEvent): string 
       return `the process ${detail} continues`;
     case "moveClock":
       return `the clock of ${detail} is ${durationText(Math.abs(fault.byMs))} ${fault.byMs < 0 ? "behind" : "ahead"}`;
+    case "stallProcess":
+      return `goroutines of ${detail} stall up to ${durationText(fault.byMs)} at a time`;
     case "slowDisk":
       return `each sync of ${member} takes ${durationText(fault.byMs)} longer`;
     case "compact":

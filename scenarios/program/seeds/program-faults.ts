@@ -8,6 +8,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import { sitesOf } from "../../generate/host-faults.ts";
 import { sequence } from "../../generate/sequence.ts";
 import type { Fault } from "../../plan/faults.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
@@ -24,6 +25,7 @@ export const programFaultKinds = [
   "clockJumps",
   "slowClients",
   "slowDisks",
+  "stalls",
 ] as const;
 /** A class of faults that `simulate` and `faultline run` generate from the seed. */
 export type ProgramFaultKind = (typeof programFaultKinds)[number];
@@ -113,6 +115,24 @@ export const tracks: readonly Track[] = [
   },
 ];
 
+/** Its faults are numbered last, so that the positions of all others are the same with and without this kind. */
+const stallTrack: Track = {
+  name: "stalls",
+  kind: "stalls",
+  percent: 50,
+  next(random) {
+    const byMs = upTo(random, [10, 100, 1_000]);
+    const restMs = byMs * oneOf(random, [0, 4, 16]);
+    return {
+      fault: "stallProcess",
+      process: anyPosition(random),
+      ...sitesOf(random, oneOf(random, [1, 2, 4])),
+      byMs,
+      restMs,
+    };
+  },
+};
+
 /** The faults that a kind also makes at messages. */
 const momentActions: { readonly [Kind in ProgramFaultKind]?: readonly MomentAction[] } = {
   criticalMoments: ["disconnect", "cutOff"],
@@ -164,13 +184,15 @@ export function generateProgramFaults(random: Random, generation: Generation): P
   const actions = kinds.flatMap((kind) => momentActions[kind] ?? []);
   const atMoments = generateMomentFaults(random.fork("moments"), { seed, actions, untilMs });
   const isCalm = actions.length > 0 && seed % calmEvery === 0 && generation.isComplete !== true;
-  if (isCalm) return [...planned, ...atMoments];
+  const hasStalls = kinds.includes("stalls") && (kinds.length === 1 || isUsed(stallTrack));
+  const last = [...atMoments, ...faultsOf(hasStalls ? [stallTrack] : [])];
+  if (isCalm) return [...planned, ...last];
   // A seed must have some faults. If its subset is empty, it uses all tracks.
   const needsAll = basic.length === 0 && usedFurther.length === 0 && actions.length === 0;
   return [
     ...[...planned, ...faultsOf(usedBasic.length > 0 ? usedBasic : basic)].sort((a, b) => a.atMs - b.atMs),
     ...faultsOf(needsAll ? further : usedFurther),
-    ...atMoments,
+    ...last,
   ];
 }
 
