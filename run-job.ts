@@ -1,30 +1,34 @@
 /*
- * faultline run: runs any command against real members under faults (chaos/program/README.md). It is in the top folder
- * because it gives the processes of chaos/program the seeds of `simulate`, which need the simulator's random numbers.
+ * faultline run: runs any command against real members under faults, or a Go package in virtual time
+ * (chaos/program/README.md). It is in the top folder because both need the simulator, if only for the seeds.
  */
 import { makeCertificates } from "./chaos/cluster/certificates.ts";
 import { ClusterError } from "./chaos/cluster/cluster-error.ts";
 import { Interruption } from "./chaos/cluster/process/interruption.ts";
 import { Supervisor } from "./chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
-import { Campaign } from "./chaos/program/campaign.ts";
-import { type RunFlags, seedsDefault, withRunOptions } from "./chaos/program/commands/options.ts";
+import { Campaign, type CampaignOptions } from "./chaos/program/campaign.ts";
+import { type RunFlags, realKindsOf, seedsDefault, withRunOptions } from "./chaos/program/commands/options.ts";
 import { RunPrinter } from "./chaos/program/commands/printer.ts";
 import { nameOf } from "./chaos/program/processes/commands.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
 import { unfilledPlaceholder } from "./chaos/program/processes/launch.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
 import { RunPool } from "./chaos/program/run-pool.ts";
+import { realRunner } from "./chaos/program/trial-runner.ts";
+import { TrialThreads } from "./chaos/program/virtual/threads.ts";
 import { runVerb } from "./reports/cli/command.ts";
 import { countOf, requireAtMost, seedsOf } from "./reports/cli/seeds.ts";
 import { faultlineLine } from "./reports/command-line.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
+import type { Packages } from "./run-go.ts";
 import { MisuseError } from "./scenarios/program/misuse.ts";
 import { allSituations, linesOfSituations } from "./scenarios/program/program-checks.ts";
 import { asksForFaults, hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
-import { settingsOf } from "./sim/program/options.ts";
+import { goPackageOf } from "./sim/guest/build/go-package.ts";
+import { onBuilds, type Settings, settingsOf } from "./sim/program/options.ts";
 import { seedsMax } from "./sim/program/seeds.ts";
 
 /** A situation waits for leases with this time to live, or with that of --faults-s. */
@@ -43,21 +47,37 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {
-  const target = parseTarget(flags.target);
-  if ("problem" in target) throw new UsageError(target.problem);
+  const main = goPackageOf(words[0] ?? "");
+  const faults = main === undefined ? realKindsOf(flags) : flags.faults;
+  const target = main === undefined ? parseTarget(flags.target) : undefined;
+  if (target !== undefined && "problem" in target) throw new UsageError(target.problem);
   if ((flags.jobs ?? 1) > jobsMax)
     throw new UsageError(`--jobs ${flags.jobs}: each run has a cluster of its own; give at most ${jobsMax}`);
   requireWritableDirectory("--out", flags.out);
   const interruption = new Interruption();
   const supervisor = new Supervisor();
+  let threads: TrialThreads<Packages> | undefined;
   try {
-    const printer = new RunPrinter(flags, { name: nameOf(words), command: faultlineLine(["run", ...argv]) });
+    const name = nameOf(main === undefined ? words : [main.folder, ...words.slice(1)]);
+    const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...argv]) });
     const scratch = supervisor.temporaryDirectory("faultline-run-");
     const job = await jobOf(words, flags, scratch);
     // In a script for an earlier release, such a word is plain text.
     const unfilled = (flags.checks ?? flags.freePorts ?? flags.ready) && unfilledPlaceholder(job);
     if (unfilled) throw new UsageError(unfilled);
-    return await runCampaign(job, flags, { printer, scratch, signal: interruption.signal });
+    const { signal } = interruption;
+    const settings = settingsOfFlags({ ...flags, faults }, main !== undefined, signal);
+    if (main === undefined) {
+      const runner = realRunner(await realWorld(settings), settings.randomOf);
+      return await runCampaign(job, flags, { printer, scratch, signal, settings, runner, jobs: flags.jobs });
+    }
+    const { prepareGo } = await import("./run-go.ts");
+    const { packages, builds } = await prepareGo({ main, job, flags, argv, signal });
+    const cores = flags.jobs ?? defaultJobs();
+    threads = new TrialThreads(packages, cores);
+    // Results come in order, so each thread has a second run to go on with.
+    const world = { settings: onBuilds(settings, builds), runner: threads.run, jobs: 2 * cores };
+    return await runCampaign(job, flags, { printer, scratch, signal, ...world });
   } catch (error) {
     if (interruption.signal.aborted) return exitCodes.interrupted;
     if (error instanceof MisuseError) throw new UsageError(error.message);
@@ -65,31 +85,29 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.broken;
   } finally {
+    await threads?.close();
     await supervisor.close();
     interruption.close();
   }
 }
 
-async function runCampaign(
-  job: Job,
-  flags: RunFlags,
-  {
-    printer,
-    scratch,
-    signal,
-  }: { readonly printer: RunPrinter; readonly scratch: string; readonly signal: AbortSignal },
-): Promise<number> {
-  const { members, faults, out, target, jobs, shrinkS, recoverS, checks: enforced = [], ignore: ignored = [] } = flags;
+function settingsOfFlags(flags: RunFlags, isVirtual: boolean, signal: AbortSignal): Settings {
+  const { members, faults, out, faultsS } = flags;
+  const target = isVirtual ? "sim" : flags.target === "etcd" ? "etcd" : "faultline";
+  return settingsOf({ seeds: seedListOf(flags), members, faults, out, signal, target, faultsForMs: faultsS * 1_000 });
+}
+
+interface CampaignParts extends Pick<CampaignOptions, "runner" | "scratch" | "signal"> {
+  readonly printer: RunPrinter;
+  readonly settings: Settings;
+  /** The runs at a time; undefined: as many as are safe. */
+  readonly jobs: number | undefined;
+}
+
+async function runCampaign(job: Job, flags: RunFlags, parts: CampaignParts): Promise<number> {
+  const { printer, scratch, signal, settings, runner, jobs } = parts;
+  const { faults, shrinkS, recoverS, checks: enforced = [], ignore: ignored = [] } = flags;
   const { faultsMs } = job;
-  const settings = settingsOf({
-    seeds: seedListOf(flags),
-    members,
-    faults,
-    out,
-    signal,
-    target,
-    faultsForMs: faultsMs,
-  });
   const checks = { enforced, ignored };
   const plans = { ...settings, memberFlags: flags.memberFlag ?? [] };
   if (hidesWrites(plans)) {
@@ -114,7 +132,7 @@ async function runCampaign(
       ttlMsMax: Math.max(ttlMsMax, faultsMs),
       outageMs: 1.5 * faultsMs,
     },
-    world: await realWorld(settings),
+    runner,
     pool,
     shrinkMs: shrinkS * 1_000,
     scratch,

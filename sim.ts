@@ -17,7 +17,15 @@ export type { ClientOptions } from "./sim/program/client/channel.ts";
 export { SimulationFailure } from "./sim/program/errors.ts";
 export type { MemberSettings } from "./sim/program/member-settings.ts";
 export type { Progress } from "./sim/program/seeds.ts";
-export type { ProcessMain, ProcessStart, ProgramProcess, Simulation, SpawnOptions } from "./sim/program/simulation.ts";
+export type {
+  GoOptions,
+  GoProcess,
+  ProcessMain,
+  ProcessStart,
+  ProgramProcess,
+  Simulation,
+  SpawnOptions,
+} from "./sim/program/simulation.ts";
 export type { Program, SimulatedRun, SimulateOptions };
 
 async function load(): Promise<typeof simulate> {

@@ -16,7 +16,7 @@ const slow = [
  */
 const isolated = [
   "test/sim/program/*.test.ts",
-  "test/sim/guest/{etcd,limits}.test.ts",
+  "test/sim/guest/{etcd,go-packages,limits}.test.ts",
   "test/chaos/member/{commit-notices,floods,reserve-retries,slow-link}.test.ts",
   "test/planted/reproductions.test.ts",
   "test/server/idle-load.test.ts",

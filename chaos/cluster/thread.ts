@@ -13,9 +13,10 @@ export class Thread<Api extends Functions> {
   readonly #waiting: { resolve(answer: unknown): void; reject(error: Error): void }[] = [];
   #failure: Error | undefined;
 
-  constructor(program: ProgramName) {
+  /** @param variables its environment */
+  constructor(program: ProgramName, variables: NodeJS.ProcessEnv = {}) {
     const { NODE_OPTIONS = "" } = basicEnvironment();
-    this.#worker = new Worker(programFile(program), { execArgv: [], env: { NODE_OPTIONS } });
+    this.#worker = new Worker(programFile(program), { execArgv: [], env: { ...variables, NODE_OPTIONS } });
     this.#worker.on("message", (answer: unknown) => this.#waiting.shift()?.resolve(answer));
     this.#worker.on("error", (error: Error) => this.#fail(error));
     this.#worker.on("exit", () => this.#fail(new Error(`the thread ${program} is closed`)));

@@ -8,7 +8,6 @@
  */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { Lessons } from "../../scenarios/program/aim/lessons.ts";
@@ -36,10 +35,10 @@ import {
 } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import { CommandRun } from "./command-run.ts";
 import { CommandFailed, type Job } from "./processes/job.ts";
-import { discardLogs, type RealWorld } from "./real-world.ts";
+import { discardLogs } from "./real-world.ts";
 import type { PooledRun, RunPool } from "./run-pool.ts";
+import type { TrialRunner } from "./trial-runner.ts";
 
 export interface CampaignOptions {
   readonly job: Job;
@@ -49,7 +48,7 @@ export interface CampaignOptions {
   readonly aims: boolean | AimedRunName;
   readonly checks: ProgramChecks;
   readonly observing: ObserverSettings;
-  readonly world: RealWorld;
+  readonly runner: TrialRunner;
   readonly pool: RunPool;
   /** No further repeat of a failed seed begins after this time. */
   readonly shrinkMs: number;
@@ -214,22 +213,14 @@ export class Campaign {
     purpose: Purpose,
     signal = AbortSignal.any([this.#options.signal, this.#options.pool.signal]),
   ): Promise<Trial> {
-    const { job, plans, checks, observing, world, scratch, pool } = this.#options;
+    const { job, plans, checks, observing, runner, scratch, pool } = this.#options;
     const directory = mkdtempSync(join(scratch, "seed-"));
     const awaitsRecovery = purpose.type === "situation" || checks.enforced.length > 0;
-    const [probes, random] = [pool.needsProbe, plans.randomOf(seed)];
-    const trial = { job, purpose, observing, awaitsRecovery, probes, faults, directory, signal, random };
     const plan = planOf(plans, seed, faults);
-    let commandRun: CommandRun | undefined;
-    const memberFaults = plan.faults.map(({ fault }) => fault);
-    const run = await world(plan, memberFaults, async (cluster) => {
-      commandRun = new CommandRun(trial, cluster);
-      await commandRun.run();
-      return false;
-    });
-    assert(commandRun !== undefined, "a world that returns a result has run the command");
-    pool.learn(commandRun.shares);
-    const done = commandRun.resultWith(run);
+    const request = { job, purpose, observing, awaitsRecovery, probes: pool.needsProbe, faults, directory, plan };
+    const { shares, faultsMet, ...done } = await runner(request, signal);
+    const { run } = done;
+    pool.learn(shares);
     const error = "error" in done.outcome ? done.outcome.error : undefined;
     // A failure of Faultline or of the machine says nothing about the program.
     if (signal.aborted || error instanceof ClusterError) {
@@ -237,7 +228,7 @@ export class Campaign {
       throw signal.aborted ? signal.reason : error;
     }
     const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
-    return { ...judged, observation: done.observation, faults: done.made.length, metFaults: commandRun.faultsMet > 0 };
+    return { ...judged, observation: done.observation, faults: done.made.length, metFaults: faultsMet > 0 };
   }
 }
 

@@ -1,12 +1,11 @@
 /*
- * One run of `faultline run`: instances of a command work against real members, each through a recording proxy.
+ * One run of `faultline run`: instances of a command work against members, in real or in virtual time.
  *
  *     --setup ─▶ the instances are ready ─▶ faults ─▶ healing ─▶ the instances end or recover ─▶ --then
  *
  * Without --ready, the faults begin with the first call, so that they do not pass while a runtime starts. Instances that
  * run until they are stopped still run during the command of --then.
  */
-import { randomUUID } from "node:crypto";
 import type { Random } from "../../core/index.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
@@ -20,11 +19,10 @@ import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { requestsFor } from "../cluster/users.ts";
-import { Commands } from "./processes/commands.ts";
-import type { Instance } from "./processes/instance.ts";
+import { type CommandCluster, Commands } from "./processes/commands.ts";
 import { CommandFailed, type Job } from "./processes/job.ts";
+import type { Launched, Launcher } from "./processes/launcher.ts";
 import { changedHere } from "./processes/shared-resources.ts";
-import type { RealCluster } from "./real-world.ts";
 import { Waits } from "./waits.ts";
 
 export interface CommandTrial {
@@ -42,6 +40,8 @@ export interface CommandTrial {
   readonly signal: AbortSignal;
 }
 
+export type CommandResult = TrialResult<undefined> & Pick<CommandRun, "shares" | "faultsMet">;
+
 /** The pause before an instance or a repeated helper starts again. */
 const againMs = 1_000;
 const readyAgainMs = 200;
@@ -56,8 +56,9 @@ export class CommandRun {
   faultsMet = 0;
   readonly #trial: CommandTrial;
   readonly #job: Job;
-  readonly #cluster: RealCluster;
-  readonly #waits = new Waits();
+  readonly #cluster: CommandCluster;
+  readonly #rootPassword: string;
+  readonly #waits: Waits;
   readonly #commands: Commands;
   readonly #operator: Operator;
   readonly #faults: FaultDriver;
@@ -69,11 +70,11 @@ export class CommandRun {
   #hasBegun = false;
   #endedMs = 0;
 
-  constructor(trial: CommandTrial, cluster: RealCluster) {
+  constructor(trial: CommandTrial, cluster: CommandCluster, launcher: Launcher) {
     const { job, directory, random, purpose, observing } = trial;
-    const waits = this.#waits;
+    const waits = new Waits(launcher.time);
     const moments = new Moments(cluster.nowMs);
-    const commands = new Commands({ job, directory, cluster, moments, random, waits });
+    const commands = new Commands({ job, directory, cluster, launcher, moments, random, waits });
     const operator = new Operator(
       commands.recorded(cluster.connect("operator"), operatorCaller),
       cluster.members,
@@ -91,6 +92,8 @@ export class CommandRun {
     };
     this.#trial = trial;
     this.#job = job;
+    this.#waits = waits;
+    this.#rootPassword = launcher.rootPassword;
     this.#cluster = cluster;
     this.#commands = commands;
     this.#operator = operator;
@@ -117,10 +120,17 @@ export class CommandRun {
     this.#waits.close();
   }
 
-  /** A wrong command gives an outcome with a `MisuseError`. */
-  resultWith(run: RunResult): TrialResult<undefined> {
+  /**
+   * A wrong command gives an outcome with a `MisuseError`.
+   *
+   * @param zeroMs the time of the cluster from which the history of `run` counts
+   */
+  resultWith(run: RunResult, zeroMs = 0): CommandResult {
     const outcome = this.#waits.failure ?? { result: undefined };
-    return { outcome, run, endedMs: this.#endedMs, ...this.#observer.resultOf(run.history, this.#endedMs) };
+    const endedMs = this.#endedMs - zeroMs;
+    const observed = this.#observer.resultOf(run.history, endedMs);
+    const made = observed.made.map((fault) => ({ ...fault, atMs: fault.atMs - zeroMs }));
+    return { ...observed, outcome, run, endedMs, made, shares: this.shares, faultsMet: this.faultsMet };
   }
 
   #probeRepeatedly(): void {
@@ -139,7 +149,7 @@ export class CommandRun {
     signal.throwIfAborted();
     await this.#setUp();
     await this.#startInstances();
-    const companions: Instance[] = [];
+    const companions: Launched[] = [];
     for (const [position, line] of beside.entries()) {
       companions.push(await this.#commands.startHelper("beside", line, { number: position + 1 }));
     }
@@ -169,7 +179,10 @@ export class CommandRun {
   async #setUp(): Promise<void> {
     const { user, helpers, waitMs } = this.#job;
     if (user !== undefined) {
-      const users = { root: { password: randomUUID() }, [user.name]: { password: user.password, readWrite: [""] } };
+      const users = {
+        root: { password: this.#rootPassword },
+        [user.name]: { password: user.password, readWrite: [""] },
+      };
       await this.#waits.untilCalled((done) =>
         this.#operator.sendAll(requestsFor(users), (problem) =>
           problem === undefined ? done() : this.#waits.fail(new ClusterError(`--user: ${problem}`)),
@@ -288,7 +301,7 @@ export class CommandRun {
     throw this.#commands.failureOf(this.#lastExit.name, `did not stop ending with ${this.#lastExit.how} ${late}`);
   }
 
-  async #untilExited(name: string, helper: Instance): Promise<void> {
+  async #untilExited(name: string, helper: Launched): Promise<void> {
     const { waitMs } = this.#job;
     if (await this.#waits.until(() => helper.state === "exited", waitMs)) return;
     throw this.#commands.failureOf(name, `did not end ${within(waitMs)}; raise --wait-s`);

@@ -2,25 +2,17 @@
  * The transport of a program under test to real members.
  */
 import type { ServiceError } from "@grpc/grpc-js";
-import { assert, rpcCodeNumbers } from "../../core/index.ts";
+import { assert } from "../../core/index.ts";
 import { callsByPath } from "../../core/wire/calls.ts";
 import {
   type CallListener,
-  droppedStatus,
   type OpenCall,
   okStatus,
-  refusedStatus,
   type Status,
+  statusOfFailure,
   type Transport,
 } from "../../scenarios/program/transport.ts";
-import {
-  type BytesResult,
-  type CallFailure,
-  type CallSettings,
-  type EtcdClient,
-  failureOf,
-  type Pending,
-} from "../client/client.ts";
+import { type BytesResult, type CallSettings, type EtcdClient, failureOf, type Pending } from "../client/client.ts";
 
 /** @param clients one for each member */
 export function grpcTransport(clients: readonly EtcdClient[]): Transport {
@@ -38,7 +30,7 @@ function openUnary(client: EtcdClient, path: string, settings: CallSettings, lis
   let isOpen = true;
   const finish = (result: BytesResult): void => {
     if (isOpen && result.type === "bytes") listener.message(result.bytes, () => {});
-    if (isOpen) listener.end(result.type === "bytes" ? okStatus : statusOf(result));
+    if (isOpen) listener.end(result.type === "bytes" ? okStatus : statusOfFailure(result));
   };
   return {
     send(bytes) {
@@ -67,7 +59,7 @@ function openStream(client: EtcdClient, path: string, settings: CallSettings, li
     stream.pause();
     listener.message(bytes, () => stream.resume());
   });
-  stream.on("error", (error: ServiceError) => end(statusOf(failureOf(error))));
+  stream.on("error", (error: ServiceError) => end(statusOfFailure(failureOf(error))));
   stream.on("end", () => end(okStatus));
   return {
     send: (bytes) => stream.write(Buffer.from(bytes)),
@@ -77,12 +69,4 @@ function openStream(client: EtcdClient, path: string, settings: CallSettings, li
       stream.cancel();
     },
   };
-}
-
-const codeNumbers = new Map<string, number>(Object.entries(rpcCodeNumbers));
-
-function statusOf(failure: CallFailure): Status {
-  if (failure.type === "status")
-    return { code: codeNumbers.get(failure.code) ?? rpcCodeNumbers.UNKNOWN, text: failure.text };
-  return failure.type === "connectionRefused" ? refusedStatus : droppedStatus;
 }

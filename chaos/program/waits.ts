@@ -3,12 +3,62 @@
  */
 import type { Later } from "../../scenarios/later.ts";
 
-/** Some conditions change without an event, such as the end of a descendant. */
-const pollMs = 100;
+/** Real or virtual. */
+export interface RunTime {
+  readonly later: Later;
+  /** Lets time pass until the condition holds, but not longer than the timeout. */
+  until(isOver: () => boolean, timeoutMs: number): Promise<void>;
+  /** Makes the current wait look at its condition. */
+  wake(): void;
+  /** Ends all timers. */
+  close(): void;
+}
 
 export class Waits {
   /** The first error of the run. */
   failure: { readonly error: unknown } | undefined;
+  readonly later: Later;
+  readonly #time: RunTime;
+
+  constructor(time: RunTime) {
+    this.#time = time;
+    this.later = time.later;
+  }
+
+  readonly fail = (error: unknown): void => {
+    this.failure ??= { error };
+    this.wake();
+  };
+
+  /** Makes the current wait look at its condition. */
+  readonly wake = (): void => this.#time.wake();
+
+  /** Resolves to false when the time has passed. @throws the first error of the run */
+  async until(isDone: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    await this.#time.until(() => this.failure !== undefined || isDone(), timeoutMs);
+    if (this.failure !== undefined) throw this.failure.error;
+    return isDone();
+  }
+
+  /** Waits for work that reports its end through a callback. */
+  untilCalled(begin: (done: () => void) => void, timeoutMs?: number): Promise<boolean> {
+    let isDone = false;
+    begin(() => {
+      isDone = true;
+      this.wake();
+    });
+    return this.until(() => isDone, timeoutMs);
+  }
+
+  close(): void {
+    this.#time.close();
+  }
+}
+
+/** Some conditions change without an event, such as the end of a descendant. */
+const pollMs = 100;
+
+export class RealTime implements RunTime {
   readonly #timers = new Set<NodeJS.Timeout>();
   #isClosed = false;
   #wake: () => void = () => {};
@@ -22,35 +72,18 @@ export class Waits {
     this.#timers.add(timer);
   };
 
-  readonly fail = (error: unknown): void => {
-    this.failure ??= { error };
-    this.#wake();
-  };
-
-  /** Makes the current wait look at its condition. */
-  readonly wake = (): void => this.#wake();
-
-  /** Resolves to false when the time has passed. @throws the first error of the run */
-  async until(isDone: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+  async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
     const endMs = performance.now() + timeoutMs;
-    while (this.failure === undefined && !isDone() && performance.now() < endMs) {
+    while (!isOver() && performance.now() < endMs) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
         this.later(Math.min(pollMs, endMs - performance.now()), resolve);
       });
     }
-    if (this.failure !== undefined) throw this.failure.error;
-    return isDone();
   }
 
-  /** Waits for work that reports its end through a callback. */
-  untilCalled(begin: (done: () => void) => void, timeoutMs?: number): Promise<boolean> {
-    let isDone = false;
-    begin(() => {
-      isDone = true;
-      this.#wake();
-    });
-    return this.until(() => isDone, timeoutMs);
+  wake(): void {
+    this.#wake();
   }
 
   close(): void {

@@ -27,6 +27,7 @@ export const bundledPrograms = {
   "check-worker": "chaos/drill/observe/check-worker",
   "page-worker": "chaos/drill/record/page-worker",
   "store-host": "chaos/drill/targets/store/host/host",
+  "go-worker": "go-worker",
   "disk-server": "chaos/drill/disk/fuse/server",
 } as const;
 

@@ -98,7 +98,7 @@ const targetForms = [
     pattern: /^etcd@/,
     help: "etcd@RELEASE (a stock etcd such as etcd@3.7.5, etcd@3.5.17,3.6.0 or etcd@PATH of a checkout)",
     elsewhere:
-      "Only faultline sim and replay compile etcd; for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd",
+      "Only faultline sim, replay, and run with a Go package compile etcd; for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd",
   },
   {
     name: "command",

@@ -5,7 +5,7 @@
 import type { LeaseId, Request } from "../../core/index.ts";
 import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
 import { encodeHeaders } from "../../core/wire/http2/hpack.ts";
-import { Connection, type ConnectionOptions, type Dial, type Stream } from "./connection.ts";
+import { Connection, type ConnectionOptions, type Dial, type Stream, type StreamHandlers } from "./connection.ts";
 import {
   type BytesResult,
   type CallFailure,
@@ -73,6 +73,17 @@ export class GrpcClient implements MemberClient {
       // The stream stays open, so that a check can see whether a response that has begun also ends.
       if (stream.receivedBytes === undefined) connection.cancel(stream);
     };
+  }
+
+  /** Opens any call for messages that are encoded already. It reaches the member with its first message. */
+  openBytes(
+    { path, isUnary }: { readonly path: string; readonly isUnary: boolean },
+    metadata: CallMetadata,
+    handlers: StreamHandlers,
+  ): { readonly send: (message: Uint8Array) => void; readonly cancel: Cancel } {
+    const connection = this.#connection();
+    const stream = connection.newStream(this.#headOf(path, metadata), isUnary, handlers);
+    return { send: (message) => connection.send(stream, message), cancel: () => connection.cancel(stream) };
   }
 
   keepAlive(leaseId: LeaseId, metadata: CallMetadata, done: (result: KeepAliveResult) => void): Cancel {

@@ -4,6 +4,7 @@
  * each direction.
  */
 import { type RefusalName, refusals, rpcCodeNumbers } from "../../core/index.ts";
+import type { CallFailure } from "../drive/member-client.ts";
 
 /** The gRPC status with which a call ends. */
 export interface Status {
@@ -49,6 +50,25 @@ export const refusedStatus: Status = {
 };
 /** grpc-js reports this status when the request may have taken effect. */
 export const droppedStatus: Status = { code: rpcCodeNumbers.UNAVAILABLE, text: "Connection dropped" };
+
+/** Whether the connection of a call has failed. */
+export const isBroken = ({ text }: Status): boolean => text === refusedStatus.text || text === droppedStatus.text;
+
+/** Makes a call that no history records. Any answer of a server shows that it can be reached. */
+export function probe(transport: Transport, member: number, end: (status: Status) => void): void {
+  const head = { member, path: "/grpc.health.v1.Health/Check", requireLeader: false, token: undefined };
+  const call = transport(head, { message: (_bytes, taken) => taken(), end });
+  call.send(new Uint8Array(0));
+  call.halfClose();
+}
+
+const codeNumbers = new Map<string, number>(Object.entries(rpcCodeNumbers));
+
+export function statusOfFailure(failure: CallFailure): Status {
+  if (failure.type === "status")
+    return { code: codeNumbers.get(failure.code) ?? rpcCodeNumbers.UNKNOWN, text: failure.text };
+  return failure.type === "connectionRefused" ? refusedStatus : droppedStatus;
+}
 
 export function statusOfRefusal(name: RefusalName): Status {
   const { code, text } = refusals[name];

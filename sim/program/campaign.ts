@@ -43,6 +43,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { SimulationFailure } from "./errors.ts";
 import { describeThrown } from "./failure.ts";
+import { compilePackage, UnbuiltPackage } from "./go/packages.ts";
 import type { Settings } from "./options.ts";
 import { type RealWorld, runReal } from "./real-run.ts";
 import type { Trial } from "./run-program.ts";
@@ -219,6 +220,10 @@ export class Campaign<Result> {
     const trial = { ...code, plan, faults, purpose, observing, awaitsRecovery, limitMs, signal, withServices };
     const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
     signal?.throwIfAborted();
+    if ("error" in done.outcome && done.outcome.error instanceof UnbuiltPackage) {
+      await compilePackage(done.outcome.error.path, signal);
+      return this.#runTrial(seed, faults, purpose);
+    }
     const run = { ...done.run, plan: planOf(this.#settings, seed, done.faults) };
     return { ...done, ...judgeTrial({ ...done, run }, checks, describeThrown) };
   }

@@ -23,6 +23,7 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../scenarios/shape.ts";
+import { type Build, withBuilds } from "../guest/etcd/target.ts";
 import { SimRandom } from "../random.ts";
 import { assertPlan, duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
 import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";
@@ -71,8 +72,11 @@ export interface SimulateOptions<Fixture = unknown> {
   readonly faultsForMs?: number;
   /** A run that lasts longer, by the program's clock, has failed. Default: 600,000. */
   readonly limitMs?: number;
-  /** "faultline" and "etcd" run the program in real time against real processes. Default: "sim". */
-  readonly target?: (typeof targets)[number];
+  /**
+   * "faultline" and "etcd" run the program in real time against real processes. A release such as "etcd@3.7.5" runs that
+   * stock etcd in virtual time. Default: "sim".
+   */
+  readonly target?: (typeof targets)[number] | `etcd@${string}`;
   /** False: report a failed run with all its faults. Default: true. Runs on real processes are never shrunk. */
   readonly shrink?: boolean;
   /** The directory for reports. Default: "reports/out". */
@@ -97,6 +101,7 @@ export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, Pl
   readonly signal: AbortSignal | undefined;
 }
 
+const isRelease = (target: unknown): target is `etcd@${string}` => typeof target === "string" && /^etcd@./.test(target);
 const faultList = listOf(either({ yes: oneOfTexts(programFaultKinds), no: plannedFaultShape }, isText));
 const signal: Shape = (value, place) =>
   isRecord(value) && "aborted" in value ? undefined : { place, problem: "is no AbortSignal", remedy: "give one" };
@@ -118,7 +123,7 @@ const optionsShape = objectOf(
     reportAll: trueOrFalse,
     faultsForMs: duration,
     limitMs: duration,
-    target: oneOfTexts(targets),
+    target: (value, place) => (isRelease(value) ? undefined : oneOfTexts(targets)(value, place)),
     shrink: trueOrFalse,
     out: name,
     signal,
@@ -133,13 +138,18 @@ const remedies: { readonly [place: string]: string } = {
     "a program cannot move to another thread, so run the test several times at once, each with a range such as FAULTLINE_SEEDS=501..1000",
 };
 
+/** Returns the settings with simulated etcd members, if there are builds. */
+export const onBuilds = <Given extends PlanSettings>(settings: Given, builds: readonly Build[] | undefined): Given =>
+  builds === undefined ? settings : { ...settings, builds: withBuilds(planOf(settings, 1, []), builds).builds };
+
 /** @throws MisuseError that names the wrong option */
 export function settingsOf(options: SimulateOptions): Settings {
   const given = isRecord(options) ? Object.entries(options).filter(([, value]) => value !== undefined) : undefined;
   const issue = optionsShape(given === undefined ? options : Object.fromEntries(given), "options");
   if (issue !== undefined)
     throw new MisuseError(issueText({ ...issue, remedy: remedies[issue.place] ?? issue.remedy }));
-  const { members = 3, limitMs = 600_000, target = "sim", shrink = true, out = "reports/out" } = options;
+  const { members = 3, limitMs = 600_000, shrink = true, out = "reports/out" } = options;
+  const target = isRelease(options.target) ? "sim" : (options.target ?? "sim");
   const { budgetMs, progress = true, checks = [], ignore: ignored = [], recoverMs, reportAll = false } = options;
   const faults = options.faults === "all" ? programFaultKinds : (options.faults ?? []);
   const choice = chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax));
@@ -165,7 +175,12 @@ export function settingsOf(options: SimulateOptions): Settings {
     planned: faults.filter((item) => typeof item !== "string"),
   };
   const simulated = simulatedSettings.find((setting) => options.memberSettings?.[setting] !== undefined);
-  if (target !== "sim" && simulated !== undefined) {
+  if (isRelease(options.target) && options.users !== undefined) {
+    throw new MisuseError(
+      `options.users: ${options.target} in virtual time takes no users; remove it, or give target "etcd"`,
+    );
+  }
+  if ((options.target ?? "sim") !== "sim" && simulated !== undefined) {
     throw new MisuseError(`options.memberSettings.${simulated}: only simulated members take it; remove it or target`);
   }
   assertPlan(planOf(settings, 1, []), settings.planned, "options.faults");

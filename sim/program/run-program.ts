@@ -19,11 +19,13 @@ import type { ProgramOutcome, TrialResult } from "../../scenarios/program/trial.
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
 import { Clients } from "./client/clients.ts";
+import { GoProcesses } from "./go/processes.ts";
 import { currentIncarnation, outside } from "./process/incarnation.ts";
 import { Processes } from "./process/processes.ts";
 import { catchUncaught } from "./sandbox/uncaught.ts";
 import type { Simulation } from "./simulation.ts";
 import { simulationOf } from "./simulation-of-run.ts";
+import type { Stage } from "./virtual/stage.ts";
 
 /** The input of one run. */
 export interface Trial<Result> {
@@ -57,6 +59,7 @@ export class ProgramRun<Result> {
   readonly #clients: Clients;
   readonly #operator: Operator;
   readonly #processes: Processes;
+  readonly #packages: GoProcesses;
   readonly #faults: FaultDriver;
   readonly #observer: RunObserver;
   readonly #invariants: (() => void)[] = [];
@@ -65,8 +68,11 @@ export class ProgramRun<Result> {
   #resolve: () => void = () => {};
   #restoreHandlers: () => void = () => {};
 
-  /** @param ownTime makes the world's timers and wall clock belong to processes, and returns functions that undo it */
-  constructor(trial: Trial<Result>, cluster: ProgramCluster, ownTime: () => readonly (() => void)[]) {
+  /**
+   * @param ownTime makes the world's timers and wall clock belong to processes, and returns functions that undo it
+   * @param stage runs Go packages; absent with real members
+   */
+  constructor(trial: Trial<Result>, cluster: ProgramCluster, ownTime: () => readonly (() => void)[], stage?: Stage) {
     this.#trial = trial;
     this.#cluster = cluster;
     this.#startMs = cluster.nowMs();
@@ -79,6 +85,13 @@ export class ProgramRun<Result> {
       later,
       fail: this.fail,
       record: (event) => cluster.recorder.record({ type: "program", atMs: cluster.nowMs(), ...event }),
+    });
+    this.#packages = new GoProcesses({
+      stage,
+      later,
+      clients: this.#clients,
+      processes: this.#processes,
+      fail: this.fail,
     });
     const targets: FaultTargets = {
       cluster,
@@ -180,6 +193,7 @@ export class ProgramRun<Result> {
       ...this.#trial,
       clients: this.#clients,
       processes: this.#processes,
+      packages: this.#packages,
       faults: this.#faults,
       invariants: this.#invariants,
       log: (caller, text) => recorder.record({ type: "program", atMs: nowMs(), caller, kind: "log", text }),

@@ -6,7 +6,8 @@ import { messageOf } from "../../core/text.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { Campaign, type Environment, type SimulatedRun } from "./campaign.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
-import { type SimulateOptions, settingsOf } from "./options.ts";
+import { compileEtcd } from "./go/packages.ts";
+import { onBuilds, type SimulateOptions, settingsOf } from "./options.ts";
 import type { Trial } from "./run-program.ts";
 import { assertRealTimers } from "./sandbox/virtual-time.ts";
 import type { Program, Simulation } from "./simulation.ts";
@@ -25,7 +26,7 @@ export async function simulateIn<Result, Fixture>(
   if (typeof program !== "function") {
     throw new MisuseError("the program is missing; write simulate({ seeds: 100 }, async ({ connect }) => { … })");
   }
-  const settings = settingsOf(options);
+  const given = settingsOf(options);
   if (isRunning) {
     throw new MisuseError(
       "another simulation is running in this thread; await each simulate(), and do not use test.concurrent. If an earlier test timed out, raise its timeout or pass its signal as options.signal",
@@ -35,7 +36,8 @@ export async function simulateIn<Result, Fixture>(
   isRunning = true;
   try {
     redirectGrpcChannels();
-    const { users, seeds = 0 } = options;
+    const { users, seeds = 0, target, signal } = options;
+    const settings = target?.startsWith("etcd@") ? onBuilds(given, [await compileEtcd(target, signal)]) : given;
     const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
     const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
     const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);

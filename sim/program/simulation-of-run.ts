@@ -7,18 +7,20 @@ import type { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { ProcessFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { operatorCaller, programCaller } from "../../scenarios/program/program-failure.ts";
-import { aFunction, name as aName, issueText, objectOf, type Shape } from "../../scenarios/shape.ts";
+import { aFunction, name as aName, isRecord, issueText, listOf, objectOf, type Shape } from "../../scenarios/shape.ts";
 import type { Clients } from "./client/clients.ts";
-import { assertPlan, duration, faultShape, timing } from "./fault-shapes.ts";
+import { assertPlan, duration, faultShape, isText, timing } from "./fault-shapes.ts";
+import type { GoProcesses } from "./go/processes.ts";
 import { currentIncarnation, outside } from "./process/incarnation.ts";
-import type { Processes, SpawnedProcess } from "./process/processes.ts";
-import type { ProgramProcess, Simulation } from "./simulation.ts";
+import type { Processes } from "./process/processes.ts";
+import type { GoOptions, GoProcess, ProcessMain, ProgramProcess, Simulation, SpawnOptions } from "./simulation.ts";
 
 export interface RunParts {
   readonly plan: Plan;
   readonly limitMs: number;
   readonly clients: Clients;
   readonly processes: Processes;
+  readonly packages: GoProcesses;
   readonly faults: FaultDriver;
   /** Each throws if its invariant does not hold. */
   readonly invariants: (() => void)[];
@@ -28,8 +30,14 @@ export interface RunParts {
   readonly isOver: () => boolean;
 }
 
+const text: Shape = (value, place) =>
+  isText(value) ? undefined : { place, problem: "is no string", remedy: "give one" };
+const texts: Shape = (value, place) =>
+  objectOf(Object.fromEntries(Object.keys(isRecord(value) ? value : {}).map((key) => [key, text])))(value, place);
+const goShapes = { args: listOf(text), env: texts };
+
 export function simulationOf(parts: RunParts): Simulation {
-  const { plan, limitMs, clients, processes, faults, invariants, isOver } = parts;
+  const { plan, limitMs, clients, processes, packages, faults, invariants, isOver } = parts;
   /** The rest of a statement can still run after its process or the program has ended. It has no effect. */
   const isEnded = (): boolean => isOver() || currentIncarnation()?.hasEnded === true;
   const inject: Simulation["inject"] = (fault, options = {}) => {
@@ -52,6 +60,25 @@ export function simulationOf(parts: RunParts): Simulation {
       throw new MisuseError(`the invariant "${name}" is asynchronous; let it read variables that the program updates`);
     });
   };
+  function spawn<Result>(name: string, main: ProcessMain<Result>, options?: SpawnOptions): ProgramProcess<Result>;
+  function spawn(name: string, goPackage: string, options?: GoOptions): GoProcess;
+  function spawn(name: string, main: ProcessMain | string, options: GoOptions = {}): ProgramProcess | GoProcess {
+    const isPackage = typeof main === "string";
+    check(aName, name, "spawn(name)");
+    check(isPackage ? aName : aFunction, main, "spawn(main)");
+    check(objectOf({}, { restartAfterMs: duration, ...(isPackage && goShapes) }), options, "spawn(options)");
+    if (["self", programCaller, operatorCaller].includes(name)) {
+      throw new MisuseError(`spawn(name): "${name}" has a meaning in plans and reports; choose another name`);
+    }
+    clients.assertNotEnded(name);
+    if (!isPackage)
+      return handleOf(
+        outside(() => processes.spawn(name, main, options)),
+        inject,
+      );
+    const spawned = outside(() => packages.spawn(name, main, options));
+    return Object.defineProperty(handleOf(spawned, inject), "output", { get: () => spawned.output, enumerable: true });
+  }
   return {
     seed: plan.seed,
     inject,
@@ -65,28 +92,20 @@ export function simulationOf(parts: RunParts): Simulation {
       const mayRepair = !isEnded();
       return outside(() => parts.heal(mayRepair));
     },
-    spawn(name, main, options = {}) {
-      check(aName, name, "spawn(name)");
-      check(aFunction, main, "spawn(main)");
-      check(objectOf({}, { restartAfterMs: duration }), options, "spawn(options)");
-      if (["self", programCaller, operatorCaller].includes(name)) {
-        throw new MisuseError(`spawn(name): "${name}" has a meaning in plans and reports; choose another name`);
-      }
-      clients.assertNotEnded(name);
-      return handleOf(
-        outside(() => processes.spawn(name, main, options)),
-        inject,
-      );
-    },
+    spawn,
     log(text) {
       if (!isEnded()) parts.log(currentIncarnation()?.owner.name ?? programCaller, String(text));
     },
   };
 }
 
-function handleOf<Result>(spawned: SpawnedProcess<Result>, inject: Simulation["inject"]): ProgramProcess<Result> {
+function handleOf<Result>(
+  spawned: Pick<ProgramProcess<Result>, "name" | "result" | "state" | "incarnation">,
+  inject: Simulation["inject"],
+): ProgramProcess<Result> {
   const { name, result } = spawned;
-  const make = (fault: Exclude<ProcessFault["fault"], "moveClock">): void => inject({ fault, process: name });
+  const make = (fault: Exclude<ProcessFault["fault"], "moveClock" | "stallProcess">): void =>
+    inject({ fault, process: name });
   return {
     name,
     result,

@@ -41,6 +41,15 @@ export interface Simulation {
    */
   spawn<Result>(name: string, main: ProcessMain<Result>, options?: SpawnOptions): ProgramProcess<Result>;
   /**
+   * Starts an unmodified Go package, or its tests, as such a process. It finds the members in `ETCD_ENDPOINTS`. The first
+   * run that names a package ends here, and begins again when the package is compiled.
+   *
+   * @param goPackage its folder, from the current directory
+   * @example
+   * const service = spawn("service", "./cmd/service", { args: ["--etcd", "{endpoints}"] });
+   */
+  spawn(name: string, goPackage: string, options?: GoOptions): GoProcess;
+  /**
    * Makes a fault now, or at the message that `when` names. It is part of the program, so shrinking keeps it.
    *
    * @example
@@ -80,6 +89,19 @@ export interface SpawnOptions {
    * after this time. Default: both fail the seed.
    */
   readonly restartAfterMs?: number;
+}
+
+/** In arguments and variables, `{endpoints}`, `{endpoint}`, `{host}`, `{port}` and `{instance}` are replaced. */
+export interface GoOptions extends SpawnOptions {
+  readonly args?: readonly string[];
+  /** Further variables, beside those of the test. */
+  readonly env?: { readonly [name: string]: string };
+}
+
+/** Its `result` resolves when it exits with code 0. */
+export interface GoProcess extends ProgramProcess<void> {
+  /** The standard output of all incarnations so far. */
+  readonly output: string;
 }
 
 /** A process of the program. Its methods are faults that the program makes itself; `heal()` repairs them too. */

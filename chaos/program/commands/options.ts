@@ -7,6 +7,7 @@ import { tableLines } from "../../../core/text.ts";
 import { repeated, wholeNumber } from "../../../reports/cli/command.ts";
 import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import type { SeedRange } from "../../../reports/cli/seeds.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { situations } from "../../../scenarios/program/aim/situations.ts";
 import { ignorableNames } from "../../../scenarios/program/program-checks.ts";
@@ -22,7 +23,7 @@ export interface RunFlags {
   readonly ignore?: readonly string[];
   readonly instances: number;
   readonly members: number;
-  readonly target: "faultline" | "etcd";
+  readonly target: string;
   readonly memberFlag?: readonly string[];
   readonly tls?: true;
   readonly user?: Job["user"];
@@ -46,8 +47,20 @@ export interface RunFlags {
 
 export const seedsDefault = 5;
 
-/** The clock of an unmodified program cannot be moved. */
-const faultKinds = programFaultKinds.filter((kind) => kind !== "clockJumps");
+/** Faultline controls neither the clock nor the threads of a real process. */
+const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stalls"];
+
+/** Returns the kinds of faults for a command in real time. @throws UsageError if an option needs virtual time */
+export function realKindsOf({ faults, target }: RunFlags): readonly ProgramFaultKind[] {
+  const needsGo = "works only in virtual time, for which the command must be the folder of a Go package";
+  if (target.startsWith("etcd@")) {
+    const remedy = "for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd";
+    throw new UsageError(`--target ${target} ${needsGo}; ${remedy}`);
+  }
+  const virtual = faults === programFaultKinds ? undefined : faults.find((kind) => virtualKinds.includes(kind));
+  if (virtual !== undefined) throw new UsageError(`--faults: "${virtual}" ${needsGo}; leave it out`);
+  return faults.filter((kind) => !virtualKinds.includes(kind));
+}
 
 const meanings = (table: { readonly [name: string]: { readonly meaning: string } }): string =>
   tableLines(Object.entries(table).map(([name, { meaning }]) => [`  ${name}`, meaning])).join("\n");
@@ -57,6 +70,9 @@ Each instance finds its endpoints in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. In th
 arguments, {endpoints}, {endpoint}, {host}, {port}, {instance} and {dir} are replaced.
 {dir} (FAULTLINE_DIR) is empty at the start of each seed; it gets the standard output
 of each instance as instance-1.out, instance-2.out, and so on.
+
+The folder of a Go package in place of the program runs in virtual time: it waits for
+nothing, and a failure repeats exactly. If it is not a package main, its tests run.
 
 A seed fails if a check does not hold, if an instance ends with another exit code
 than 0, or if the command of --beside, --during or --then does.
@@ -69,7 +85,8 @@ ${meanings(situations)}
 
 Examples:
   faultline run --checks all --instances 2 --then "python verify.py" -- python worker.py {endpoint}
-  faultline run --checks all --server --instances 3 -- ./api --etcd {endpoints}`;
+  faultline run --checks all --server --instances 3 -- ./api --etcd {endpoints}
+  faultline run --checks all --server --instances 3 --seeds 100 -- ./cmd/api --etcd {endpoints}`;
 
 export function withRunOptions(program: Command): Command {
   const seconds = (min: number) => wholeNumber({ min, max: 36_000 });
@@ -78,7 +95,7 @@ export function withRunOptions(program: Command): Command {
       "Runs a program in any language against real members, makes faults, and checks the history of its calls.",
     )
     .usage("[options] -- COMMAND...")
-    .argument("<COMMAND...>", "the program and its arguments")
+    .argument("<COMMAND...>", "the program or a Go package, and its arguments")
     .passThroughOptions()
     .option("--checks <RULES>", "all, or a list of the rules below: fail for them, and require the situations", rulesOf)
     .option(
@@ -89,9 +106,12 @@ export function withRunOptions(program: Command): Command {
     .addOption(flag("--seeds", `the first failure ends them (default: ${seedsDefault})`))
     .addOption(flag("--seed", "no situation runs"))
     .addOption(
-      new Option("--faults <KINDS>", `all, none, or a list of: ${faultKinds.join(", ")}`)
+      new Option(
+        "--faults <KINDS>",
+        `all, none, or a list of: ${programFaultKinds.join(", ")}; ${virtualKinds.join(" and ")} need a Go package`,
+      )
         .argParser(kindsOf)
-        .default(faultKinds, "all"),
+        .default(programFaultKinds, "all"),
     )
     .option("--instances <N>", "copies of the command that run at once", wholeNumber({ min: 1, max: 64 }), 1)
     .option("--server", "the command runs until it gets SIGTERM, after healing and --then")
@@ -119,7 +139,7 @@ export function withRunOptions(program: Command): Command {
     )
     .option("--then <COMMAND>", "a shell command that runs after healing, and judges the result", shellCommandOf)
     .option("--members <N>", "size of the cluster", wholeNumber({ min: 1, max: 9 }), 3)
-    .addOption(targetFlag(localTargets).default("faultline"))
+    .addOption(targetFlag([...localTargets, "build"], "a release needs a Go package").default("faultline"))
     .addOption(flag("--member-flag").argParser(memberFlagsOf))
     .addOption(flag("--tls", "commands get {cacert}, {cert} and {key}"))
     .option("--user <NAME:PASSWORD>", "enable authentication, with this user for all keys", userOf)
@@ -148,14 +168,13 @@ function listOf<Name extends string>(text: string, known: readonly Name[], remed
   return text.split(",").map((item) => {
     const name = known.find((each) => each === item.trim());
     if (name !== undefined) return name;
-    const problem = item === "clockJumps" ? "exists only in simulate" : "is unknown";
-    throw new InvalidArgumentError(`"${item}" ${problem}; ${remedy}: ${known.join(", ")}`);
+    throw new InvalidArgumentError(`"${item}" is unknown; ${remedy}: ${known.join(", ")}`);
   });
 }
 
 function kindsOf(text: string): readonly ProgramFaultKind[] {
-  if (text === "all" || text === "none") return text === "all" ? faultKinds : [];
-  return listOf(text, faultKinds, "give all, none, or a list of");
+  if (text === "all" || text === "none") return text === "all" ? programFaultKinds : [];
+  return listOf(text, programFaultKinds, "give all, none, or a list of");
 }
 
 const rulesOf = (text: string): readonly ProgramRule[] =>

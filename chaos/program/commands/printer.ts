@@ -75,9 +75,8 @@ export class RunPrinter {
     const isJudged = this.#judged.length > 0;
     for (const line of [...situations, ...(isJudged ? linesOfProblems(judgement) : [])]) this.#say(line);
     if (explained !== undefined) {
-      note(
-        `\n${explained.message}\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.`,
-      );
+      const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
+      note(`\n${explained.message}${failure?.run.world === "real" ? caveat : ""}`);
     } else if (judgement.failed.length > 0) {
       this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
     }

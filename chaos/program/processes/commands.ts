@@ -2,29 +2,31 @@
  * The processes of one run: the instances and their helpers. Each has a network, a recording proxy and a file for its
  * output. Faults of clients and processes spare the helpers.
  */
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { messageOf, shellWord } from "../../../core/text.ts";
 import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
+import { CommandOutput } from "../../../scenarios/program/command-output.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
+import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
 import { recording } from "../../../scenarios/program/recording.ts";
 import type { Status, Transport } from "../../../scenarios/program/transport.ts";
-import { freePorts } from "../../cluster/link/free-ports.ts";
-import { openProxy } from "../proxy/proxy.ts";
 import { withServices } from "../proxy/services.ts";
-import type { RealCluster } from "../real-world.ts";
 import type { Waits } from "../waits.ts";
-import { CommandOutput } from "./command-output.ts";
-import { Instance } from "./instance.ts";
 import { CommandFailed, type Helpers, type Job } from "./job.ts";
-import { commandIn } from "./launch.ts";
+import type { Launched, Launcher } from "./launcher.ts";
 import { sharedByProcess } from "./shared-resources.ts";
+
+export interface CommandCluster extends ProgramCluster {
+  isPaused(member: number): boolean;
+}
 
 interface CommandsOptions {
   readonly job: Job;
   readonly directory: string;
-  readonly cluster: RealCluster;
+  readonly cluster: CommandCluster;
+  readonly launcher: Launcher;
   readonly moments: Moments;
   readonly random: Random;
   readonly waits: Waits;
@@ -47,12 +49,12 @@ const pathRemedy = "give a program in PATH, or the path of an executable file";
 
 export class Commands {
   readonly networks = new Map<string, ClientNetwork>();
-  readonly instances = new Map<string, Instance>();
+  readonly instances = new Map<string, Launched>();
   /** The names of the helpers. */
   readonly spared = new Set<string>();
   readonly #options: CommandsOptions;
   readonly #output: CommandOutput;
-  readonly #all: Instance[] = [];
+  readonly #all: Launched[] = [];
   #ports: ReadonlyMap<string, readonly number[]> | undefined;
 
   constructor(options: CommandsOptions) {
@@ -61,7 +63,7 @@ export class Commands {
   }
 
   /** Returns an instance that does not run before its first `restart`. */
-  async addInstance(launch: Omit<Launch, "words">): Promise<Instance> {
+  async addInstance(launch: Omit<Launch, "words">): Promise<Launched> {
     const instance = await this.#launch({ ...launch, words: this.#options.job.words });
     this.instances.set(launch.name, instance);
     return instance;
@@ -76,7 +78,7 @@ export class Commands {
     flag: keyof Helpers,
     line: string,
     { number, onExit }: { readonly number?: number; readonly onExit?: Launch["onExit"] } = {},
-  ): Promise<Instance> {
+  ): Promise<Launched> {
     const { fail, wake } = this.#options.waits;
     const name = number === undefined ? flag : `${flag} ${number}`;
     this.spared.add(name);
@@ -135,8 +137,8 @@ export class Commands {
     return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
   }
 
-  async #launch({ name, words, instance, onExit, onCall, onCallEnd }: Launch): Promise<Instance> {
-    const { job, directory, cluster, moments, waits } = this.#options;
+  async #launch({ name, words, instance, onExit, onCall, onCallEnd }: Launch): Promise<Launched> {
+    const { job, directory, cluster, launcher, moments, waits } = this.#options;
     const isHelper = this.spared.has(name);
     const network = new ClientNetwork({
       members: cluster.connect("program"),
@@ -145,21 +147,16 @@ export class Commands {
     });
     this.networks.set(name, network);
     const recorded = this.recorded(network.open, name);
-    this.#ports ??= await portsOf(job);
-    const proxy = await openProxy({
+    this.#ports ??= await portsOf(job, launcher);
+    const launched = await launcher.launch({
+      name,
+      words,
+      surroundings: { ...job, instance, directory, ports: this.#ports },
       transport: withServices((head, listener) => {
         onCall?.();
         return reportingEnd(recorded, onCallEnd)(head, listener);
       }),
-      members: cluster.members,
-      memberUrls: cluster.clientUrls,
-      certificates: job.certificates,
       isSilent: (member) => network.isCutOff || cluster.isPaused(member),
-    });
-    const launched = new Instance({
-      ...commandIn(words, { ...job, instance, directory, urls: proxy.urls, ports: this.#ports }),
-      name,
-      outputFile: join(directory, `${name.replace(" ", "-")}.out`),
       isServer: job.areServers && !isHelper,
       onEvent: (kind, text) => {
         // These helpers run again and again.
@@ -168,7 +165,6 @@ export class Commands {
       onExit,
       onStartError: (error) => waits.fail(cannotStart(words, error)),
       onError: waits.fail,
-      onClose: proxy.close,
     });
     this.#all.push(launched);
     return launched;
@@ -190,7 +186,10 @@ const reportingEnd =
     return { ...call, cancel };
   };
 
-async function portsOf({ portNames, instances }: Job): Promise<ReadonlyMap<string, readonly number[]>> {
+async function portsOf(
+  { portNames, instances }: Job,
+  { freePorts }: Launcher,
+): Promise<ReadonlyMap<string, readonly number[]>> {
   const ports = await freePorts(portNames.length * instances);
   return new Map(portNames.map((name) => [name, ports.splice(0, instances)]));
 }

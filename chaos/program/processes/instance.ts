@@ -46,7 +46,7 @@ interface Incarnation {
 }
 
 /** Time between SIGTERM and SIGKILL, and the longest wait after SIGKILL. */
-const gracefulMs = 5_000;
+export const gracefulMs = 5_000;
 /** A descendant can keep the pipes open after the exit of the command. */
 const lastOutputMs = 100;
 const scanEveryMs = 1_000;

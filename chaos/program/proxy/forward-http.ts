@@ -6,7 +6,8 @@ import { type IncomingMessage, type ServerResponse, request as send } from "node
 import { text } from "node:stream/consumers";
 
 export interface Forwarding {
-  readonly memberUrl: string;
+  /** Undefined: the member is simulated, and has no such paths. */
+  readonly memberUrl: string | undefined;
   /** Calls `work` when the client's network has carried a call to the member and back. A broken one resets the client. */
   readonly whenReachable: (work: () => void) => void;
   /** Replaces the URLs of the members in a text. */
@@ -18,6 +19,10 @@ const memberLists = /^\/v2\/(?:members|machines)\b/;
 export function forwardHttp(forwarding: Forwarding, request: IncomingMessage, response: ServerResponse): void {
   const { memberUrl, whenReachable, withOwnUrls } = forwarding;
   const { method, url: path = "/" } = request;
+  if (memberUrl === undefined) {
+    response.writeHead(404).end();
+    return;
+  }
   const breakOff = (): void => void response.destroy();
   const answer = (incoming: IncomingMessage): void => {
     const {

@@ -9,7 +9,14 @@
 import type { Socket } from "node:net";
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import { droppedStatus, refusedStatus, type Status, type Transport } from "../../../scenarios/program/transport.ts";
+import {
+  droppedStatus,
+  isBroken,
+  probe,
+  refusedStatus,
+  type Status,
+  type Transport,
+} from "../../../scenarios/program/transport.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import { tlsOptionsOf } from "../../member/flags/tls-flags.ts";
 import { GrpcTransport } from "../../member/grpc/transport.ts";
@@ -24,8 +31,6 @@ import { Silence } from "./silence.ts";
 
 const host = "127.0.0.1";
 const probeEveryMs = 50;
-/** No history records this call. Any answer of a server shows that it can be reached. */
-const probePath = "/grpc.health.v1.Health/Check";
 /** The member enforces its own limits, so the proxy allows more. */
 const requestBytesMax = 64 * 1024 * 1024;
 const limits = {
@@ -151,11 +156,7 @@ export class ProxyEndpoint {
   }
 
   #probe(transport: Transport, end: (status: Status) => void): void {
-    if (this.#state === "closed") return;
-    const head = { member: this.#member, path: probePath, requireLeader: false, token: undefined };
-    const call = transport(head, { message: (_bytes, taken) => taken(), end });
-    call.send(new Uint8Array(0));
-    call.halfClose();
+    if (this.#state !== "closed") probe(transport, this.#member, end);
   }
 }
 
@@ -168,5 +169,3 @@ function tlsOf({ certFile, keyFile }: Certificates): PortTls {
     log: silentLog,
   };
 }
-
-const isBroken = ({ text }: Status): boolean => text === refusedStatus.text || text === droppedStatus.text;

@@ -1,10 +1,7 @@
 /*
- * The recording proxy of one process under test: one endpoint for each member. Lists of members get the proxy's URLs,
- * because a client that refreshes its endpoints would otherwise leave the proxy.
+ * The recording proxy of one process under test: one endpoint for each member.
  */
-import { fromBinary, toBinary } from "@bufbuild/protobuf";
-import { unaryCalls } from "../../../core/wire/calls.ts";
-import { MemberListResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { listingOwnUrls } from "../../../scenarios/program/own-urls.ts";
 import type { Transport } from "../../../scenarios/program/transport.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import { ProxyEndpoint } from "./proxy-endpoint.ts";
@@ -12,7 +9,7 @@ import { ProxyEndpoint } from "./proxy-endpoint.ts";
 export interface ProxyOptions {
   readonly transport: Transport;
   readonly members: readonly string[];
-  /** The members' own client URLs. */
+  /** The members' own client URLs. Simulated members have none. */
   readonly memberUrls: readonly string[];
   /** Given: the endpoints speak TLS. */
   readonly certificates: Certificates | undefined;
@@ -29,23 +26,15 @@ export interface RecordingProxy {
 export async function openProxy(options: ProxyOptions): Promise<RecordingProxy> {
   const { transport, members, memberUrls, certificates, isSilent } = options;
   const urls: string[] = [];
-  const listWithOwnUrls = (bytes: Uint8Array): Uint8Array => {
-    const list = fromBinary(MemberListResponseSchema, bytes);
-    for (const member of list.members) member.clientURLs = urls.filter((_url, at) => members[at] === member.name);
-    return toBinary(MemberListResponseSchema, list);
-  };
   const withOwnUrls = (text: string): string =>
     text.replace(/http:\/\/[\d.]+:\d+/g, (url) => urls[memberUrls.indexOf(url)] ?? url);
-  const served: Transport = (head, listener) =>
-    head.path === unaryCalls.memberList.path
-      ? transport(head, { ...listener, message: (bytes, taken) => listener.message(listWithOwnUrls(bytes), taken) })
-      : transport(head, listener);
-  const endpoints = memberUrls.map(
-    (memberUrl, member) =>
+  const served = listingOwnUrls(transport, { members, urls });
+  const endpoints = members.map(
+    (_name, member) =>
       new ProxyEndpoint({
         transport: served,
         member,
-        memberUrl,
+        memberUrl: memberUrls[member],
         certificates,
         withOwnUrls,
         isSilent: () => isSilent(member),

@@ -21,6 +21,8 @@ export interface PlanSettings {
   /** Further flags of real members. */
   readonly memberFlags?: readonly string[];
   readonly target: "sim" | "faultline" | "etcd";
+  /** Given: the simulated members are these builds of etcd. */
+  readonly builds?: Plan["builds"];
   readonly kinds: readonly ProgramFaultKind[];
   readonly planned: readonly ProgramFault[];
   readonly faultsForMs: number;
@@ -92,6 +94,7 @@ export function planOf(settings: PlanSettings, seed: number, faults: readonly Pr
       clockDriftPpm: 0,
       ...flags,
     })),
+    ...(settings.builds && { builds: settings.builds }),
     link: { minDelayMs, maxDelayMs, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
     syncMs: { min: 0, max: isSimulated ? oneOf(random, [1, 3, 10, 20]) : 0 },
     faults: memberFaultsOf(faults),

@@ -2,11 +2,10 @@
  * Loads the builds of etcd that a plan names. A thread loads each of them once.
  */
 import { readFileSync } from "node:fs";
-import { setFlagsFromString } from "node:v8";
 import { askForSettings, type MemberSettings, showsKnownFlag } from "../../../scenarios/drive/member-settings.ts";
 import type { PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { cachedPathOf } from "../build/cache.ts";
-import { Program } from "../host/program.ts";
+import { Program, useBaselineCompiler } from "../host/program.ts";
 
 /** etcd starts on WebAssembly only with the first variable. The other two make Go collect garbage less often. */
 const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];
@@ -17,10 +16,7 @@ export class EtcdProgram {
   readonly #hasFlag = new Map<string, boolean>();
 
   constructor(build: PlannedBuild) {
-    // V8's optimizing compiler slows down the first run, and saves little in later ones.
-    setFlagsFromString("--liftoff-only");
-    setFlagsFromString("--no-wasm-dynamic-tiering");
-    setFlagsFromString("--no-wasm-tier-up");
+    useBaselineCompiler();
     this.build = build;
     this.program = new Program(readFileSync(cachedPathOf(build.hash)), environment);
   }

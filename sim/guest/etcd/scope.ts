@@ -69,7 +69,7 @@ function withWorld<Result>(
   }
 }
 
-function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
+export function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
   const { plan, timeline, recorder } = world;
   const situations = situationsOf(recorder.history, world.installedSnapshots);
   const checks = checksOf(world, situations);

@@ -1,14 +1,11 @@
 /*
  * Makes the fault `stall`, and names each place at which a goroutine sleeps by its Go function, file and line.
  */
-import { posix } from "node:path";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import type { Frame } from "../host/stalls.ts";
+import { placeOf } from "../host/stalls.ts";
 import type { EtcdMember } from "./member.ts";
 import type { Stage } from "./stage.ts";
 
-/** The innermost function often only wraps a lock. */
-const framesMax = 3;
 /** A history has the first stall at each site. If a fault has only one site, it has this many. */
 const recordedMax = 50;
 
@@ -32,14 +29,3 @@ export function beginStall(fault: FaultOf<"stall">, member: EtcdMember, stage: S
   });
   stage.timeline.later(forMs, end);
 }
-
-/** `backend.(*batchTx).Lock (batch_tx.go:57), called by …` */
-function placeOf(stack: readonly Frame[]): string {
-  const own = stack.filter((frame) => !/^(?:sync|runtime)\./.test(frame.function)).slice(0, framesMax);
-  return own
-    .map(({ function: name, file, line }) => `${withoutPath(name)} (${posix.basename(file)}:${line})`)
-    .join(", called by ");
-}
-
-/** Keeps the name of the package. The last folder of a module's top package is its major version. */
-const withoutPath = (name: string): string => name.replace(/\/v\d+\./, ".").replace(/^[^[(]*\//, "");

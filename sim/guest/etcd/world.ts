@@ -97,16 +97,30 @@ export class EtcdWorld implements Watched {
     return member && [`${member.name}:`, ...(member.process?.stacks() ?? [])].join("\n");
   }
 
-  start(): void {
+  /** @param onServing runs in place of the plan when all members serve. It calls `run` later */
+  start(onServing = (): void => this.run(this.plan)): void {
     const initial = this.members.filter(({ membership }) => membership === "now");
     for (const member of initial) member.initialCluster = initial;
     for (const member of initial) member.start();
     const awaitServing = (): void => {
-      if (this.#allServe()) this.#begin(initial);
-      else if (this.timeline.nowMs < startsWithinMs) this.timeline.later(10, awaitServing);
+      if (this.#allServe()) {
+        this.#begin(initial);
+        onServing();
+      } else if (this.timeline.nowMs < startsWithinMs) this.timeline.later(10, awaitServing);
       else this.obstacle = `the cluster does not serve within ${startsWithinMs} virtual ms`;
     };
     awaitServing();
+  }
+
+  /** The options of a connection to the member's client port. */
+  connectionTo({ name, machine }: EtcdMember): GrpcClientOptions {
+    return {
+      scheme: "http",
+      authority: `${ipText(machine.ip)}:${clientPort}`,
+      dial: dialOf(this.#stage, machine.ip),
+      later: this.timeline.later,
+      onMalformed: (problem) => this.logs.noteMalformed(name, problem),
+    };
   }
 
   /** Frees the instances of the members for the next run. */
@@ -115,7 +129,7 @@ export class EtcdWorld implements Watched {
   }
 
   #begin(initial: readonly EtcdMember[]): void {
-    const { plan, recorder, members, nowMs, faults } = this;
+    const { plan, recorder, members } = this;
     const names = members.map(({ name }) => name);
     this.#zeroMs = this.timeline.nowMs;
     const origin = { scenario: plan.scenario, seed: plan.seed, target: targetNameOf(plan), tested: testedOf(plan) };
@@ -125,6 +139,12 @@ export class EtcdWorld implements Watched {
       if (belief !== undefined) recorder.record({ type: "role", atMs: 0, member, ...belief });
     }
     for (const member of members) this.#recordSettings(member);
+  }
+
+  /** Runs the clients and faults of a plan, and the final reads. */
+  run(plan: Plan): void {
+    const { recorder, members, nowMs, faults } = this;
+    const names = members.map(({ name }) => name);
     this.#runner = new PlanRunner({
       ...{ plan, recorder, members: names, nowMs, later: this.timeline.later },
       clientsOf: ({ user }) => this.#clientsOf(user),
@@ -176,7 +196,7 @@ export class EtcdWorld implements Watched {
     const end = this.logs.endOf(member.name, exit);
     if (end.type === "orderly" || (end.type === "outdatedList" && this.#operator.repeatJoin(member))) return;
     if (end.type === "limit") this.obstacle = end.text;
-    else if (this.#runner === undefined) this.obstacle = `${member.name} does not start: ${end.text}`;
+    else if (this.#zeroMs === undefined) this.obstacle = `${member.name} does not start: ${end.text}`;
     else this.logs.noteCrash(member.name, exit);
   }
 
@@ -190,14 +210,8 @@ export class EtcdWorld implements Watched {
 
   /** In a plan with users, a caller without a name is root. */
   #clientsOf(user = hasUsers(this.plan) ? "root" : undefined): readonly GrpcClient[] {
-    const clientOf = ({ name, machine }: EtcdMember): GrpcClient => {
-      const options: GrpcClientOptions = {
-        scheme: "http",
-        authority: `${ipText(machine.ip)}:${clientPort}`,
-        dial: dialOf(this.#stage, machine.ip),
-        later: this.timeline.later,
-        onMalformed: (problem) => this.logs.noteMalformed(name, problem),
-      };
+    const clientOf = (member: EtcdMember): GrpcClient => {
+      const options = this.connectionTo(member);
       return user === undefined ? new GrpcClient(options) : new UserClient(user, options);
     };
     const clients = this.#clients.get(user) ?? this.members.map(clientOf);

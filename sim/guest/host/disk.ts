@@ -3,7 +3,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
-import { FileTree, type TreeError } from "../../../scenarios/disk/file-tree.ts";
+import { type DirectoryNode, FileTree, type Place, type TreeError } from "../../../scenarios/disk/file-tree.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
@@ -33,8 +33,15 @@ export interface DiskCall {
   readonly expectedEndNs: number;
 }
 
+/** Adds files to the tree when a process first looks for them. */
+export interface Underlay {
+  beforeLookup(place: Place): void;
+  beforeListing(directory: DirectoryNode): void;
+}
+
 export class Disk {
   readonly tree: FileTree;
+  underlay: Underlay | undefined;
   /** The number of calls that a fault has made fail. */
   errors = 0;
   readonly #options: DiskOptions;

@@ -80,7 +80,10 @@ export class FileCalls {
       fd_sync: (fd: number) => withFile(fd, ({ node }) => this.#sync(node)),
       fd_filestat_set_size: (fd: number, size: bigint) => withFile(fd, ({ node }) => this.#resize(node, Number(size))),
       fd_readdir: (fd: number, at: number, length: number, cookie: bigint, countAt: number) =>
-        withFile(fd, (open) => memory.setCount(countAt, list(open, Number(cookie), memory.bytes(at, length)))),
+        withFile(fd, (open) => {
+          if (open.node.type === "directory") this.#guest.machine.disk.underlay?.beforeListing(open.node);
+          return memory.setCount(countAt, list(open, Number(cookie), memory.bytes(at, length)));
+        }),
       ...this.#pathCalls,
     };
   }
@@ -155,6 +158,7 @@ export class FileCalls {
     for (const name of path.split("/").filter((part) => part !== "")) {
       if (found.node?.type !== "directory") return { path };
       const place = { directory: found.node, name };
+      machine.disk.underlay?.beforeLookup(place);
       found = { path, place, node: nodeAt(place) };
     }
     return found;

@@ -84,6 +84,8 @@ export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
   readonly settings: LinkSettings;
+  /** True: if a machine does not listen on a port of its loopback address, the first other one that does accepts. */
+  readonly sharesLoopback?: boolean;
   /** Returns the observers of a new connection, if it has any. */
   readonly tapsOf?: (client: Address, server: Address) => { readonly request: Tap; readonly response: Tap } | undefined;
 }
@@ -122,7 +124,7 @@ export class Network {
 
   connect(machine: number, to: Address): Socket {
     const isLocal = to.ip === 0 || to.ip === loopback;
-    const target = isLocal ? machine : to.ip;
+    const target = isLocal ? this.#listenerOfLoopback(machine, to.port) : to.ip;
     const client = { ip: isLocal ? loopback : machine, port: this.#freePort(machine) };
     const server = { ip: to.ip || loopback, port: to.port };
     const linkOf = (from: number, other: number) => (from === other ? undefined : this.link({ from, to: other }));
@@ -138,6 +140,12 @@ export class Network {
         return listener !== undefined;
       },
     );
+  }
+
+  #listenerOfLoopback(machine: number, port: number): number {
+    if (this.#options.sharesLoopback !== true || this.#listeners.has(`${machine}:${port}`)) return machine;
+    const key = [...this.#listeners.keys()].find((each) => each.endsWith(`:${port}`));
+    return key === undefined ? machine : Number.parseInt(key, 10);
   }
 
   #freePort(machine: number): number {

@@ -7,6 +7,7 @@ import { Descriptors } from "./descriptors.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest, Machine } from "./guest.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
+import { type Invocation, invocationCalls } from "./invocation.ts";
 import { Mappings } from "./mappings.ts";
 import type { Memory } from "./memory.ts";
 import { SocketCalls } from "./socket-calls.ts";
@@ -20,9 +21,13 @@ export interface ProcessOptions {
   /** Absent: the process initializes itself, and stops before its `main`. */
   readonly image?: Image;
   readonly input?: string;
+  /** Only for programs with the overlay of packages. */
+  readonly invocation?: Invocation;
   readonly random: Random;
   /** Receives the lines of the standard output and error. */
   onLine(line: string): void;
+  /** Receives the standard output. The bytes change afterwards. */
+  onOutput?(bytes: Uint8Array): void;
   onExit(code: number): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */
   onEffect?(): void;
@@ -81,6 +86,11 @@ export class GuestProcess {
   /** True inside its calls to the host, and after a watchdog or a trap has interrupted it. */
   get isRunning(): boolean {
     return this.#state === "running";
+  }
+
+  /** What it has printed after its last line break. */
+  get unfinishedLine(): string {
+    return this.#unfinishedLine;
   }
 
   /** Undefined until the packages are initialized. */
@@ -162,7 +172,7 @@ export class GuestProcess {
   }
 
   #openStreams(): void {
-    const { machine, input = "" } = this.#options;
+    const { machine, input = "", onOutput } = this.#options;
     let unread = Buffer.from(input);
     const read = (target: Uint8Array): number => {
       const count = unread.copy(target);
@@ -177,12 +187,16 @@ export class GuestProcess {
       this.#unwindIfEnded();
       return bytes.length;
     };
-    for (let stream = 0; stream < 3; stream++) this.#descriptors.add({ type: "stream", read, write });
+    const writeOutput = (bytes: Uint8Array): number => {
+      onOutput?.(bytes);
+      return write(bytes);
+    };
+    for (const each of [write, writeOutput, write]) this.#descriptors.add({ type: "stream", read, write: each });
     this.#descriptors.add({ type: "file", node: machine.disk.tree.root, isAppending: false, position: 0 });
   }
 
   #imports(): Imports {
-    const { machine, random, onEffect } = this.#options;
+    const { machine, random, onEffect, invocation } = this.#options;
     const guest: Guest = {
       machine,
       descriptors: this.#descriptors,
@@ -195,8 +209,9 @@ export class GuestProcess {
       wakeAt: this.#wakeAt,
     };
     const [files, sockets] = [new FileCalls(guest), new SocketCalls(guest)];
+    const invoked = invocation && invocationCalls(invocation, guest, (number) => this.signal(number));
     return {
-      sim: { ...this.#schedulingCalls(random.fork("switches")), ...files.sim, ...sockets.sim },
+      sim: { ...this.#schedulingCalls(random.fork("switches")), ...files.sim, ...sockets.sim, ...invoked },
       wasi_snapshot_preview1: { ...this.#systemCalls(random.fork("bytes")), ...files.wasi, ...sockets.wasi },
     };
   }

@@ -2,6 +2,7 @@
  * A compiled Go program, and saved copies of it after the initialization of its packages. That initialization is most of
  * the start of etcd, and each restart would repeat it.
  */
+import { setFlagsFromString } from "node:v8";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { SimRandom } from "../../random.ts";
 import { Clock } from "./clock.ts";
@@ -20,6 +21,13 @@ import { type WasmModule, wasm } from "./wasm.ts";
  */
 const imageCount = 5;
 const initializedAtMs = -30_000;
+
+/** V8's optimizing compiler slows down the first run, and saves little in later ones. */
+export function useBaselineCompiler(): void {
+  setFlagsFromString("--liftoff-only");
+  setFlagsFromString("--no-wasm-dynamic-tiering");
+  setFlagsFromString("--no-wasm-tier-up");
+}
 
 export class Program {
   readonly #module: WasmModule;

@@ -29,6 +29,17 @@ export class Timeline {
 
   readonly later: Later = (delayMs, work) => this.at(this.nowNs + Math.ceil(delayMs * nsPerMs), work);
 
+  /** Infinite if there is no event. */
+  get nextUs(): number {
+    return this.#schedule.nextTimeUs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Follows another schedule. No event may be due before that time. */
+  moveTo(timeUs: number): void {
+    this.#eventNs = Math.max(this.#eventNs, Math.floor(timeUs * nsPerUs));
+    this.nowNs = this.#eventNs;
+  }
+
   /** Runs the next event. Returns false if there is none. */
   step(): boolean {
     const event = this.#schedule.take();

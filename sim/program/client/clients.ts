@@ -45,15 +45,8 @@ export class Clients {
     const creator = currentIncarnation();
     const name = givenName ?? creator?.owner.name ?? `client ${this.networks.size + 1}`;
     this.assertNotEnded(name);
-    const { cluster, moments, later, withServices } = this.#options;
-    const network =
-      this.networks.get(name) ??
-      new ClientNetwork({
-        members: outside(() => cluster.connect("program")),
-        later,
-        observerOf: (path) => moments.observerOf(name, path),
-      });
-    this.networks.set(name, network);
+    const { cluster, withServices } = this.#options;
+    const network = this.#networkOf(name);
     if (this.#isInSetup && creator === undefined) this.spared.add(name);
     else this.spared.delete(name);
     const served = ownCalls(withServices(this.#recorded(network.open, name)), name, creator);
@@ -66,6 +59,13 @@ export class Clients {
       members: cluster.members,
       transport,
     });
+  }
+
+  /** Connects a Go package, which needs no channel. */
+  connectGuest(name: string): { readonly transport: Transport; readonly network: ClientNetwork } {
+    const network = this.#networkOf(name);
+    this.spared.delete(name);
+    return { network, transport: this.#options.withServices(this.#recorded(network.open, name)) };
   }
 
   endSetup(): void {
@@ -94,6 +94,19 @@ export class Clients {
     throw new MisuseError(
       `"${name}" belongs to a simulation that has ended; create each client inside the program, which runs once for each seed, and await its work there`,
     );
+  }
+
+  #networkOf(name: string): ClientNetwork {
+    const { cluster, moments, later } = this.#options;
+    const network =
+      this.networks.get(name) ??
+      new ClientNetwork({
+        members: outside(() => cluster.connect("program")),
+        later,
+        observerOf: (path) => moments.observerOf(name, path),
+      });
+    this.networks.set(name, network);
+    return network;
   }
 
   /** Records the calls, and keeps the open ones for `abandon`. */

@@ -33,10 +33,7 @@ export class Processes {
   }
 
   spawn<Result>(name: string, main: ProcessMain<Result>, options: SpawnOptions): SpawnedProcess<Result> {
-    if (this.all.has(name)) {
-      const remedy = "call restart() on the result of the first spawn, or choose another name";
-      throw new MisuseError(`the process "${name}" is started twice; ${remedy}`);
-    }
+    this.assertNew(name);
     if (this.#restorers === undefined) {
       this.#restorers = [...this.#options.ownTime(), ownPromises(), ownExit(), disownConsole()];
       syncBuiltinESMExports();
@@ -45,6 +42,13 @@ export class Processes {
     this.all.set(name, spawned);
     spawned.restart();
     return spawned;
+  }
+
+  /** @throws MisuseError */
+  assertNew(name: string): void {
+    if (!this.all.has(name)) return;
+    const remedy = "call restart() on the result of the first spawn, or choose another name";
+    throw new MisuseError(`the process "${name}" is started twice; ${remedy}`);
   }
 
   /** Call this when no code of the program can run any more. */

@@ -4,8 +4,8 @@
  * A command that prints without end must not fill the memory, nor displace the output of the others. After its first
  * lines, the history therefore gets only the last lines of each second. Its file still has all of its standard output.
  */
-import type { ProgramEvent } from "../../../scenarios/history/history.ts";
-import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
+import type { ProgramEvent } from "../history/history.ts";
+import type { ProgramCluster } from "./program-cluster.ts";
 
 const firstLinesMax = 5_000;
 const lastLinesMax = 8;

@@ -1,0 +1,83 @@
+/*
+ * Prepares `faultline run` for a Go package in virtual time (sim/guest/program/README.md): refuses what cannot work there,
+ * and compiles the packages and the members.
+ */
+import type { RunFlags } from "./chaos/program/commands/options.ts";
+import type { Job } from "./chaos/program/processes/job.ts";
+import { helperLinesOf, whyNoShell, wordsOf } from "./chaos/program/virtual/go-commands.ts";
+import { shellWord } from "./core/text.ts";
+import { Progress } from "./reports/cli/command.ts";
+import { faultlineLine } from "./reports/command-line.ts";
+import { UsageError } from "./reports/exit-code.ts";
+import { buildsOfTarget } from "./sim/campaign/etcd-builds.ts";
+import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "./sim/guest/build/build-package.ts";
+import { type GoPackage, goPackageOf, nativeBuildOf } from "./sim/guest/build/go-package.ts";
+import type { Build } from "./sim/guest/etcd/target.ts";
+
+/** By the words that name them. */
+export type Packages = ReadonlyMap<string, BuiltPackage>;
+
+interface GoJob {
+  readonly main: GoPackage;
+  readonly job: Job;
+  readonly flags: RunFlags;
+  /** After `faultline run`. */
+  readonly argv: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+/** @throws UsageError */
+export async function prepareGo(
+  goJob: GoJob,
+): Promise<{ readonly packages: Packages; readonly builds: readonly Build[] | undefined }> {
+  const { main, job, flags, signal } = goJob;
+  const advice = adviceOf(goJob);
+  const refuse = (problem: string): never => {
+    throw new UsageError(`${problem}\n${advice(nativeBuildOf(main))}`);
+  };
+  const objection = objectionTo(flags);
+  if (objection !== undefined) refuse(objection);
+  const helpers = helperLinesOf(job.helpers).flatMap(([flag, line]) => {
+    const helper = goPackageOf(wordsOf(line)?.[0] ?? "");
+    const problem = helper === undefined ? whyNoShell(flag) : undefined;
+    return problem === undefined ? (helper ?? []) : refuse(problem);
+  });
+  const packages = new Map<string, BuiltPackage>();
+  const progress = new Progress();
+  try {
+    for (const source of [main, ...helpers].filter(({ written }) => !packages.has(written))) {
+      const onProgress = (text: string): void => progress.show(`compiling ${source.written} for virtual time: ${text}`);
+      const observer = { signal, onProgress, onNote: (text: string) => progress.print([text]) };
+      packages.set(source.written, await buildPackage(source, observer, () => advice(nativeBuildOf(main))));
+    }
+  } finally {
+    progress.clear();
+  }
+  return { packages, builds: await buildsOfTarget(flags.target) };
+}
+
+function objectionTo({ target, tls, user, memberFlag }: RunFlags): string | undefined {
+  const isStock = target.startsWith("etcd@");
+  if (target === "etcd")
+    return "--target etcd starts real processes; for a Go package in virtual time, name a release, such as --target etcd@3.7.5";
+  if (tls) return "--tls does not work for a Go package, because members in virtual time have no TLS";
+  if (user !== undefined && isStock)
+    return `--user does not work with --target ${target}; in virtual time, only Faultline's members take it`;
+  if (memberFlag !== undefined && !isStock)
+    return "--member-flag does not work with Faultline's members in virtual time; a stock etcd takes it, such as --target etcd@3.7.5";
+  return undefined;
+}
+
+/** The same command line, with binaries in place of the packages and of a compiled etcd. */
+function adviceOf({ job, argv }: GoJob): RealTimeAdvice {
+  const lines = helperLinesOf(job.helpers).map(([, line]) => line);
+  const inRealTime = (word: string): string =>
+    lines.includes(word) && goPackageOf(wordsOf(word)?.[0] ?? "")
+      ? `go run ${word}`
+      : word.replace(/^(--target=)?etcd@.*/, "$1etcd");
+  const options = argv.slice(0, -job.words.length).map(inRealTime);
+  return ({ build, binary, argumentsOf }) => {
+    const line = faultlineLine(["run", ...options, binary, ...argumentsOf(job.words.slice(1))]);
+    return `To run it in real time:\n  ${build.map(shellWord).join(" ")} && ${line}`;
+  };
+}

@@ -1,0 +1,158 @@
+/*
+ * One instance of a user's Go program, as faults see it: its machine, its endpoints, and its process.
+ */
+import type { Random } from "../../../core/index.ts";
+import type { ProgramEvent } from "../../../scenarios/history/history.ts";
+import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
+import type { GoroutineStall } from "../../../scenarios/program/faults.ts";
+import { listingOwnUrls } from "../../../scenarios/program/own-urls.ts";
+import { endOfProgram } from "../../../scenarios/program/program-failure.ts";
+import type { Transport } from "../../../scenarios/program/transport.ts";
+import type { BuiltPackage } from "../build/build-package.ts";
+import type { Machine } from "../host/guest.ts";
+import { type GuestProcess, sigterm } from "../host/process.ts";
+import { placeOf } from "../host/stalls.ts";
+import { Endpoint } from "./endpoint.ts";
+import { invocationOf, programOf, type Variables } from "./go-program.ts";
+
+export interface InstanceOptions {
+  readonly name: string;
+  readonly built: BuiltPackage;
+  readonly args: readonly string[];
+  readonly env: Variables;
+  readonly transport: Transport;
+  /** Whether nothing of that member reaches the instance now. */
+  readonly isSilent: (member: number) => boolean;
+  readonly onEvent: (kind: ProgramEvent["kind"], text: string) => void;
+  /** Receives the standard output. The bytes change afterwards. */
+  readonly onOutput?: (bytes: Uint8Array) => void;
+  /** Called when the program ends by itself. `failure` is undefined for exit code 0. */
+  readonly onExit: (failure: string | undefined) => void;
+}
+
+interface Surroundings {
+  readonly machine: Machine;
+  readonly random: Random;
+  readonly members: readonly string[];
+  readonly urls: readonly string[];
+}
+
+const lineLengthMax = 2_000;
+const otherProtocol = "(Faultline closed a connection: in virtual time, members serve only gRPC without TLS)";
+
+export class GuestInstance implements TargetProcess {
+  state: TargetProcess["state"] = "exited";
+  readonly clients: ReadonlySet<string>;
+  incarnation = 0;
+  readonly #options: InstanceOptions;
+  readonly #machine: Machine;
+  readonly #random: Random;
+  readonly #endpoints: readonly Endpoint[];
+  #process: GuestProcess | undefined;
+  #isEnding = false;
+
+  constructor(options: InstanceOptions, { machine, random, members, urls }: Surroundings) {
+    const { name, isSilent, onEvent } = options;
+    const transport = listingOwnUrls(options.transport, { members, urls });
+    const onMalformed = (): void => onEvent("output", otherProtocol);
+    this.#options = options;
+    this.#machine = machine;
+    this.#random = random;
+    this.clients = new Set([name]);
+    this.#endpoints = members.map(
+      (_name, member) => new Endpoint({ machine, member, transport, onMalformed, isSilent: () => isSilent(member) }),
+    );
+  }
+
+  get hasProcesses(): boolean {
+    return this.#process !== undefined;
+  }
+
+  /** Also makes the first start. */
+  restart(): void {
+    const { built, args, env, onEvent, onOutput = () => {} } = this.#options;
+    const machine = this.#machine;
+    if (this.#isEnding) return;
+    this.state = "running";
+    this.incarnation += 1;
+    onEvent("started", "");
+    const invocation = invocationOf(built, { args, env, hostname: machine.name });
+    const random = this.#random.fork(`start/${this.incarnation}`);
+    const onExit = (code: number): void => this.#exited(code);
+    this.#process = programOf(built).start({ machine, invocation, random, onOutput, onExit, onLine: this.#print }, 0);
+  }
+
+  kill(): void {
+    this.state = "killed";
+    this.#end();
+    this.#options.onEvent("killed", "");
+  }
+
+  pause(): void {
+    this.state = "paused";
+    this.#process?.pause();
+    this.#options.onEvent("paused", "");
+  }
+
+  resume(): void {
+    this.state = "running";
+    this.#process?.resume();
+    this.#options.onEvent("resumed", "");
+  }
+
+  moveClock(byMs: number): void {
+    this.#machine.clock.jump(byMs);
+  }
+
+  stall(stall: GoroutineStall | undefined): void {
+    const { stalls } = this.#machine;
+    stalls.clear();
+    if (stall === undefined) return;
+    stalls.add({
+      ...stall,
+      random: this.#random.fork(`stall/${stall.byMs}`),
+      onStall: ({ durationMs, stack }) => {
+        if (stack === undefined) return;
+        this.#options.onEvent("log", `a goroutine stalls for ${Math.round(durationMs)} ms in ${placeOf(stack)}`);
+      },
+    });
+  }
+
+  /** Sends SIGTERM. The exit is not reported, and the instance never starts again. */
+  terminate(): void {
+    this.#isEnding = true;
+    this.state = "killed";
+    this.#process?.resume();
+    this.#process?.signal(sigterm);
+  }
+
+  /** Ends the process and its calls. */
+  remove(): void {
+    this.#isEnding = true;
+    this.#end();
+    for (const endpoint of this.#endpoints) endpoint.close(endOfProgram);
+  }
+
+  interrupted(): string | undefined {
+    return this.#process?.isRunning ? [`${this.#options.name}:`, ...this.#process.stacks()].join("\n") : undefined;
+  }
+
+  readonly #print = (line: string): void =>
+    this.#options.onEvent("output", line.length > lineLengthMax ? `${line.slice(0, lineLengthMax)} …` : line);
+
+  #end(): void {
+    if (this.#process?.unfinishedLine) this.#print(this.#process.unfinishedLine);
+    this.#process?.kill(false);
+    this.#process = undefined;
+  }
+
+  #exited(code: number): void {
+    const { onEvent, onExit } = this.#options;
+    const how = `exit code ${code}`;
+    this.#end();
+    if (this.#isEnding) return;
+    this.state = "exited";
+    onEvent("exited", how);
+    onExit(code === 0 ? undefined : how);
+  }
+}

@@ -1,0 +1,87 @@
+/*
+ * The machines on which a user's Go programs run during one run. Each has its own address, ports and clock. All share one
+ * file system and may reach each other at 127.0.0.1, as the processes of `faultline run` do in real time.
+ */
+import type { Random } from "../../../core/index.ts";
+import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { SimRandom } from "../../random.ts";
+import { Clock } from "../host/clock.ts";
+import { Disk } from "../host/disk.ts";
+import { ipText, Network } from "../host/network.ts";
+import { Stalls } from "../host/stalls.ts";
+import { nsPerUs, Timeline } from "../host/timeline.ts";
+import { portOf } from "./endpoint.ts";
+import { GuestInstance, type InstanceOptions } from "./guest-instance.ts";
+import { HostFiles } from "./host-files.ts";
+
+const firstIp = 0x0a00_0201;
+const link = { minDelayNs: 50 * nsPerUs, maxDelayNs: 300 * nsPerUs, lossPpm: 0, bytesPerSecond: 0 };
+
+/** Go's library, and libraries in which a stall differs little from a slow network or log. */
+const unstalled =
+  /^(?:(?:bufio|context|crypto|database|encoding|fmt|internal|io|log|math|mime|net|os|reflect|runtime|sync|syscall|testing|time|unique|vendor)[./]|google\.golang\.org\/|golang\.org\/x\/net\/|go\.uber\.org\/zap|github\.com\/sirupsen\/|k8s\.io\/klog)/;
+
+export class Guests {
+  readonly timeline = new Timeline();
+  readonly files: HostFiles;
+  /** The endpoints of each guest, in the order of the members. */
+  readonly urls: readonly string[];
+  readonly #members: readonly string[];
+  readonly #random: Random;
+  readonly #network: Network;
+  readonly #disk: Disk;
+  readonly #all: GuestInstance[] = [];
+
+  constructor({ seed, members }: { readonly seed: number; readonly members: readonly string[] }) {
+    const { timeline } = this;
+    const random = new SimRandom(seed).fork("program/guests");
+    const faults = new CallFaults(timeline.later, () => undefined);
+    this.#members = members;
+    this.#random = random;
+    this.urls = members.map((_name, member) => `http://127.0.0.1:${portOf(member)}`);
+    this.#network = new Network({ timeline, random: random.fork("links"), settings: link, sharesLoopback: true });
+    this.#disk = new Disk({
+      timeline,
+      clock: new Clock(timeline),
+      name: "guests",
+      faults,
+      syncMs: { min: 0, max: 0 },
+      random,
+    });
+    this.files = new HostFiles(this.#disk.tree);
+    this.#disk.underlay = this.files;
+    this.files.append("/dev", "null", new Uint8Array());
+    this.files.append("/etc", "hosts", Buffer.from("127.0.0.1 localhost\n"));
+  }
+
+  /** Returns a guest that does not run before its first `restart`. */
+  add(options: InstanceOptions): GuestInstance {
+    const { timeline } = this;
+    const [name, ip] = [options.name.toLowerCase().replace(/[^a-z\d]+/g, "-"), firstIp + this.#all.length];
+    const stalls = new Stalls((caller) => !unstalled.test(caller));
+    const machine = {
+      name,
+      ip,
+      timeline,
+      network: this.#network,
+      clock: new Clock(timeline),
+      disk: this.#disk,
+      stalls,
+    };
+    this.files.append("/etc", "hosts", Buffer.from(`${ipText(ip)} ${name}\n`));
+    const random = this.#random.fork(`process/${options.name}`);
+    const guest = new GuestInstance(options, { machine, random, members: this.#members, urls: this.urls });
+    this.#all.push(guest);
+    return guest;
+  }
+
+  /** The guest that a watchdog or a trap has interrupted, with the stack of its goroutine. */
+  interrupted(): string | undefined {
+    return this.#all.map((guest) => guest.interrupted()).find((text) => text !== undefined);
+  }
+
+  /** Frees the instances for the next run. */
+  close(): void {
+    for (const guest of this.#all) guest.remove();
+  }
+}

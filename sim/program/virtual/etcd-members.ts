@@ -1,0 +1,125 @@
+/*
+ * Stock etcd members for a program in virtual time.
+ */
+
+import { assert } from "../../../core/index.ts";
+import { callsByPath } from "../../../core/wire/calls.ts";
+import { worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
+import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/program/transport.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { resultOfWorld } from "../../guest/etcd/scope.ts";
+import { advance } from "../../guest/etcd/watchdog.ts";
+import { EtcdWorld } from "../../guest/etcd/world.ts";
+import { nsPerUs } from "../../guest/host/timeline.ts";
+import type { VirtualMembers } from "./members.ts";
+
+export class EtcdMembers implements VirtualMembers {
+  readonly members: readonly string[];
+  readonly recorder: EtcdWorld["recorder"];
+  readonly startMs = 0;
+  readonly #world: EtcdWorld;
+  readonly #startUs: number;
+  readonly #startedMs = performance.now();
+  /** What the last event has for the clients. */
+  readonly #deliveries: (() => void)[] = [];
+
+  /** Returns when all members serve. @param plan names their builds */
+  constructor(plan: Plan) {
+    const world = new EtcdWorld({ ...plan, faults: [] }, { isRecorded: false, untilMs: Number.POSITIVE_INFINITY });
+    let isServing = false;
+    world.start(() => {
+      isServing = true;
+    });
+    const obstacle = advance({ step: () => !isServing && world.step(), interrupted: () => world.interrupted() });
+    world.obstacle ??= obstacle;
+    world.recorder.record({ type: "phase", atMs: 0, phase: "safety" });
+    this.#world = world;
+    this.#startUs = world.timeline.nowNs / nsPerUs;
+    this.members = world.members.map(({ name }) => name);
+    this.recorder = world.recorder;
+  }
+
+  readonly nowMs = (): number => this.#world.nowMs();
+  readonly isPaused = (member: number): boolean => this.#world.members[member]?.process?.isPaused === true;
+  readonly makeFault: ProgramCluster["makeFault"] = (fault) => this.#world.faults.make(fault, () => {});
+
+  readonly servesClients = (position: number): boolean => {
+    const member = this.#world.members[position];
+    return member?.membership === "now" && !member.isLearner;
+  };
+
+  readonly connect = (): Transport => {
+    const clients = this.#world.members.map((member) => new GrpcClient(this.#world.connectionTo(member)));
+    return ({ member, path, requireLeader, token }, listener) => {
+      const client = clients[member];
+      assert(client !== undefined, "a call goes to a member of the cluster", member);
+      let isOpen = true;
+      const deliver = (work: () => void): void => void this.#deliveries.push(() => isOpen && work());
+      const isUnary = callsByPath.get(path)?.kind !== "stream";
+      const call = client.openBytes(
+        { path, isUnary },
+        { requireLeader, ...(token === undefined ? undefined : { token }) },
+        {
+          message: (bytes) => deliver(() => listener.message(bytes, () => {})),
+          ended: (failure) => deliver(() => listener.end(failure === undefined ? okStatus : statusOfFailure(failure))),
+        },
+      );
+      const cancel = (): void => {
+        isOpen = false;
+        call.cancel();
+      };
+      return { send: call.send, halfClose: () => {}, cancel };
+    };
+  };
+
+  get nowUs(): number {
+    return this.#world.timeline.nowMs * 1_000 - this.#startUs;
+  }
+
+  get nextUs(): number {
+    return this.#world.timeline.nextUs - this.#startUs;
+  }
+
+  get problem(): string | undefined {
+    return this.#world.obstacle;
+  }
+
+  step(): (() => void) | undefined {
+    this.#world.step();
+    if (this.#deliveries.length === 0) return undefined;
+    return () => {
+      for (const deliver of this.#deliveries.splice(0)) deliver();
+    };
+  }
+
+  moveTo(timeUs: number): void {
+    this.#world.timeline.moveTo(this.#startUs + timeUs);
+  }
+
+  interrupted(): string | undefined {
+    return this.#world.interrupted();
+  }
+
+  finish(): RunResult {
+    const world = this.#world;
+    const { plan } = world;
+    try {
+      if (world.obstacle === undefined) {
+        // These members have no users, and would refuse the token of root.
+        const { user: _root, ...writer } = progressClient(this, plan);
+        world.run({ ...plan, clients: [writer], phases: { ...plan.phases, safetyMs: 0 } });
+        const obstacle = advance(world);
+        world.obstacle ??= obstacle;
+      }
+      const result = resultOfWorld(world, performance.now() - this.#startedMs);
+      // A short program can skip all faults of one seed, so the verdict of all seeds counts the faults.
+      const checks = result.checks.filter(({ name }) => name !== "faults");
+      return { ...result, checks, verdict: worstVerdict(checks.map(({ verdict }) => verdict)) };
+    } finally {
+      world.close();
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/*
+ * The virtual time of one run of `faultline run`. It passes only while the run waits for a condition.
+ *
+ * A shell command runs in real time. Virtual time then passes either while the command waits for a reply, so that the
+ * same calls give the same run, or at the pace of real time, so that the command can wait for the program.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Later } from "../../../scenarios/later.ts";
+import type { Transport } from "../../../scenarios/program/transport.ts";
+import { advance } from "../../guest/etcd/watchdog.ts";
+import type { Stage } from "./stage.ts";
+
+const lookEveryMs = 2;
+
+export class VirtualRunTime {
+  readonly #stage: Stage;
+  /** While a shell command runs: whether virtual time is behind. */
+  #isBehind: (() => boolean) | undefined;
+  #obstacle: string | undefined;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+  }
+
+  /** Rounds up, so that a coarse clock has reached the time. */
+  readonly later: Later = (delayMs, work) => this.#stage.guests.timeline.later(Math.ceil(delayMs), work);
+
+  /** Each event is followed by a look at the condition. */
+  wake(): void {}
+
+  /** The timers end with the stage. */
+  close(): void {}
+
+  /** @throws Error if the members have failed, or a program never yields */
+  async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
+    let isLate = false;
+    const realEndMs = performance.now() + timeoutMs;
+    if (Number.isFinite(timeoutMs)) {
+      this.later(timeoutMs, () => {
+        isLate = true;
+      });
+    }
+    const goesOn = (): boolean => !isLate && !isOver();
+    while (goesOn()) {
+      this.#runWhile(() => goesOn() && (this.#isBehind?.() ?? true));
+      if (this.#isBehind === undefined) continue;
+      if (performance.now() >= realEndMs) return;
+      await sleep(lookEveryMs);
+    }
+  }
+
+  /** Returns the transport of a shell command that starts now, and the function to call at its end. */
+  admit(transport: Transport, pace: "calls" | "real"): { readonly transport: Transport; readonly leave: () => void } {
+    const { cluster } = this.#stage;
+    const leadMs = cluster.nowMs() - performance.now();
+    const unanswered = new Set<unknown>();
+    this.#isBehind = pace === "calls" ? () => unanswered.size > 0 : () => cluster.nowMs() < performance.now() + leadMs;
+    const counted: Transport = (head, listener) => {
+      const call = transport(head, {
+        message(bytes, taken) {
+          // The status of a unary call arrives in the same event.
+          unanswered.delete(call);
+          listener.message(bytes, taken);
+        },
+        end(status) {
+          unanswered.delete(call);
+          listener.end(status);
+        },
+      });
+      const send = (bytes: Uint8Array): void => {
+        unanswered.add(call);
+        call.send(bytes);
+      };
+      const cancel = (reason: string): void => {
+        unanswered.delete(call);
+        call.cancel(reason);
+      };
+      return { send, cancel, halfClose: call.halfClose };
+    };
+    const leave = (): void => {
+      this.#isBehind = undefined;
+    };
+    return { transport: counted, leave };
+  }
+
+  #runWhile(condition: () => boolean): void {
+    const stage = this.#stage;
+    const step = (): boolean => {
+      if (stage.cluster.problem !== undefined || !condition()) return false;
+      stage.step()?.();
+      return true;
+    };
+    if (condition()) this.#obstacle ??= advance({ step, interrupted: () => stage.interrupted() });
+    const { problem } = stage.cluster;
+    if (problem !== undefined) throw new Error(`the simulated cluster failed: ${problem}`);
+    if (this.#obstacle !== undefined) throw new Error(this.#obstacle);
+  }
+}

@@ -1,0 +1,66 @@
+/*
+ * The members and the Go programs of one run. Each side has its own schedule, and the earlier event runs first.
+ */
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import type { Release } from "../../cluster/clients/simulated-transport.ts";
+import { hashOf } from "../../guest/build/cache.ts";
+import { Guests } from "../../guest/program/guests.ts";
+import { EtcdMembers } from "./etcd-members.ts";
+import type { VirtualMembers } from "./members.ts";
+import { OwnMembers } from "./own-members.ts";
+
+export class Stage {
+  readonly cluster: VirtualMembers;
+  readonly #seed: number;
+  #guests: Guests | undefined;
+
+  /** Returns when all members serve. They are Faultline's, unless the plan names builds of etcd. */
+  constructor(plan: Plan, release: Release) {
+    this.cluster = plan.builds === undefined ? new OwnMembers(plan, release) : new EtcdMembers(plan);
+    this.#seed = plan.seed;
+  }
+
+  /** A run without Go programs pays nothing for them. */
+  get guests(): Guests {
+    if (this.#guests === undefined) {
+      this.#guests = new Guests({ seed: this.#seed, members: this.cluster.members });
+      this.#guests.timeline.moveTo(this.cluster.nowUs);
+    }
+    return this.#guests;
+  }
+
+  /** Counts from the time at which all members served. */
+  get nextUs(): number {
+    return Math.min(this.cluster.nextUs, this.#guests?.timeline.nextUs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Moves to the next event. If it runs code of the program, returns it instead of running it. */
+  step(): (() => void) | undefined {
+    const timeline = this.#guests?.timeline;
+    if (timeline === undefined) return this.cluster.step();
+    const { nextUs } = this;
+    this.moveTo(nextUs);
+    return this.cluster.nextUs === nextUs ? this.cluster.step() : () => void timeline.step();
+  }
+
+  /** No event may be due before that time. */
+  moveTo(timeUs: number): void {
+    this.cluster.moveTo(timeUs);
+    this.#guests?.timeline.moveTo(timeUs);
+  }
+
+  interrupted(): string | undefined {
+    return this.#guests?.interrupted() ?? this.cluster.interrupted();
+  }
+
+  /** Ends the Go programs, heals the cluster, and checks the history. */
+  finish(): RunResult {
+    const guests = this.#guests;
+    guests?.close();
+    const run = this.cluster.finish();
+    if (guests === undefined) return run;
+    const { digest, events } = guests.timeline;
+    return { ...run, digest: hashOf(`${run.digest} ${digest}`), events: (run.events ?? 0) + events };
+  }
+}
