@@ -11,8 +11,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import { stockEtcd } from "../cluster/programs.ts";
-import { programTarget } from "../drill/targets/program.ts";
+import { parseTarget } from "../drill/targets/parse-target.ts";
 import { probeMachine } from "../drill/targets/target.ts";
 import { type DrillStage, runDrill } from "../drill/world/world.ts";
 import { seededRandom } from "../member/random.ts";
@@ -45,10 +44,11 @@ interface RealOptions {
 /**
  * Returns a function that runs one seed. The logs of the members stay below `out` unless the run holds.
  *
- * @throws OptionError when the binary of the target is missing
+ * @throws Error when the binary of the target is missing
  */
 export async function realWorld(options: RealOptions): Promise<RealWorld> {
-  const target = programTarget(options.target === "etcd" ? stockEtcd() : { kind: "faultline" });
+  const target = parseTarget(options.target, { optionName: "options.target" });
+  if ("problem" in target) throw new Error(target.problem);
   const machine = await probeMachine(target, "proxy");
   mkdirSync(options.out, { recursive: true });
   return async (plan, prologueFaults, body) => {

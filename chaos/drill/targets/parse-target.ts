@@ -22,6 +22,8 @@ import type { Problem, Target } from "./target.ts";
 
 /** The options of `faultline drill` with these names. */
 export interface TargetOptions {
+  /** How a problem names the option that has chosen a stock etcd. Default: "--target". */
+  readonly optionName?: string;
   readonly tls?: boolean;
   readonly memberFlag?: readonly string[];
   readonly release?: readonly string[];
@@ -79,7 +81,13 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
     if (issue !== undefined) throw new OptionError(issueText(issue));
     const setup = { flags, fileSystem, tls: options.tls === true || overTls !== undefined };
     if (program === "faultline") return programTarget({ kind: "faultline" }, setup);
-    return programTarget({ ...about("etcd", () => stockEtcd()), releases: release.map(releaseAt) }, setup);
+    return programTarget(
+      {
+        ...withPrefix(`${options.optionName ?? "--target"} etcd:`, () => stockEtcd()),
+        releases: release.map(releaseAt),
+      },
+      setup,
+    );
   }
   refuseIf(options.tls, "--tls works with --target faultline or etcd only: other servers have their own certificates");
   if (kind === "command") {
