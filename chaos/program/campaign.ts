@@ -10,7 +10,7 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
-import type { Lessons } from "../../scenarios/program/aim/lessons.ts";
+import type { Aim, Lessons } from "../../scenarios/program/aim/lessons.ts";
 import type { SituationResult } from "../../scenarios/program/aim/situation-maker.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
@@ -22,6 +22,7 @@ import {
   wantedAims,
 } from "../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import type { Use } from "../../scenarios/program/rules/activity.ts";
 import type { Observation, ObserverSettings, Purpose } from "../../scenarios/program/run-observer.ts";
 import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import { shrinkRealRun } from "../../scenarios/program/shrink-real-run.ts";
@@ -84,7 +85,9 @@ export class Campaign {
   readonly situations: SituationResult[] = [];
   readonly #options: CampaignOptions;
   #failed: { readonly failure: Failure; readonly aimed: AimedRunName | undefined } | undefined;
-  #hasLeasesOrWatches = false;
+  /** What the program has used in the seeds, and in the calm run. */
+  readonly #uses = new Set<Use>();
+  #calmUses: readonly Use[] = [];
   #hasPassed = false;
 
   constructor(options: CampaignOptions) {
@@ -111,11 +114,21 @@ export class Campaign {
     const seedRuns = seeds.map((seed) => () => this.#runSeed(seed));
     if (typeof aims === "string") return pool.all(await this.#aimedRuns(aims), { mayOverlap: false });
     if (checks.enforced.length > 0) {
-      return pool.all([...(aims ? await this.#aimedRuns() : []), ...seedRuns], { mayOverlap: true });
+      await pool.all([...(aims ? await this.#aimedRuns() : []), ...seedRuns], { mayOverlap: true });
+      return aims ? this.#learnAgain() : undefined;
     }
     // A script for an earlier release may share a file that no probe finds, and its exit code must not change.
     await pool.all(seedRuns, { mayOverlap: job.portNames.length > 0 });
-    if (aims && this.#hasLeasesOrWatches && this.#failed === undefined) await this.#seekWarnings();
+    if (aims && this.#uses.size > 0 && this.#failed === undefined) await this.#seekWarnings();
+  }
+
+  /** A slow start can outlast the calm run. The verdict must not then leave out situations that apply. */
+  async #learnAgain(): Promise<void> {
+    const { pool, onNote } = this.#options;
+    const missed = [...this.#uses].filter((use) => !this.#calmUses.includes(use));
+    if (missed.length === 0 || this.#failed !== undefined) return;
+    onNote(`the seeds had ${missed.join(" and ")}, but the calm run had none; a longer one follows`);
+    await pool.all(await this.#aimedRuns(), { mayOverlap: true });
   }
 
   /** The seeds have decided the verdict, so an error of a further run must not change it. */
@@ -132,34 +145,38 @@ export class Campaign {
 
   async #runSeed(seed: number): Promise<void> {
     const trial = await this.#runTrial(seed, selectedFaultsOf(this.#options.plans, seed), { type: "seed" });
-    this.#hasLeasesOrWatches ||= trial.observation.hasLeasesOrWatches;
+    for (const use of trial.observation.uses) this.#uses.add(use);
     this.#finish(trial, undefined);
   }
 
   /** Makes the calm run, and returns the runs that follow from it. */
   async #aimedRuns(only?: AimedRunName): Promise<readonly PooledRun[]> {
     const { plans, checks } = this.#options;
-    const calm = await this.#runTrial(aimedSeed, [], { type: "calm", kinds: plans.kinds });
+    const calm = await this.#runTrial(aimedSeed, [], { type: "calm", kinds: plans.kinds, awaits: [...this.#uses] });
+    this.#calmUses = calm.observation.uses;
     this.#finish(calm, calmRun);
     this.lessons = calm.failure === undefined ? calm.observation.lessons : undefined;
     if (this.lessons === undefined) return [];
     const reason = this.lessons.leftOut.find(({ situation }) => situation === only)?.reason;
     if (reason !== undefined) throw new MisuseError(`the situation ${only} does not apply: ${reason}`);
-    return wantedAims(this.lessons, checks, only).map((aim) => async () => {
-      const run = (): Promise<Trial> => this.#runTrial(aimedSeed, [], { type: "situation", ...aim });
-      let trial = await run();
-      // Real timing can make a run miss its situation by chance.
-      const hasMissed = trial.failure === undefined && trial.warnings.length === 0 && trial.run.verdict === "unknown";
-      if (hasMissed && checks.enforced.length > 0) {
-        discardLogs(trial.run);
-        trial = await run();
-      }
-      const { situation = { situation: aim.situation, miss: "the program failed first" } } = trial.observation;
-      this.situations.push(
-        trial.failure && situation.miss ? { ...situation, miss: "the program failed first" } : situation,
-      );
-      this.#finish(trial, aim.situation);
-    });
+    const isNew = (aim: Aim): boolean => !this.situations.some(({ situation }) => situation === aim.situation);
+    return wantedAims(this.lessons, checks, only)
+      .filter(isNew)
+      .map((aim) => async () => {
+        const run = (): Promise<Trial> => this.#runTrial(aimedSeed, [], { type: "situation", ...aim });
+        let trial = await run();
+        // Real timing can make a run miss its situation by chance.
+        const hasMissed = trial.failure === undefined && trial.warnings.length === 0 && trial.run.verdict === "unknown";
+        if (hasMissed && checks.enforced.length > 0) {
+          discardLogs(trial.run);
+          trial = await run();
+        }
+        const { situation = { situation: aim.situation, miss: "the program failed first" } } = trial.observation;
+        this.situations.push(
+          trial.failure && situation.miss ? { ...situation, miss: "the program failed first" } : situation,
+        );
+        this.#finish(trial, aim.situation);
+      });
   }
 
   #finish({ run, failure, warnings, faults, metFaults }: Trial, aimed: AimedRunName | undefined): void {

@@ -11,16 +11,22 @@ import type { FaultDriver, MadeFault } from "./fault-driver.ts";
 import type { FaultTargets } from "./fault-targets.ts";
 import { mayHaveDuration, type ProgramFault } from "./faults.ts";
 import type { Operator } from "./operator.ts";
-import { Activity } from "./rules/activity.ts";
+import { Activity, type Use } from "./rules/activity.ts";
 import type { Concern, Evidence } from "./rules/concern.ts";
 import { finalConcerns, openConcerns } from "./rules/concerns.ts";
 import { mayRenewExpired } from "./rules/lease-rules.ts";
+import type { Call } from "./rules/records.ts";
 import type { ProgramFaultKind } from "./seeds/program-faults.ts";
 
 /** "seed": the faults of a plan. "calm": no faults, to learn which of the situations with these kinds apply. */
 export type Purpose =
   | { readonly type: "seed" }
-  | { readonly type: "calm"; readonly kinds: readonly ProgramFaultKind[] }
+  | {
+      readonly type: "calm";
+      readonly kinds: readonly ProgramFaultKind[];
+      /** What other runs of the program have used. The calm run waits longer for it. */
+      readonly awaits?: readonly Use[];
+    }
   | ({ readonly type: "situation" } & Aim);
 
 export interface ObserverSettings extends Pick<Scene, "ttlMsMax" | "outageMs">, Pick<Evidence, "recoverMs"> {
@@ -33,8 +39,7 @@ export interface Observation {
   readonly findings: readonly Concern[];
   /** The rules that it did not keep at its end, when its time to recover had not passed. */
   readonly suspicions: readonly Concern[];
-  /** Whether it has used a lease or a watch, which most rules and situations are about. */
-  readonly hasLeasesOrWatches: boolean;
+  readonly uses: readonly Use[];
   readonly lessons?: Lessons;
   readonly situation?: SituationResult;
 }
@@ -58,6 +63,11 @@ const stepMs = 100;
 const judgeEveryMs = 500;
 /** After the healing, a program needs some time to show a wrong reaction. */
 const observationMsMin = 5_000;
+
+/** On a busy machine, slow calls delay the start of a program. */
+const slowCallMs = 1_000;
+
+const tookMs = ({ event, returned }: Call, nowMs: number): number => (returned?.atMs ?? nowMs) - event.atMs;
 
 export class RunObserver {
   readonly #options: ObserverOptions;
@@ -94,8 +104,18 @@ export class RunObserver {
 
   /** Whether a calm run has lasted that long, and longer if the program was still starting. */
   hasLearned(minMs: number): boolean {
-    const lastedMs = this.#scene.nowMs() - this.#startMs;
-    return lastedMs >= Math.min(Math.max(minMs, (this.#learner?.newHabitMs ?? 0) + minMs / 2), 3 * minMs);
+    const { purpose, targets } = this.#options;
+    const { activity, nowMs } = this.#scene;
+    const awaits = (purpose.type === "calm" && purpose.awaits) || [];
+    const isSilent = (name: string): boolean =>
+      this.#isRunning(name) && !activity.instances.some((instance) => instance.name === name);
+    const isStarting =
+      awaits.some((use) => !activity.uses.has(use)) ||
+      [...targets.processes.keys()].some(isSilent) ||
+      activity.instances.some(({ calls }) => calls.slice(-1).some((call) => tookMs(call, nowMs()) > slowCallMs));
+    const settledMs = Math.max(minMs, (this.#learner?.newHabitMs ?? 0) + minMs / 2);
+    const lastedMs = nowMs() - this.#startMs;
+    return lastedMs >= (awaits.length > 0 ? 6 : 3) * minMs || (lastedMs >= settledMs && !isStarting);
   }
 
   /** True from `start` until the situation is over and repaired. */
@@ -164,7 +184,7 @@ export class RunObserver {
     const observation = {
       findings,
       suspicions: concerns.filter(({ dueMs }) => dueMs > endedMs),
-      hasLeasesOrWatches: activity.leases.all.size > 0 || activity.hasWatches,
+      uses: [...activity.uses],
       ...(purpose.type === "calm" && this.#learner ? { lessons: this.#learner.lessons(purpose.kinds) } : undefined),
     };
     if (this.#maker === undefined) return { observation, faults: faults.begun, made: faults.made };

@@ -17,6 +17,9 @@ import type { Call, Change, Instance, Watch } from "./records.ts";
 /** Returns the process of a client, or the client itself. Undefined: the client is no part of the program under test. */
 export type InstanceOf = (client: string) => string | undefined;
 
+/** Most rules and situations are about these. */
+export type Use = "leased keys" | "watches";
+
 export class Activity {
   readonly leases = new Leases();
   readonly calls = new Map<number, Call>();
@@ -24,6 +27,7 @@ export class Activity {
   readonly faults: FaultEvent[] = [];
   /** Each kind of thing that the program does, such as the second watcher of a directory, with its first time. */
   readonly habits = new Map<string, number>();
+  readonly uses = new Set<Use>();
   /** The number of answered compactions. */
   compactions = 0;
   /** The time since which nothing is broken. Undefined before the healing. */
@@ -44,10 +48,6 @@ export class Activity {
   /** The instances that have made a call since their last start. */
   get instances(): readonly Instance[] {
     return [...this.#instances.values()];
-  }
-
-  get hasWatches(): boolean {
-    return this.#watches.size > 0;
   }
 
   /** Reads the events that are new, up to that length of the history. */
@@ -109,6 +109,7 @@ export class Activity {
       this.changes.push(change);
       this.leases.changed(change);
       if (access.op === "put" && access.lease !== undefined && call.instance !== undefined) {
+        this.uses.add("leased keys");
         this.#noteHabit(`leases ${directoryOf(access.key)}`, call.instance, returned.atMs);
       }
     }
@@ -122,6 +123,7 @@ export class Activity {
     const watch = { open, instance, locks, isEstablished: false, startRevision, nextRevision: startRevision };
     instance.watches.push(watch);
     this.#watches.set(open.watch, watch);
+    this.uses.add("watches");
     this.#noteHabit(`watches ${directoryOf(open.key)}`, instance, open.atMs);
   }
 

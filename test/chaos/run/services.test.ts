@@ -46,6 +46,14 @@ test("with --checks, a server that ends with exit code 0 after a fault has faile
   expect(code).toBe(1);
 });
 
+test("a calm run that has missed the leased key of the seeds is repeated", async () => {
+  const options = [...aimed, "--checks", "all", "--ignore", "holder-cut-off"];
+  const script = `if mkdir first; then ${once}; echo registered; sleep 600; else '${node}' register.mjs; fi`;
+  const { stdout, stderr } = await start(options, ["sh", "-c", script]).ended;
+  expect(stderr).toMatch(/^note +the seeds had leased keys, but the calm run had none/m);
+  expect(stdout).toMatch(/ calm run .* seed 1 .* calm run .*^ignored +holder-cut-off$/ms);
+});
+
 test("the set-up comes first, the faults wait for the restarted instances, and each has a port of its own", async () => {
   const options = [
     ...["--members", "1", "--seed", "1", "--faults", "compactions", "--faults-s", "1", "--instances", "2"],
