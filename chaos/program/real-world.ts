@@ -67,6 +67,10 @@ export async function realWorld(options: RealOptions): Promise<RealWorld> {
         runOnStage(stage, plan, async (cluster) => {
           hasReturned = await body(cluster);
         }),
+    }).catch((error: unknown) => {
+      // After any other error, the logs may show its cause.
+      if (options.signal?.aborted) rmSync(logs, { recursive: true });
+      throw error;
     });
     // A short program can skip all faults of one seed, so the verdict of all seeds counts the faults.
     const checks = run.checks.filter(({ name }) => name !== "faults");

@@ -140,7 +140,7 @@ test.each([
 });
 
 test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async (signal) => {
-  const { child, ended, pids } = start(
+  const { child, ended, pids, cwd } = start(
     [...oneMember, "--server", "--faults-s", "200"],
     ["sh", "-c", `'${node}' server.mjs pids; true`],
   );
@@ -149,6 +149,7 @@ test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async 
   await ended;
   expect(child.signalCode ?? child.exitCode).toBe(signal === "SIGINT" ? 130 : signal);
   await waitUntil(() => !pids().some(isAlive), "the end of the instance");
+  if (signal === "SIGINT") expect(readdirSync(join(cwd, "out"))).toEqual([]);
 });
 
 test.each([
