@@ -130,9 +130,10 @@ export class Network {
     const linkOf = (from: number, other: number) => (from === other ? undefined : this.link({ from, to: other }));
     const taps = this.#options.tapsOf?.(client, server);
     const name = `${client.ip}:${client.port}`;
+    const { later } = this.#options.timeline;
     return Socket.connect(
-      { address: client, carry: this.#carrierOf(`${name}>`, linkOf(machine, target), taps?.request) },
-      { address: server, carry: this.#carrierOf(`${name}<`, linkOf(target, machine), taps?.response) },
+      { address: client, later, carry: this.#carrierOf(`${name}>`, linkOf(machine, target), taps?.request) },
+      { address: server, later, carry: this.#carrierOf(`${name}<`, linkOf(target, machine), taps?.response) },
       (socket) => {
         const listener = this.#listeners.get(`${target}:${to.port}`);
         listener?.backlog.push(socket);

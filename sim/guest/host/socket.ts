@@ -1,12 +1,19 @@
 /*
  * One end of a TCP connection: an ordered stream with a window, a half-close and resets.
  */
+import type { Later } from "../../../scenarios/later.ts";
 import { errno } from "./errno.ts";
 
 export const readable = 1;
 export const writable = 2;
 /** The bytes that may be on their way or unread. Linux's buffers have about this size. */
 const windowBytes = 1 << 20;
+
+/**
+ * A keep-alive probe finds a peer that has lost power after this time. Go waits 15 s or more, and etcd's peers 30 s, which
+ * is longer than a run waits for a member to catch up.
+ */
+export const keepAliveMs = 2_000;
 
 export interface Address {
   readonly ip: number;
@@ -18,25 +25,33 @@ export type Arrival = () => unknown;
 /** Carries the packets of one direction, in order. `bytes` is absent for a packet without data. */
 export type Carrier = (arrive: Arrival, bytes?: Uint8Array) => void;
 
+interface End {
+  readonly address: Address;
+  readonly carry: Carrier;
+  readonly later: Later;
+}
+
 export class Socket {
   readonly type = "socket";
   readonly address: Address;
   /** 0 while the connection works, or else an error number. */
   status = 0;
-  /** It sends keep-alive probes, so it notices a peer that has lost power. */
+  /** It notices at once that its peer has lost power. */
   isProbing = false;
   /** Called when the socket becomes readable or writable. */
   onReady: (mode: number) => void = () => undefined;
   readonly #carry: Carrier;
+  readonly #later: Later;
   #peer: Socket = this;
   #inbox: Uint8Array[] = [];
   #unreadBytes = 0;
   #hasEnd = false;
   #isClosed = false;
 
-  private constructor(address: Address, carry: Carrier) {
+  private constructor({ address, carry, later }: End) {
     this.address = address;
     this.#carry = carry;
+    this.#later = later;
   }
 
   /**
@@ -44,12 +59,8 @@ export class Socket {
    *
    * @param accept runs when the request arrives. Returns false if no process listens
    */
-  static connect(
-    client: { readonly address: Address; readonly carry: Carrier },
-    server: { readonly address: Address; readonly carry: Carrier },
-    accept: (socket: Socket) => boolean,
-  ): Socket {
-    const [near, far] = [new Socket(client.address, client.carry), new Socket(server.address, server.carry)];
+  static connect(client: End, server: End, accept: (socket: Socket) => boolean): Socket {
+    const [near, far] = [new Socket(client), new Socket(server)];
     near.#peer = far;
     far.#peer = near;
     near.status = errno.EINPROGRESS;
@@ -115,7 +126,7 @@ export class Socket {
     });
   }
 
-  /** @param isSilent the peer learns of the end only when it sends, as after a power loss */
+  /** @param isSilent the peer learns of the end only when it sends or probes, as after a power loss */
   close(isSilent = false): void {
     const hasUnreadBytes = this.#inbox.length > 0;
     this.#isClosed = true;
@@ -123,7 +134,8 @@ export class Socket {
     this.onReady = () => undefined;
     // A peer that waits for the window would never send. Its probes of the window meet a reset.
     if (isSilent ? this.#peer.isProbing || this.#unreadBytes >= windowBytes : hasUnreadBytes) this.#reset();
-    else if (!isSilent) this.end();
+    else if (isSilent) this.#later(keepAliveMs, () => this.#reset());
+    else this.end();
   }
 
   #receive(bytes: Uint8Array): boolean {

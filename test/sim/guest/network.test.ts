@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { errno } from "../../../sim/guest/host/errno.ts";
 import { Network } from "../../../sim/guest/host/network.ts";
+import { keepAliveMs, type Socket } from "../../../sim/guest/host/socket.ts";
 import { nsPerMs, Timeline } from "../../../sim/guest/host/timeline.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
@@ -67,17 +68,19 @@ test("a closed port refuses a connection, and a port in use refuses a listener",
   expect([socket.status, network.listen(2, { ip: 0, port: 80 })]).toEqual([errno.ECONNREFUSED, errno.EADDRINUSE]);
 });
 
-test("after a power loss, a peer learns of the end only when it sends or probes", () => {
-  const [silent, probing] = [connected(), connected()];
-  probing.client.isProbing = true;
-  for (const { server, settle } of [silent, probing]) {
+test("after a power loss, a peer learns of the end when it sends, or else with its next keep-alive probe", () => {
+  const noticedAfterMs = (act: (client: Socket) => void): number => {
+    const { timeline, client, server } = connected();
+    const fromMs = timeline.nowMs;
+    act(client);
     server.close(true);
-    settle();
-  }
-  expect([silent.client.hasEnded, probing.client.hasEnded]).toEqual([false, true]);
-  silent.client.write(Buffer.from("anyone?"));
-  silent.settle();
-  expect(silent.client.status).toBe(errno.ECONNRESET);
+    while (client.status !== errno.ECONNRESET && timeline.step());
+    expect(client.status).toBe(errno.ECONNRESET);
+    return timeline.nowMs - fromMs;
+  };
+  expect(noticedAfterMs(() => undefined)).toBeGreaterThan(keepAliveMs);
+  expect(noticedAfterMs((client) => client.write(Buffer.from("anyone?")))).toBeLessThan(keepAliveMs);
+  expect(noticedAfterMs((client) => Object.assign(client, { isProbing: true }))).toBeLessThan(keepAliveMs);
 });
 
 test("traffic on one link does not change the delays of another", () => {
