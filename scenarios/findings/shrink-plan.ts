@@ -6,7 +6,7 @@
 import { memberConfigFields } from "../../core/index.ts";
 import { compareText } from "../history/operations.ts";
 import { isRepair } from "../plan/faults.ts";
-import type { Plan, PlannedMember, PlannedOperation } from "../plan/plan.ts";
+import type { Plan, PlannedClient, PlannedMember, PlannedOperation } from "../plan/plan.ts";
 import { checkPlan } from "../plan/plan-format.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
@@ -33,7 +33,7 @@ export const shrinkPlan = (smallest: SmallestPlan<Plan>): Attempts<Plan> =>
  */
 export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   if (smallest.plan.faults.length > 0) yield* smallest.offer({ ...smallest.plan, faults: [] });
-  while (yield* smallest.offer(firstHalf(smallest.plan)));
+  while (yield* smallest.offer(firstPart(smallest.plan, 1 / 2)));
   yield* smallest.removeKinds(
     ({ faults }) => faults.flatMap(({ fault }) => (isRepair(fault) ? [] : fault.fault)),
     (plan, kind) => readable({ ...plan, faults: plan.faults.filter(({ fault }) => fault.fault !== kind) }),
@@ -54,6 +54,16 @@ export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
     );
   while (loadOf(smallest.plan).length > 1 && (yield* smallest.offer(thinned(smallest.plan))));
   yield* smallest.removeItems([faultList]);
+}
+
+/**
+ * For a world that repeats its runs exactly, but slowly. A cut of the end leaves all earlier events as they were, so it is
+ * the surest step. A run with fewer clients is then cheaper for every later attempt.
+ */
+export function* cutPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  for (const share of [1 / 2, 3 / 4, 7 / 8]) while (yield* smallest.offer(firstPart(smallest.plan, share, 100)));
+  if (smallest.plan.faults.length > 0) yield* smallest.offer({ ...smallest.plan, faults: [] });
+  yield* smallest.removeItems([watchList, loadClientList]);
 }
 
 /** The fault of a program, or of a plan. */
@@ -85,6 +95,18 @@ const watchList: PlanList<Plan> = {
 const clientList: PlanList<Plan> = {
   length: ({ clients }) => clients.length,
   without: (plan, from, count) => ({ ...plan, clients: plan.clients.toSpliced(from, count) }),
+};
+
+const hasLoad = ({ phases }: Plan, { calls }: PlannedClient): boolean =>
+  calls.some(({ atMs }) => atMs < phases.safetyMs);
+
+/** The clients that call during the faults. */
+const loadClientList: PlanList<Plan> = {
+  length: (plan) => plan.clients.filter((client) => hasLoad(plan, client)).length,
+  without: (plan, from, count) => {
+    const removed = plan.clients.filter((client) => hasLoad(plan, client)).slice(from, from + count);
+    return { ...plan, clients: plan.clients.filter((client) => !removed.includes(client)) };
+  },
 };
 
 const faultList: PlanList<Plan> = {
@@ -122,9 +144,9 @@ function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   }
 }
 
-/** Removes the second half of the fault phase with its calls, unless less than a second would remain. */
-function firstHalf(plan: Plan): Plan | undefined {
-  const safetyMs = plan.phases.safetyMs >> 1;
+/** Keeps this share of the fault phase with its calls, unless less than `msMin` would remain. */
+function firstPart(plan: Plan, share: number, msMin = 1_000): Plan | undefined {
+  const safetyMs = Math.floor(share * plan.phases.safetyMs);
   const cutMs = plan.phases.safetyMs - safetyMs;
   const clients = withoutCalls(
     plan,
@@ -134,7 +156,7 @@ function firstHalf(plan: Plan): Plan | undefined {
     calls: client.calls.map((call) => (call.atMs < safetyMs ? call : { ...call, atMs: call.atMs - cutMs })),
   }));
   const faults = plan.faults.filter(({ atMs }) => atMs < safetyMs);
-  return safetyMs < 1_000 ? undefined : readable({ ...plan, faults, clients, phases: { ...plan.phases, safetyMs } });
+  return safetyMs < msMin ? undefined : readable({ ...plan, faults, clients, phases: { ...plan.phases, safetyMs } });
 }
 
 /** Tries a network without loss, copies and reordering and with a constant delay, then each of these alone. */

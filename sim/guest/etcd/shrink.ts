@@ -2,7 +2,7 @@
  * Shrinks a plan for etcd members. A run takes seconds, so the largest cuts come first. Each stall is then narrowed to
  * the functions that matter.
  */
-import { shrinkPlan, shrinkSlowPlan } from "../../../scenarios/findings/shrink-plan.ts";
+import { cutPlan, shrinkPlan, shrinkSlowPlan } from "../../../scenarios/findings/shrink-plan.ts";
 import type { Attempts, SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
@@ -20,10 +20,14 @@ const probesOf = ({ clients, phases }: Plan): number =>
     .filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
 
 export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
+  const probesMin = Math.min(probesKept, probesOf(smallest.plan));
+  function* keepingProbes(attempts: Attempts<Plan>): Attempts<Plan> {
+    for (const attempt of attempts) if (probesOf(attempt.plan) >= probesMin) yield attempt;
+  }
+  yield* keepingProbes(cutPlan(smallest));
   yield* shrinkSlowPlan(smallest);
   yield* narrowStalls(smallest, historyOf);
-  const probesMin = Math.min(probesKept, probesOf(smallest.plan));
-  for (const attempt of shrinkPlan(smallest)) if (probesOf(attempt.plan) >= probesMin) yield attempt;
+  yield* keepingProbes(shrinkPlan(smallest));
   yield* narrowStalls(smallest, historyOf);
 }
 
