@@ -82,7 +82,10 @@ export class LocalMembers extends Supervisor {
   }
 
   /** Starts the member's process, connected to its links and its log. */
-  async launch(name: string, start: Command & Pick<ProcessStart, "env" | "cwd" | "onGone">): Promise<void> {
+  async launch(
+    name: string,
+    start: Command & Pick<ProcessStart, "env" | "cwd" | "onGone" | "mayLeaveGroup">,
+  ): Promise<void> {
     const logFile = this.logFileOf(name);
     this.#logOffsets.set(name, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
     const onGone = (pid: number): void => {

@@ -20,6 +20,8 @@ export interface ProcessStart {
   readonly logFile: string;
   /** Default: the working directory of this process. */
   readonly cwd?: string;
+  /** Its children may have sessions of their own, as those of PostgreSQL. Kills and pauses then search for them. */
+  readonly mayLeaveGroup?: boolean | undefined;
   /** Called when the process has ended, before `onEnd`. */
   readonly onGone?: (pid: number) => void;
 }
@@ -37,6 +39,7 @@ export type ProcessState = "running" | "paused" | "down";
 interface ProcessRun {
   readonly pid: number;
   readonly tree: ProcessTree;
+  readonly mayLeaveGroup: boolean;
   readonly ended: Promise<ProcessEnd>;
   /** The first process has ended, and its children go on. */
   isOrphaned?: true;
@@ -125,13 +128,18 @@ export class Supervisor {
   }
 
   /** Registers the process before its start is confirmed, so that `close` always finds it. */
-  #keep({ name, onGone }: ProcessStart, child: ChildProcess, pid: number, tree: ProcessTree): void {
+  #keep(
+    { name, onGone, mayLeaveGroup = false }: ProcessStart,
+    child: ChildProcess,
+    pid: number,
+    tree: ProcessTree,
+  ): void {
     tree.adopt(pid);
     const ended = new Promise<ProcessEnd>((resolve) => {
       child.once("exit", async (exitCode, signal) => {
         const own = { how: signal ?? `exit code ${exitCode}`, exitCode, signal };
         // A scan is too slow for each kill. Only a script that succeeds may have left a daemon outside its group.
-        const hasChildren = sendSignal(-pid, 0) || (exitCode === 0 && tree.scan().length > 0);
+        const hasChildren = sendSignal(-pid, 0) || ((exitCode === 0 || mayLeaveGroup) && tree.scan().length > 0);
         const last = hasChildren ? await endOfChildren(run, own) : own;
         const end = { name, ...last, expected: run.endExpected };
         if (this.#runs.get(name) === run) this.#runs.delete(name);
@@ -142,7 +150,7 @@ export class Supervisor {
         resolve(end);
       });
     });
-    const run: ProcessRun = { pid, tree, ended, paused: false, endExpected: false };
+    const run: ProcessRun = { pid, tree, mayLeaveGroup, ended, paused: false, endExpected: false };
     this.#runs.set(name, run);
     this.#updateGuard();
   }
@@ -228,8 +236,11 @@ export class Supervisor {
 /** Returns false if all processes have ended. */
 function send(run: ProcessRun, signal: NodeJS.Signals): boolean {
   if (signal === "SIGTERM" || signal === "SIGKILL") run.endSignal = signal;
-  if (run.isOrphaned === undefined) return sendSignal(-run.pid, signal);
-  run.tree.signal(signal);
+  // After SIGTERM, a server ends its children itself.
+  const isForGroup = run.isOrphaned === undefined && (!run.mayLeaveGroup || signal === "SIGTERM");
+  if (isForGroup) return sendSignal(-run.pid, signal);
+  if (signal === "SIGKILL") run.tree.kill();
+  else run.tree.signal(signal);
   return true;
 }
 

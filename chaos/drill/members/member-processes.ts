@@ -15,7 +15,7 @@ import type { Command } from "../../cluster/link/links.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import { LocalMembers } from "../../cluster/local-members.ts";
 import type { InitialCluster, MemberAddresses } from "../../cluster/member-flags.ts";
-import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
+import type { ProcessEnd, ProcessStart } from "../../cluster/process/supervisor.ts";
 import type { Environment } from "../../cluster/programs.ts";
 import { failpointVariable } from "../../cluster/releases.ts";
 import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
@@ -40,13 +40,13 @@ export type Launcher = (
 ) => Promise<Command & { readonly env: Environment; readonly notes: readonly SettingNote[] }>;
 
 /** What the members run. */
-export interface MemberSetup {
+export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
   readonly launcher: Launcher;
   /** The binaries that members can change to. */
   readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
   /** The program makes disk faults at the drill's request, and reports a failed disk by its exit code. */
   readonly hasFaultPoints?: boolean;
-  /** Its words for a disk error are not known, so a broken disk explains every end of its process. */
+  /** Its messages are not known. So its log is not checked, and a broken disk explains every end of its process. */
   readonly hasUnknownLog?: boolean;
   /**
    * The members dial each other directly, on these ports. Only network namespaces can then break their links. Absent:
@@ -258,6 +258,7 @@ export class MemberProcesses extends LocalMembers {
         ...this.clocks.environmentOf(name),
         [failpointVariable]: this.#failpointAddresses.get(name),
       },
+      mayLeaveGroup: this.setup.mayLeaveGroup,
       onGone: (pid) => this.clocks.forget(pid),
     });
   }

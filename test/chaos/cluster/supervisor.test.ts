@@ -62,6 +62,18 @@ test("a paused process does nothing until it is resumed", async () => {
   await waitUntil(() => ticksOf("a") > before, "ticks after the pause");
 });
 
+test("a pause and a kill reach a child in a session of its own, if the server may have such children", async () => {
+  const child =
+    'require("node:child_process").spawn("sleep", ["999"], { detached: true, env: { PATH: process.env.PATH } })';
+  await supervisor.start({ ...program("a", `console.log(String(${child}.pid))`), mayLeaveGroup: true });
+  await waitUntil(() => ticksOf("a") > 0, "the id of the child");
+  const pid = Number(readFileSync(join(directory, "a.log"), "utf8"));
+  supervisor.pause("a");
+  await waitUntil(() => readFileSync(`/proc/${pid}/stat`, "utf8").includes(") T "), "the child is stopped");
+  await supervisor.kill("a");
+  await waitUntil(() => !isAlive(pid), "the end of the child");
+});
+
 test("a process that ends by itself is reported as unexpected and can be started again", async () => {
   await supervisor.start(program("a", "setTimeout(() => process.exit(7), 50)"));
   await waitUntil(() => ends.length === 1, "the end");

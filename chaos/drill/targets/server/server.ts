@@ -49,7 +49,13 @@ export function serverTarget(server: Server): Target {
     async open(options) {
       dropFlags(options, "the server of the command");
       const open = await openLocal(
-        { launcher, fileSystem, mayLackLeader: true, connect: ({ addresses }) => serverClientsOf(api, addresses) },
+        {
+          launcher,
+          fileSystem,
+          mayLeaveGroup: true,
+          mayLackLeader: true,
+          connect: ({ addresses }) => serverClientsOf(api, addresses),
+        },
         options,
       );
       // The command may only start a container, whose processes are not its descendants.
