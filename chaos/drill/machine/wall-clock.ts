@@ -56,6 +56,8 @@ export class WallClocks {
       FAKETIME_NO_CACHE: "1",
       FAKETIME_DONT_FAKE_MONOTONIC: "1",
       DONT_FAKE_MONOTONIC: "1",
+      // With this workaround, the timed waits of Java end at once, and its threads spin.
+      FAKETIME_FORCE_MONOTONIC_FIX: "0",
       NO_FAKE_STAT: "1",
     };
   }
