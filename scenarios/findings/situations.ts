@@ -4,11 +4,14 @@
  */
 import type { CheckResult } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import { unreported } from "../history/operations.ts";
 import { type Situation, type SituationCounts, situations } from "../plan/situations.ts";
 
 /** @param snapshots from the members' logs; undefined if the world cannot read them */
 export function situationsOf(history: readonly HistoryEvent[], snapshots: number | undefined): SituationCounts {
   const terms = new Set<number>();
+  /** The leaders of a store that has no terms. */
+  const leaders: string[] = [];
   const ended = new Set<string>();
   const compactions = new Set<number>();
   const counts = { memberRestarted: 0, historyCompacted: 0, watchCompacted: 0 };
@@ -16,16 +19,23 @@ export function situationsOf(history: readonly HistoryEvent[], snapshots: number
     if (event.type === "life" && event.event === "ended") ended.add(event.member);
     else if (event.type === "role" && (event.role === "leader" || event.role === "follower")) {
       if (event.role === "leader") terms.add(event.term);
+      if (event.role === "leader" && leaders.at(-1) !== event.member) leaders.push(event.member);
       if (ended.delete(event.member)) counts.memberRestarted += 1;
     } else if (event.type === "call" && event.operation.op === "compact") compactions.add(event.id);
     else if (event.type === "return" && event.outcome === "ok" && compactions.has(event.id))
       counts.historyCompacted += 1;
     else if (event.type === "watchReply" && event.compactRevision > 0) counts.watchCompacted += 1;
   }
+  const pauseTookEffect = silentPauses(history);
+  const [meta] = history;
+  // A store without revisions has no terms or compactions either.
+  if (meta?.type === "meta" && meta.startRevision === unreported) {
+    return { leaderChanged: Math.max(0, leaders.length - 1), memberRestarted: counts.memberRestarted, pauseTookEffect };
+  }
   return {
     leaderChanged: Math.max(0, terms.size - 1),
     ...(snapshots === undefined ? {} : { snapshotInstalled: snapshots }),
-    pauseTookEffect: silentPauses(history),
+    pauseTookEffect,
     ...counts,
   };
 }

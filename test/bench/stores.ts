@@ -1,6 +1,6 @@
 /*
  * Searches each built-in store in settings that must hold and in settings that must fail, and writes the table of
- * chaos/drill/targets/store/README.md. It takes about 35 minutes, and fails if a verdict is not the expected one.
+ * chaos/drill/targets/store/README.md. It takes about 40 minutes, and fails if a verdict is not the expected one.
  *
  *   npm run drill:stores -- [--jobs 2] [--seed 1] [TARGET…]
  *
@@ -18,23 +18,26 @@ const root = join(import.meta.dirname, "../..");
 const page = join(root, "chaos/drill/targets/store/README.md");
 const searchS = { holds: 600, violated: 300 };
 
-const rows = [
-  ["zookeeper", "holds"],
-  ["zookeeper:reads=linearizable", "violated"],
-  ["zookeeper:forceSync=no", "violated"],
-  ["consul", "holds"],
-  ["consul:reads=stale", "violated"],
-  ["redis", "holds"],
-  ["redis-sentinel", "violated"],
-] as const;
+/** A target, and the check that it must violate. The long searches come first. */
+const rows: readonly (readonly [target: string, violates?: string])[] = [
+  ["zookeeper"],
+  ["consul"],
+  ["redis"],
+  ["zookeeper:reads=linearizable", "linearizable"],
+  ["zookeeper:forceSync=no", "(?:durable|linearizable)"],
+  ["consul:reads=stale", "linearizable"],
+  ["redis-sentinel", "durable"],
+];
 
 const { values, positionals } = parseArgs({
   options: { jobs: { type: "string", default: "1" }, seed: { type: "string", default: "1" } },
   allowPositionals: true,
 });
 
-/** Stops a search that must fail after its first violation. The seconds include the start and the run without faults. */
-async function measure([target, expected]: (typeof rows)[number]): Promise<void> {
+/** Stops a search that must fail when it has broken its check. The seconds include the start and the run without faults. */
+async function measure([target, violates]: (typeof rows)[number]): Promise<void> {
+  const expected = violates === undefined ? "holds" : "violated";
+  const failure = new RegExp(`^ *\\d+ s +violated .*; ${violates ?? ""}`);
   const out = join(root, "reports/out/stores", target.replace(/\W/g, "-"));
   rmSync(out, { recursive: true, force: true });
   const flags = ["--search-s", `${searchS[expected]}`, "--shrink-s", "0", "--jobs", "1", "--seed", values.seed];
@@ -44,7 +47,7 @@ async function measure([target, expected]: (typeof rows)[number]): Promise<void>
   const drill = spawn(process.execPath, words, { stdio: ["ignore", "inherit", "pipe"] });
   createInterface(drill.stderr).on("line", (line) => {
     process.stderr.write(`${target}: ${line}\n`);
-    if (foundMs !== undefined || !/^[\d\s]+s\s+violated/.test(line)) return;
+    if (foundMs !== undefined || !failure.test(line)) return;
     foundMs = performance.now();
     if (expected === "violated") drill.kill("SIGINT");
   });
@@ -53,7 +56,8 @@ async function measure([target, expected]: (typeof rows)[number]): Promise<void>
   const { verdict, tested, runs, faults, causes }: SearchSummary = JSON.parse(
     readFileSync(join(out, "search.json"), "utf8"),
   );
-  if (verdict !== expected || (expected === "violated" && seconds > searchS.violated)) process.exitCode = 1;
+  if (verdict !== expected || (expected === "violated" && (foundMs === undefined || seconds > searchS.violated)))
+    process.exitCode = 1;
   const found = [...new Set(causes.map(({ check, rule }) => `\`${check}\`: ${rule}`))].join(", ");
   const cells = [`\`${target}\``, tested[0]?.version, expected, verdict, seconds, runs, faults, found || "–"];
   const lines = readFileSync(page, "utf8").split("\n");

@@ -11,8 +11,10 @@ import {
   foreignAnswer,
   foreignCall,
   foreignFailure,
+  foreignMeta,
   foundAnswer,
 } from "../../scenarios/check/formats/foreign.ts";
+import { situationsOf } from "../../scenarios/findings/situations.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { type FinalOutput, FinalSession } from "../../scenarios/session/final.ts";
@@ -63,6 +65,14 @@ test.each([
 
 test("members without revisions never differ at a revision", () => {
   expect(divergenceOf([put("a"), put("b"), get("a", "n2")].flat())).toBeUndefined();
+});
+
+test("without terms, each change of the leading member is an election", () => {
+  const roles = ["n1", "n1", "n2", "n1"].map(
+    (member) => ({ type: "role", atMs: 0, member, role: "leader", term: 0 }) as const,
+  );
+  const met = situationsOf([foreignMeta("store", unreported), ...roles], 0);
+  expect(met).toEqual({ leaderChanged: 2, memberRestarted: 0, pauseTookEffect: 0 });
 });
 
 /** Answers each final read one second after its call. Returns the members that were asked, and the missing reads. */

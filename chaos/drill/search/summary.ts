@@ -105,7 +105,9 @@ const skippedShownMax = 10;
 export function linesOfSummary(summary: SearchSummary): string[] {
   const { verdict, target, seconds, runs, operations, faults, skippedFaults, causes, undecided } = summary;
   const fresh = causes.filter(({ isKnown }) => !isKnown).length;
-  const met = Object.entries(situations).map(([name, text]) => `${countText(summary.situations[name] ?? 0)} × ${text}`);
+  // A run has no count for a situation that its target cannot show.
+  const observable = Object.entries(situations).filter(([name]) => name in summary.situations);
+  const met = observable.map(([name, text]) => `${countText(summary.situations[name] ?? 0)} × ${text}`);
   return [
     ...causes.flatMap(linesOfCause),
     `${verdict.padEnd(8)} search of ${seconds} s on ${target}: ${fresh} new and ${causes.length - fresh} known causes in ${runs} runs`,

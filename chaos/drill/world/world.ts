@@ -307,7 +307,7 @@ class DrillRun {
       ...this.#ownChecks(outcome),
       ...checkFlags(history),
       ...this.#liveChecks,
-      ...(logs === undefined ? [] : [logs.check]),
+      ...(logs === undefined || this.#open?.processes?.setup.hasUnknownLog === true ? [] : [logs.check]),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
     const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);

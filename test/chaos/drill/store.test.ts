@@ -120,6 +120,7 @@ describe("a bad store file", () => {
     ["misspells a part", "compareAndSwap() {},", 2, /s\.ts: store\.compareAndSwap.*compareAndSet/],
     ["throws while it loads", "nodes: missing,", 2, "s.ts:9:10: missing is not defined"],
     ["lacks its server", 'start: () => ["absent-server"], install: "get it",', 2, "is not installed; run: get it"],
+    ["cannot tell its version", 'version: ["false"], install: "get it",', 2, "to install the server, run: get it"],
     ["has a call that throws", "write: (map) => map.put(),", 2, /s\.ts:9:\d+: write: .*not a function/],
     ["returns no string", "read: () => 7,", 2, "s.ts: read: it returned 7; return a string"],
     ["ends its process", "read: () => process.exit(5),", 2, "has ended (exit code 5)"],

@@ -63,24 +63,18 @@ const updates: OperationSource = {
   },
 };
 
-/** One client stays at each node, so that it sees what a node answers while it is cut off. Calls come in bursts, so that they overlap. */
+/**
+ * Two clients stay at each node, so that they see what it answers while it is cut off. One of them only reads, because a
+ * write would block it. Calls come in bursts, so that they overlap.
+ */
 export const storeLoad =
   (callsPerSecond: number): Workload =>
   (context) => {
-    const group = {
-      callsPerSecond: callsPerSecond / 2,
-      sources: [gets(4), writes, newKeys, updates],
-      burstEveryMs: 50,
-      timeoutMs: 2_000,
-    };
-    const groups = [
-      { ...group, clients: context.members.length, stays: true },
-      { ...group, clients: 3 },
-    ];
-    return grouped({ keys: 3, groups, isWatched: false })({
-      ...context,
-      pace: { ...context.pace, probesPerSecond: 10 },
-    });
+    const sources = [gets(1), writes, newKeys, updates];
+    const moving = { clients: 3, callsPerSecond: callsPerSecond / 3, sources, burstEveryMs: 50, timeoutMs: 2_000 };
+    const staying = { ...moving, clients: context.members.length, stays: true };
+    const load = grouped({ keys: 3, groups: [staying, { ...staying, sources: [gets(1)] }, moving], isWatched: false });
+    return load({ ...context, pace: { ...context.pace, probesPerSecond: 10 } });
   };
 
 /** Low enough that the nodes and the drill mostly wait. */

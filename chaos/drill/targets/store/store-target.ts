@@ -9,6 +9,7 @@ import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
 import type { Command } from "../../../cluster/link/links.ts";
+import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";
 import { createTemporaryDirectory } from "../../../cluster/process/temporary-directory.ts";
 import { isProgram, programNamed } from "../../../cluster/programs.ts";
@@ -36,6 +37,7 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
   /** What the nodes have run so far. The trial comes first, so the abilities can depend on them. */
   const programs = new Set<string>();
   let tested: Promise<Tested> | undefined;
+  const testedOnce = (): Promise<Tested> => (tested ??= testedOf(name, store));
   return {
     name,
     shortName: basename(store.file.name).replace(/\.\w+$/, ""),
@@ -47,8 +49,8 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     trial: trialOf(store),
     abilities: (network) => abilitiesOf(store, network, [...programs]),
     fit: (plan) => planOnStore(plan, store),
-    tested: () => (tested ??= testedOf(name, store)),
-    open: (options) => open(store, { ...setup, programs }, options),
+    tested: () => testedOnce(),
+    open: (options) => testedOnce().then(() => open(store, { ...setup, programs }, options)),
   };
 }
 
@@ -86,10 +88,17 @@ async function clockOf(store: LoadedStore, programs: readonly string[]): Promise
   return probeWallClockOf(server, scratch).finally(() => rmSync(scratch, { recursive: true, force: true }));
 }
 
-async function testedOf(program: string, { version: command }: LoadedStore): Promise<Tested> {
+/** @throws OptionError if the server is missing */
+async function testedOf(program: string, { version: command, file, install }: LoadedStore): Promise<Tested> {
   const signal = AbortSignal.timeout(onThisMachine(10_000));
   const printed = command && (await runProgram(command.map(String), { signal }));
-  const version = printed?.exitCode === 0 ? /\d+(?:\.\d+)+/.exec(printed.stdout + printed.stderr)?.[0] : undefined;
+  const output = `${printed?.stdout}\n${printed?.stderr}`;
+  if (printed?.exitCode) {
+    const remedy =
+      install === undefined ? "install the server, or correct the command" : `to install the server, run: ${install}`;
+    throw new OptionError(`${file.name}: the command of version failed; ${remedy}\n${logExcerpt(output.split("\n"))}`);
+  }
+  const version = /\d+(?:\.\d+)+/.exec(output)?.[0];
   return { program, ...(version === undefined ? {} : { version }), flags: [] };
 }
 
@@ -119,9 +128,13 @@ async function open(
     cluster = created;
     return created;
   };
-  const opened = await openMembers({ ...setup, launcher, hasUnknownLog: true, directPorts: shared ?? [] }, options, {
-    create,
-  });
+  const opened = await openMembers(
+    { ...setup, launcher, hasUnknownLog: true, mayLeaveGroup: true, directPorts: shared ?? [] },
+    options,
+    {
+      create,
+    },
+  );
   // A kernel would write the files of a first start within half a minute, and many servers rely on that.
   for (const name of opened.cluster.names) await opened.processes?.changeFiles(name, { kills: false }, () => undefined);
   const close = async () => {

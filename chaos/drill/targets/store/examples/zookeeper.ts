@@ -11,11 +11,15 @@ import zookeeper, { type Client, type Stat } from "node-zookeeper-client";
 
 const reads = setting("reads", ["stale", "linearizable"]);
 const forceSync = setting("forceSync", ["yes", "no"]);
+const emptyLog = setting("emptyLog", ["delete", "keep"]);
 
 const { NO_NODE, NODE_EXISTS, BAD_VERSION } = zookeeper.Exception;
 const classPath =
   process.env["ZOOKEEPER_CLASSPATH"] ?? "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
 const java = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", classPath];
+
+/** ZooKeeper 3.8.0 does not start with a log whose header a power loss has cut off. Such a log has no transaction. */
+const repair = ["sh", "-c", 'find "$0" -name "log.*" -size -16c -delete; exec "$@"'];
 
 type Done = (error: unknown, data?: unknown, stat?: Stat) => void;
 /** Returns undefined after the error with the code `unless`. */
@@ -55,7 +59,10 @@ export default store({
     writeFileSync(`${directory}/zoo.cfg`, lines.join("\n"));
     writeFileSync(`${directory}/myid`, `${id}`);
   },
-  start: ({ directory }) => [...java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", `${directory}/zoo.cfg`],
+  start: ({ directory }) => [
+    ...(emptyLog === "delete" ? [...repair, directory] : []),
+    ...[...java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", `${directory}/zoo.cfg`],
+  ],
 
   async connect({ host, ports }) {
     const zk = zookeeper.createClient(`${host}:${ports.client}`, { sessionTimeout: 6_000, retries: 0 });
