@@ -7,7 +7,9 @@ import { join } from "node:path";
 import { BuildError } from "./build-error.ts";
 import type { BuildObserver } from "./build-etcd.ts";
 import { type GoPackage, type NativeBuild, nativeBuildOf } from "./go-package.ts";
-import { copyModule, type ListedModule, type ModuleCopy } from "./module-copy.ts";
+import { type LinuxFiles, linuxFilesOf, linuxVariables, useLinuxFiles } from "./linux-files.ts";
+import { blamedIn, type Listed } from "./listed-packages.ts";
+import { copyModule, type ModuleCopy } from "./module-copy.ts";
 import { changedPackages, packageOverlay } from "./package-overlay.ts";
 import { findToolchain, GoFailure, goRelease } from "./toolchain.ts";
 
@@ -18,18 +20,10 @@ export interface BuiltPackage extends GoPackage {
 /** Returns what a user can do with a package that cannot run in virtual time. */
 export type RealTimeAdvice = (native: NativeBuild) => string;
 
-/** The fields of `go list -json`. */
-interface Listed {
-  readonly ImportPath: string;
-  readonly Name?: string;
-  readonly Dir?: string;
-  readonly Standard?: boolean;
-  readonly Module?: ListedModule;
-  readonly IgnoredGoFiles?: readonly string[];
-  readonly TestGoFiles?: readonly string[];
-  readonly XTestGoFiles?: readonly string[];
+interface Place {
+  readonly goRoot: string;
+  readonly work: string;
 }
-const listedFields = "ImportPath,Name,Dir,Standard,Module,IgnoredGoFiles,TestGoFiles,XTestGoFiles";
 
 /** @throws BuildError */
 export async function buildPackage(
@@ -37,27 +31,20 @@ export async function buildPackage(
   observer: BuildObserver,
   advice: RealTimeAdvice,
 ): Promise<BuiltPackage> {
-  const { written, folder, isTest } = source;
   const work = mkdtempSync(join(tmpdir(), "faultline-go-"));
-  let packages: readonly Listed[] = [];
+  let build: PackageBuild | undefined;
   try {
     const go = await findToolchain({ work, signal: observer.signal, onLine: observer.onProgress });
-    const module = await copyModule(go, { folder, work });
-    packages = await list(module, "-deps", ...(isTest ? ["-test"] : []), ".");
-    const own = packages.find(({ Dir }) => Dir !== undefined && realpathSync(Dir) === realpathSync(folder));
-    if (isTest && own?.Name !== undefined && own.TestGoFiles === undefined && own.XTestGoFiles === undefined) {
-      const remedy = "give the folder of a program or of tests; for tests behind a build tag, set GOFLAGS=-tags=NAME";
-      throw new BuildError(`the Go package ${written} has neither a function main nor tests; ${remedy}`);
-    }
-    const overlay = await overlayFor(packages, module, { goRoot: go.goRoot, work });
-    const output = join(work, "program.wasm");
-    const flags = [`-overlay=${overlay}`, "-trimpath", "-ldflags=-buildid=", "-o", output, "."];
-    await (isTest ? module.ask("test", "-c", "-vet=off", ...flags) : module.ask("build", "-v", ...flags));
-    return { ...source, bytes: readFileSync(output) };
+    build = new PackageBuild(source, await copyModule(go, { folder: source.folder, work }), {
+      goRoot: go.goRoot,
+      work,
+    });
+    return { ...source, bytes: await build.compile() };
   } catch (error) {
     if (!(error instanceof GoFailure)) throw error;
+    const reason = reasonOf(error.message, build?.packages ?? []);
     const { message } = error.explainedAs(
-      `${written} does not compile for virtual time${reasonOf(error.message, packages)}`,
+      `the Go package ${source.written} does not compile for virtual time${reason}`,
     );
     throw new BuildError(`${message}\n${advice(nativeBuildOf(source))}`);
   } finally {
@@ -66,44 +53,104 @@ export async function buildPackage(
   }
 }
 
-async function list(module: ModuleCopy, ...args: readonly string[]): Promise<readonly Listed[]> {
-  const objects = await module.ask("list", "-e", `-json=${listedFields}`, ...args);
-  return JSON.parse(`[${objects.replace(/^\}\n\{/gm, "},{")}]`);
-}
+class PackageBuild {
+  /** The package and all that it imports. */
+  packages: readonly Listed[] = [];
+  readonly #source: GoPackage;
+  readonly #module: ModuleCopy;
+  readonly #place: Place;
+  readonly #changed = changedPackages();
+  /** By import path, the packages that do not compile with their files for WebAssembly. */
+  readonly #asOnLinux = new Map<string, LinuxFiles>();
 
-async function overlayFor(
-  packages: readonly Listed[],
-  module: ModuleCopy,
-  place: { readonly goRoot: string; readonly work: string },
-): Promise<string> {
-  const changed = changedPackages();
-  const folders = new Map<string, string>();
-  const withoutGoMod = new Map<string, string>();
-  for (const { ImportPath: path, Dir: folder, Module: owner } of packages) {
-    if (!changed.has(path) || folder === undefined || owner === undefined) continue;
-    const root = await module.moveOutOfCache(owner);
-    folders.set(path, root === undefined ? folder : join(root, path.slice(owner.Path.length)));
-    if (root !== undefined && !existsSync(join(root, "go.mod"))) withoutGoMod.set(root, owner.Path);
+  constructor(source: GoPackage, module: ModuleCopy, place: Place) {
+    this.#source = source;
+    this.#module = module;
+    this.#place = place;
   }
-  const overlay = packageOverlay(place, folders);
-  for (const [root, path] of withoutGoMod) overlay.set(join(root, "go.mod"), `${path}.mod`, `module ${path}\n`);
-  return overlay.write();
+
+  async compile(): Promise<Uint8Array> {
+    const output = join(this.#place.work, "program.wasm");
+    const command = this.#source.isTest ? ["test", "-c", "-vet=off"] : ["build", "-v"];
+    await this.#listPackages();
+    this.#assertRunnable();
+    for (;;) {
+      try {
+        await this.#module.run([
+          ...command,
+          await this.#overlayFlag(),
+          "-trimpath",
+          "-ldflags=-buildid=",
+          "-o",
+          output,
+          ".",
+        ]);
+        return readFileSync(output);
+      } catch (error) {
+        if (!(error instanceof GoFailure) || !(await this.#takeLinuxFiles(error.message))) throw error;
+        await this.#listPackages(await this.#overlayFlag());
+      }
+    }
+  }
+
+  async #listPackages(...flags: readonly string[]): Promise<void> {
+    this.packages = await this.#module.list([...flags, "-deps", ...(this.#source.isTest ? ["-test"] : []), "."]);
+  }
+
+  #assertRunnable(): void {
+    const { written, folder, isTest } = this.#source;
+    const own = this.packages.find(({ Dir }) => Dir !== undefined && realpathSync(Dir) === realpathSync(folder));
+    if (!isTest || own?.Name === undefined || own.TestGoFiles !== undefined || own.XTestGoFiles !== undefined) return;
+    const remedy = "give the folder of a program or of tests; for tests behind a build tag, set GOFLAGS=-tags=NAME";
+    throw new BuildError(`the Go package ${written} has neither a function main nor tests; ${remedy}`);
+  }
+
+  /** Returns false if Linux has no further file for any of the packages that the output blames. */
+  async #takeLinuxFiles(output: string): Promise<boolean> {
+    const before = this.#asOnLinux.size;
+    for (const onWasm of blamedIn(output, this.packages)) {
+      const path = onWasm.ImportPath;
+      if (
+        this.#changed.has(path) ||
+        this.#asOnLinux.has(path) ||
+        onWasm.IgnoredGoFiles === undefined ||
+        /\s/.test(path)
+      )
+        continue;
+      const [onLinux] = await this.#module.list([path], linuxVariables);
+      const files = onLinux && linuxFilesOf(onWasm, onLinux);
+      if (files !== undefined) this.#asOnLinux.set(path, files);
+    }
+    return this.#asOnLinux.size > before;
+  }
+
+  async #overlayFlag(): Promise<string> {
+    const folders = new Map<string, string>();
+    const withoutGoMod = new Map<string, string>();
+    for (const { ImportPath: path, Dir: folder, Module: owner } of this.packages) {
+      if (!(this.#changed.has(path) || this.#asOnLinux.has(path)) || folder === undefined || owner === undefined)
+        continue;
+      const root = await this.#module.moveOutOfCache(owner);
+      folders.set(path, root === undefined ? folder : join(root, path.slice(owner.Path.length)));
+      if (root !== undefined && !existsSync(join(root, "go.mod"))) withoutGoMod.set(root, owner.Path);
+    }
+    const overlay = packageOverlay(this.#place, folders);
+    for (const [root, path] of withoutGoMod) overlay.set(join(root, "go.mod"), `${path}.mod`, `module ${path}\n`);
+    for (const [path, folder] of folders) {
+      const files = this.#asOnLinux.get(path);
+      if (files !== undefined) useLinuxFiles(overlay, folder, files);
+    }
+    return `-overlay=${overlay.write()}`;
+  }
 }
 
 /** Returns the end of a sentence, or nothing if Go's output shows no usual cause. */
 function reasonOf(output: string, packages: readonly Listed[]): string {
-  const isNamed = ({ ImportPath: path }: Listed): boolean => output.split(/[\s:]+/).includes(path);
-  const failed = packages.filter((each) => !each.Standard && isNamed(each));
-  const ignoredIn = ({ Dir: folder = "", IgnoredGoFiles: files = [] }: Listed, pattern: RegExp): boolean =>
-    files.some((file) => pattern.test(`${file}\n${readFileSync(join(folder, file), "utf8")}`));
-  const withC = failed.find((each) => ignoredIn(each, /^\s*(?:import )?"C"/m));
-  if (withC !== undefined) return `, because ${withC.ImportPath} uses cgo`;
-  if (/undefined: (?:syscall|unix)\.|type (?:syscall|unix)\./.test(output))
-    return ", because it makes calls that only Linux has";
-  const forLinux = failed.find((each) =>
-    ignoredIn(each, /^\S+_(?:linux|unix)\.go\n|^\/\/go:build .*\b(?:linux|unix)\b/m),
+  const withC = blamedIn(output, packages).find(({ Dir: folder = "", IgnoredGoFiles: files = [] }) =>
+    files.some((file) => /^\s*(?:import )?"C"/m.test(readFileSync(join(folder, file), "utf8"))),
   );
-  if (forLinux !== undefined)
-    return `, probably because ${forLinux.ImportPath} has files for Linux but not for WebAssembly`;
+  if (withC !== undefined) return `, because ${withC.ImportPath} uses cgo`;
+  if (/(?:undefined:|type(?: \*)?) ?"?(?:syscall|unix)\b/.test(output))
+    return ", because it makes calls that only Linux has";
   return /requires go >= /.test(output) ? `, because it needs a later Go than ${goRelease}` : "";
 }

@@ -6,14 +6,8 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { dirname, join, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
+import { type Listed, type ListedModule, listFlags, packagesInOutput } from "./listed-packages.ts";
 import { type GoPlace, goRelease, type Toolchain } from "./toolchain.ts";
-
-/** A module as `go list -json` describes it. */
-export interface ListedModule {
-  readonly Path: string;
-  readonly Version?: string;
-  readonly Dir?: string;
-}
 
 interface WorkFile {
   readonly Use?: readonly { readonly DiskPath: string }[] | null;
@@ -22,7 +16,9 @@ interface WorkFile {
 
 export interface ModuleCopy {
   /** Runs a command such as `build` in the folder of the package, with the user's build tags. @throws GoFailure */
-  ask(command: string, ...args: readonly string[]): Promise<string>;
+  run(words: readonly string[]): Promise<string>;
+  /** @param variables such as another GOOS @throws GoFailure */
+  list(args: readonly string[], variables?: NodeJS.ProcessEnv): Promise<readonly Listed[]>;
   /**
    * Go refuses an overlay for files in the module cache. So such a module is replaced by a link to its own folder.
    *
@@ -54,9 +50,12 @@ export async function copyModule(
   if (goWork !== undefined) await edit(...absolutePaths(JSON.parse(await edit("-json")), dirname(goWork)));
   const mode = isVendored ? ["-mod=vendor"] : goWork === undefined ? ["-mod=mod"] : [];
   const flags = [...(userFlags.match(/--?tags=\S+/g) ?? []), ...mode, ...(goWork ? [] : [`-modfile=${copy}`])];
-  const place = { folder, variables: { GOWORK: goWork === undefined ? "off" : isVendored ? goWork : copy } };
+  const GOWORK = goWork === undefined ? "off" : isVendored ? goWork : copy;
+  const run = ([command = "", ...args]: readonly string[], variables: NodeJS.ProcessEnv = {}): Promise<string> =>
+    go.ask({ folder, variables: { GOWORK, ...variables } }, command, ...flags, ...args);
   return {
-    ask: (command, ...args) => go.ask(place, command, ...flags, ...args),
+    run,
+    list: async (args, variables) => packagesInOutput(await run(["list", ...listFlags, ...args], variables)),
     async moveOutOfCache({ Path: path, Version: version, Dir: cached }) {
       if (cached === undefined || !cached.startsWith(moduleCache)) return cached;
       const link = linkTo(cached);

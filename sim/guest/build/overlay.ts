@@ -154,7 +154,7 @@ export class Overlay {
       const rival = /^\/\/ Skipped if (\S+) exists/.exec(text)?.[1];
       if (target === undefined || !existsSync(target) || (rival && existsSync(join(target, rival)))) continue;
       const removed = text.startsWith("// Replaces the package.") ? readdirSync(target) : [];
-      for (const name of removed) if (name.endsWith(".go")) this.#replace[join(target, name)] = "";
+      for (const name of removed) if (name.endsWith(".go")) this.remove(join(target, name));
       this.#replace[join(target, basename(file))] = own;
     }
   }
@@ -167,6 +167,10 @@ export class Overlay {
     if (text.search(pattern) < 0) return false;
     this.set(original, file, text.replace(pattern, replacement));
     return true;
+  }
+
+  remove(path: string): void {
+    this.#replace[path] = "";
   }
 
   /** @param name a relative path that differs for each file */

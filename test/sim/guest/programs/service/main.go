@@ -10,7 +10,6 @@ import (
 	"os/signal"
 	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
 	"example.com/programs/etcd"
@@ -57,7 +56,7 @@ func register(client *etcd.Client) {
 // describe prints what a service finds around it, and ends at SIGTERM.
 func describe(client *etcd.Client) {
 	stop := make(chan os.Signal, 1)
-	signal.Notify(stop, syscall.SIGTERM)
+	signal.Notify(stop, stopSignal)
 	hostname, _ := os.Hostname()
 	config, _ := os.ReadFile(os.Args[2])
 	os.WriteFile(os.Args[2], config, 0o644)

@@ -1,0 +1,41 @@
+/*
+ * The packages of a program, as `go list` describes them.
+ */
+
+export interface ListedModule {
+  readonly Path: string;
+  readonly Version?: string;
+  readonly Dir?: string;
+}
+
+type Files = readonly string[];
+
+export interface Listed {
+  readonly ImportPath: string;
+  readonly Name?: string;
+  readonly Dir?: string;
+  readonly Standard?: boolean;
+  readonly Module?: ListedModule;
+  readonly GoFiles?: Files;
+  readonly TestGoFiles?: Files;
+  readonly XTestGoFiles?: Files;
+  readonly IgnoredGoFiles?: Files;
+}
+
+export const listFlags = [
+  "-e",
+  "-json=ImportPath,Name,Dir,Standard,Module,GoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles",
+];
+
+/** Go prints one object after the other. */
+export const packagesInOutput = (objects: string): readonly Listed[] =>
+  JSON.parse(`[${objects.replace(/^\}\n\{/gm, "},{")}]`);
+
+/** The packages outside Go's library in which the compiler has found an error, or lacks a name. */
+export function blamedIn(output: string, packages: readonly Listed[]): readonly Listed[] {
+  const words = output.split(/[\s:]+/);
+  return packages.filter(
+    ({ ImportPath: path, Name: name, Standard }) =>
+      !Standard && (words.includes(path) || output.includes(`undefined: ${name}.`)),
+  );
+}
