@@ -54,9 +54,11 @@ export const droppedStatus: Status = { code: rpcCodeNumbers.UNAVAILABLE, text: "
 /** Whether the connection of a call has failed. */
 export const isBroken = ({ text }: Status): boolean => text === refusedStatus.text || text === droppedStatus.text;
 
+export const healthPath = "/grpc.health.v1.Health/Check";
+
 /** Makes a call that no history records. Any answer of a server shows that it can be reached. */
 export function probe(transport: Transport, member: number, end: (status: Status) => void): void {
-  const head = { member, path: "/grpc.health.v1.Health/Check", requireLeader: false, token: undefined };
+  const head = { member, path: healthPath, requireLeader: false, token: undefined };
   const call = transport(head, { message: (_bytes, taken) => taken(), end });
   call.send(new Uint8Array(0));
   call.halfClose();

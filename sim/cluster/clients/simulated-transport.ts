@@ -18,6 +18,7 @@ import {
   type CallHead,
   type CallListener,
   droppedStatus,
+  healthPath,
   type OpenCall,
   okStatus,
   refusedStatus,
@@ -47,6 +48,14 @@ interface TransportOptions {
 
 const nothing = (): void => {};
 
+/** The core has no request for it. Status travels in its place, so that a member that is down refuses it. */
+const healthCheck: UnaryCall = {
+  ...unaryCalls.status,
+  decodeRequest: () => unaryCalls.status.decodeRequest(new Uint8Array()),
+  // HealthCheckResponse with the status SERVING.
+  encodeAnswer: () => Uint8Array.of(8, 1),
+};
+
 export class SimulatedTransport {
   readonly #options: TransportOptions;
   readonly #links: ClientLinks;
@@ -67,7 +76,8 @@ export class SimulatedTransport {
     const certificate = user === undefined ? undefined : ({ type: "certificate", user } as const);
     const credential = token === undefined ? certificate : ({ type: "token", token } as const);
     const options = { member, requireLeader, credential };
-    const method = path === "/etcdserverpb.Maintenance/Defragment" ? this.#defragment(member) : callsByPath.get(path);
+    const known = path === healthPath ? healthCheck : callsByPath.get(path);
+    const method = path === "/etcdserverpb.Maintenance/Defragment" ? this.#defragment(member) : known;
     if (method === undefined) {
       const text = `${path} is not simulated; run the program on real members with the option target: "faultline"`;
       const send = (): void => listener.end({ code: rpcCodeNumbers.UNIMPLEMENTED, text });

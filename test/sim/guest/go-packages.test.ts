@@ -74,6 +74,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const { code, stdout, stderr } = await runWith(options, "--", service, "register-again");
     expect(stdout).toMatch(/^reached +.*holder-cut-off/m);
     expect(stdout).toMatch(/seed 2 .*\n +report .*report\.html/);
+    // After the first refusal, the port stays closed while its member is down.
+    const membersDown = historyOf(/report +\S+members-down\S+/.exec(stdout)?.[0] ?? "");
+    expect(membersDown.match(/"connection refused".*/g)?.length).toBeLessThanOrEqual(2);
     expect(stdout + stderr).not.toContain("warning");
     expect(code).toBe(0);
   });
