@@ -45,7 +45,8 @@ export async function prepareGo(
   const packages = new Map<string, BuiltPackage>();
   const progress = new Progress();
   try {
-    for (const source of [main, ...helpers].filter(({ written }) => !packages.has(written))) {
+    for (const source of [main, ...helpers]) {
+      if (packages.has(source.written)) continue;
       const onProgress = (text: string): void => progress.show(`compiling ${source.written} for virtual time: ${text}`);
       const observer = { signal, onProgress, onNote: (text: string) => progress.print([text]) };
       packages.set(source.written, await buildPackage(source, observer, () => advice(nativeBuildOf(main))));

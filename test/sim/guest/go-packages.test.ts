@@ -84,16 +84,14 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("a service has its files, ports, signals and helpers, and changes no file of the user", async () => {
     const config = join(module, "config.txt");
     const before = [...filesOf(module), "config.txt"].sort();
-    const helpers = ["--setup", `${service} put setup done`, "--then", "cat {dir}/instance-2.*; false"];
+    const helpers = ["--setup", `${service} put setup done`, "--then", "cat {dir}/instance-2.* | tr '\\n' +"];
     writeFileSync(config, "its-config");
-    const options = "--server --instances 2 --faults none --seeds 1";
-    const { stderr } = await runWith(options, ...helpers, "--", service, "surroundings", config);
-    expect(stderr).toContain(
-      "| instance-2 read its-config, reached instance-1, found the set-up: true\n  | its-config",
-    );
+    const options = "--server --instances 2 --faults none --seeds 1 --report-all --wait-s 3600";
+    const { stdout } = await runWith(options, ...helpers, "--", service, "surroundings", config);
+    const history = historyOf(stdout.replace(/^ +/gm, ""));
+    expect(history).toContain("instance-2 read its-config, reached instance-1, found the set-up: true+its-config");
+    expect(history).toContain("got terminated");
     expect(filesOf(module)).toEqual(before);
-    const passed = await runWith(`${options} --report-all`, "--", service, "surroundings", config);
-    expect(historyOf(passed.stdout.replace(/^ +/gm, ""))).toContain("got terminated");
   });
 
   test("a stalled goroutine is named by its function and line", async () => {
