@@ -87,6 +87,7 @@ export function jsonOfRun(
     ...(run.limit === undefined ? {} : { limit: run.limit }),
     ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
+    ...(run.causes && { causes: run.causes.map(({ cause, known }) => ({ cause, isKnown: known !== undefined })) }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
     tested: testedOf(run),

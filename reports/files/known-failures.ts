@@ -40,7 +40,7 @@ export class KnownFailures {
         `${flag} ${path} contains the run ${run}; give another directory, or keep only its plan.json`,
       );
     }
-    for (const { file } of this.names().flatMap((name) => this.#filesOf(name))) requirePlan(file);
+    for (const { file } of this.names().flatMap((name) => this.#filesOf(name))) requirePlan(file, flag);
   }
 
   /** Names of the failures that have a plan, sorted. */
@@ -58,7 +58,7 @@ export class KnownFailures {
   /** The file of the smallest plan that any shard has stored. @throws UsageError when it is damaged */
   smallest(name: string): string {
     const file = this.#filesOf(name)[0]?.file ?? join(this.directoryOf(name), "plan.json");
-    requirePlan(file);
+    requirePlan(file, this.flag);
     return file;
   }
 
@@ -97,16 +97,16 @@ export class KnownFailures {
 
 /** The directory of whichever flag is given. @throws UsageError */
 export function openKnownFailures(flags: {
-  readonly known?: string;
-  readonly excuse?: string;
+  readonly known?: string | undefined;
+  readonly excuse?: string | undefined;
 }): KnownFailures | undefined {
   if (flags.excuse !== undefined) return new KnownFailures(flags.excuse, "--excuse");
   return flags.known === undefined ? undefined : new KnownFailures(flags.known);
 }
 
-function requirePlan(file: string): void {
+function requirePlan(file: string, flag: string): void {
   const reading = parseAnyPlan(readTextFile(file));
-  if (!reading.ok) throw new UsageError(`${file}: ${reading.error}; or move this file out of --known`);
+  if (!reading.ok) throw new UsageError(`${file}: ${reading.error}; or move this file out of ${flag}`);
 }
 
 export const lineOfFailure = ({ directory, isNew }: SettledFailure): string =>

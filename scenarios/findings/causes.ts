@@ -77,17 +77,28 @@ export function findingsOf(run: FailedRun & Checked): Finding[] {
 /**
  * Returns the run with its findings as `causes`. The finding with the lowest rank comes first, also among the checks.
  * Undefined if no finding has a finite rank.
+ *
+ * @param knownAs the directory that excuses a finding. Excused findings come last.
  */
-export function focusedOn<Run extends FailedRun & Checked>(run: Run, rankOf: (cause: string) => number) {
-  const findings = findingsOf(run).sort((a, b) => Math.sign(rankOf(a.cause) - rankOf(b.cause)) || 0);
+export function focusedOn<Run extends FailedRun & Checked>(
+  run: Run,
+  rankOf: (cause: string) => number,
+  knownAs?: (finding: Finding) => string | undefined,
+) {
+  const isKnown = (finding: Finding): number => Number(knownAs?.(finding) !== undefined);
+  const findings = findingsOf(run).sort(
+    (a, b) => isKnown(a) - isKnown(b) || Math.sign(rankOf(a.cause) - rankOf(b.cause)) || 0,
+  );
   const [first] = findings;
   if (first === undefined || !Number.isFinite(rankOf(first.cause))) return undefined;
   const checks = withViolationFirst(run.checks, first.check, runCauseOf(run, first).position);
-  return { ...run, checks, causes: findings.map((finding) => runCauseOf({ checks }, finding)) };
+  return { ...run, checks, causes: findings.map((finding) => runCauseOf({ checks }, finding, knownAs?.(finding))) };
 }
 
-function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding): RunCause {
-  return { cause, check, position: checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0 };
+/** @param known the directory that excuses the finding */
+export function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding, known?: string): RunCause {
+  const position = checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
+  return { cause, check, position, ...(known !== undefined && { known }) };
 }
 
 /** Puts a violation first, where reports look for the one to explain. */

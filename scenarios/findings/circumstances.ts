@@ -2,15 +2,17 @@
  * The evidence that a history gives for the mechanism of a violation, in a few fixed words. It tells bugs apart that break
  * the same rule. An event counts only if it can explain that violation, and not because it occurs somewhere in the run.
  */
+
 import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { CallEvent, FaultEvent, HistoryEvent, Operation, ReturnEvent } from "../history/history.ts";
 import type { Plan } from "../plan/plan.ts";
+import type { StepPlan } from "../plan/step-plan.ts";
 import type { RunResult } from "../run.ts";
 
 export type FailedRun = Pick<RunResult, "history" | "situations"> & {
   /** Absent: no watcher is known to be slow. */
-  readonly plan?: Pick<Plan, "watches"> | undefined;
+  readonly plan?: Pick<Plan, "watches"> | StepPlan | undefined;
 };
 
 /** Removes the paths, keys, names and numbers in which two messages of the same kind differ. */
@@ -94,7 +96,8 @@ export function watchCircumstanceOf({ history, plan, situations }: FailedRun, vi
     return `of a delete at the compaction revision${hasCrashed ? " after a crash" : ""}`;
   }
   const open = history[opened];
-  const planned = plan?.watches.find(({ client }) => open?.type === "watchOpen" && client === open.client);
+  const watchers = plan !== undefined && "watches" in plan ? plan.watches : [];
+  const planned = watchers.find(({ client }) => open?.type === "watchOpen" && client === open.client);
   return planned !== undefined && planned.slowByMs + (planned.stallMs ?? 0) > 0 ? "of a slow watcher" : afterSnapshot;
 }
 

@@ -75,7 +75,7 @@ export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
 }
 
 /** One new cause fails the run, whatever else it shows. */
-function knownCausesOf({ causes = [] }: JudgedRun): string | undefined {
+export function knownCausesOf({ causes = [] }: Pick<JudgedRun, "causes">): string | undefined {
   if (causes.length === 0 || causes.some(({ known }) => known === undefined)) return undefined;
   return `known cause: ${causes.map(({ cause }) => cause).join("; ")}`;
 }

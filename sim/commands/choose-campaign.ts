@@ -39,6 +39,7 @@ export interface CampaignFlags {
   readonly points?: true;
   readonly from?: readonly string[];
   readonly known?: string;
+  readonly excuse?: string;
   readonly shrinkS?: number;
   /** False with --no-shrink. */
   readonly shrink?: boolean;
@@ -66,8 +67,9 @@ export interface Campaign {
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
   readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
-  /** Directory of known failures. */
+  /** The directory of known failures, or that of excused causes. At most one is given. */
   readonly known: string | undefined;
+  readonly excuse: string | undefined;
   readonly shrinking: ShrinkLimits;
   /** Undefined: failed runs go to the default directory, and no overview is written. */
   readonly out: string | undefined;
@@ -126,6 +128,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     jobs,
     shard: shard && { ...shard, config: configOf(selection, flags), blob: blobPathOf(flags, shard) },
     known: flags.known,
+    excuse: flags.excuse,
     shrinking: shrinkLimitsOf(flags, isOfEtcd ? etcdShrinkSDefault : shrinkSDefault),
     out: flags.out,
     json: flags.json === true,
@@ -152,8 +155,9 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
     throw new UsageError(`--search-s chooses its own scenarios: leave ${scenarios.join(" ")} out, or use --seeds`);
   }
-  if (flags.known !== undefined && resolve(flags.known) === resolve(flags.out ?? defaultOut)) {
-    throw new UsageError(`--known ${flags.known} is also the directory of --out: give another one`);
+  const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
+  if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {
+    throw new UsageError(`${name} ${directory} is also the directory of --out: give another one`);
   }
 }
 

@@ -1,15 +1,19 @@
 /*
  * The failed runs of a campaign, by cause. The first few of each cause get a directory at once, so that a kill does not
- * lose them. At the end the smallest run of each cause is shrunk and told.
+ * lose them. At the end the smallest run of each cause is shrunk and told. A run that `--excuse` knows is only counted.
  */
+
 import { join } from "node:path";
 import type { Progress } from "../../reports/cli/command.ts";
 import { causesOf, groupOf, type ListedRun, linesOfCause } from "../../reports/explain/campaign/causes.ts";
 import { explanationOf } from "../../reports/explain/explanation.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
+import type { KnownCauses } from "../../reports/files/known-causes.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { readShrunk, runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
+import { findingsOf, focusedOn } from "../../scenarios/findings/causes.ts";
+import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";
@@ -28,6 +32,14 @@ export interface ShrinkLimits {
   readonly drills: number;
 }
 
+export interface FailedRunsOptions {
+  readonly out: string;
+  readonly mode: RunMode;
+  readonly progress: Progress;
+  /** The causes of `--excuse`. */
+  readonly excused?: KnownCauses | undefined;
+}
+
 interface Group {
   count: number;
   /** The run with the fewest parts, and its position in the list of runs. */
@@ -38,44 +50,67 @@ export class FailedRuns {
   readonly #out: string;
   readonly #mode: RunMode;
   readonly #progress: Progress;
+  readonly #excused: KnownCauses | undefined;
   readonly #groups = new Map<string, Group>();
   readonly runs: ListedRun[] = [];
 
-  constructor({ out, mode, progress }: { readonly out: string; readonly mode: RunMode; readonly progress: Progress }) {
+  constructor({ out, mode, progress, excused }: FailedRunsOptions) {
     this.#out = out;
     this.#mode = mode;
     this.#progress = progress;
+    this.#excused = excused;
   }
 
   /** @param isLast no run follows, so the failure needs no early notice */
   add(run: RunResult<AnyPlan | undefined>, isLast: boolean): ListedRun {
     const { plan } = run;
-    if (plan !== undefined) return this.#addWithPlan({ ...run, plan }, isLast);
+    const failed = plan && this.#withCauses({ ...run, plan });
+    if (failed !== undefined && knownCausesOf(failed) === undefined) return this.#addNew(failed, isLast);
     // A run that never ended leaves no plan to keep or to shrink.
-    const listed = { summary: summaryOf(run), directory: undefined };
+    const listed = { summary: summaryOf(failed ?? run), directory: undefined };
     this.runs.push(listed);
     return listed;
   }
 
-  #addWithPlan(given: RunResult<AnyPlan>, isLast: boolean): ListedRun {
+  #withCauses(run: RunResult<AnyPlan>): RunResult<AnyPlan> {
+    const excused = this.#excused;
     // A bug that shows in most runs must not hide a rare one.
-    const failed = scopeOf(given.plan).focus?.(given, (cause) => this.#groups.get(cause)?.count ?? 0) ?? given;
+    const rankOf = (cause: string): number => this.#groups.get(cause)?.count ?? 0;
+    if (excused === undefined) return scopeOf(run.plan).focus?.(run, rankOf) ?? run;
+    return focusedOn(run, rankOf, (finding) => excused.nameOf(finding)) ?? run;
+  }
+
+  #addNew(failed: RunResult<AnyPlan>, isLast: boolean): ListedRun {
     const path = join(this.#out, runNameOf(failed));
     // The seed does not repeat a plan that was shrunk or varied.
     const needsFile = failed.known !== undefined || failed.varied === true;
     const run = needsFile ? { ...failed, repeat: replayLine(path, this.#mode) } : failed;
     const count = this.#count(run);
     const isKept = needsFile || count <= directoriesPerCauseMax;
+    const position = this.runs.push({ summary: summaryOf(run), directory: undefined }) - 1;
     const listed = isKept
       ? { summary: writeRun(path, run), directory: path }
       : { summary: summaryOf(run), directory: undefined };
-    this.runs.push(listed);
+    this.runs[position] = listed;
+    this.#storeCauses(run);
     if (count === 1 && !isLast) {
       this.#progress.print([
         `found    ${explanationOf(listed.summary)?.name ?? "an undecided run"}: ${repeatLine(run)}`,
       ]);
     }
     return listed;
+  }
+
+  /** Adds the new causes of the run to those of `--excuse`, or gives them a smaller plan. */
+  #storeCauses(run: RunResult<AnyPlan>): void {
+    const excused = this.#excused;
+    if (excused === undefined) return;
+    for (const finding of findingsOf(run)) if (excused.nameOf(finding) === undefined) excused.offer(finding, run.plan);
+  }
+
+  /** Prints each cause. It writes nothing, so it also works on a full disk. */
+  tell(): void {
+    this.#progress.print(causesOf(this.runs).flatMap(linesOfCause));
   }
 
   /** Shrinks and prints each cause. After an abort it only prints. */
@@ -87,11 +122,13 @@ export class FailedRuns {
       const directory = join(this.#out, runNameOf(smallest.run));
       const how = { mode: this.#mode, shrinkMs, progress: this.#progress, signal };
       const summary = await explainRun(directory, smallest.run, how);
+      const shrunk = this.#excused && readShrunk(directory);
+      if (shrunk !== undefined) this.#storeCauses(shrunk);
       const drill = await tryAsDrill(directory, { ...how, attemptsMax: drills });
       if (drill !== undefined) rewriteReport(directory, simulatorScript(), { drill });
       this.runs[smallest.position] = { summary: { ...summary, ...(drill && { drill }) }, directory };
     }
-    this.#progress.print(causesOf(this.runs).flatMap(linesOfCause));
+    this.tell();
   }
 
   /** @returns the number of runs of this cause so far */

@@ -14,7 +14,8 @@ import { exitCodeOfJudgement, linesOfProblems } from "../../reports/explain/verd
 import { removeBlob, writeBlob } from "../../reports/files/blob.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { tellCi } from "../../reports/files/ci.ts";
-import { KnownFailures, lineOfFailure } from "../../reports/files/known-failures.ts";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { type KnownFailures, lineOfFailure, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
@@ -31,7 +32,7 @@ import { targetNameOf } from "../guest/etcd/target.ts";
 import { SimRandom } from "../random.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { Campaign } from "./choose-campaign.ts";
-import { Tally } from "./tally.ts";
+import { type RunOrigin, Tally } from "./tally.ts";
 import { replayLine } from "./write-run-command.ts";
 
 /** @returns the exit code */
@@ -59,35 +60,37 @@ class CampaignRunner {
   readonly #tally: Tally;
 
   constructor(campaign: Campaign, signal: AbortSignal) {
-    const { seeds, scenarios, mode, shard, known, json, builds, out = defaultOut } = campaign;
+    const { seeds, scenarios, mode, shard, known, excuse, json, builds, out = defaultOut } = campaign;
     this.#campaign = campaign;
     this.#signal = signal;
-    this.#known = known === undefined ? undefined : new KnownFailures(known);
-    this.#exchange = this.#known && new FailureExchange(this.#known, mode, builds && targetNameOf({ builds }));
+    this.#known = openKnownFailures({ known, excuse });
+    const failures = known === undefined ? undefined : this.#known;
+    const excused = excuse === undefined ? undefined : this.#known && new KnownCauses(this.#known);
+    this.#exchange = failures && new FailureExchange(failures, mode, builds && targetNameOf({ builds }));
     this.#counter = new CoverageCounter(scenarios, builds === undefined);
     const planned = seeds.count + (this.#exchange?.knownNames.length ?? 0);
-    this.#tally = new Tally({ planned, listedMax: Math.ceil(listedRunsMax / (shard?.count ?? 1)), out, json, mode });
+    this.#tally = new Tally({
+      planned,
+      listedMax: Math.ceil(listedRunsMax / (shard?.count ?? 1)),
+      out,
+      json,
+      mode,
+      excused,
+    });
   }
 
   async run(): Promise<number> {
-    const { shard, shrinking, jobs, mode, seeds } = this.#campaign;
+    const { shard } = this.#campaign;
     const signal = this.#signal;
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) removeBlob(shard.blob);
-    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count });
-    try {
-      await this.#runKnown();
-      await this.#runSeeds(pool);
-      await (this.#campaign.builds === undefined ? this.#search(pool) : this.#searchEtcd(pool));
-    } finally {
-      await pool.close();
-    }
+    const shrinkEndMs = await this.#runAndExplain().catch((error: unknown) => {
+      // A full disk must not hide what the campaign has found.
+      this.#tally.failed.tell();
+      throw error;
+    });
     const { coverage } = this.#counter;
     const isComplete = !signal.aborted;
-    // A job that is killed while it shrinks must not count as a missing shard.
-    if (isComplete && this.#tally.failed.runs.length > 0) this.#writeShard(coverage);
-    const shrinkEndMs = performance.now() + shrinking.totalMs;
-    await this.#tally.finish(shrinking, signal);
     this.#printCoverage(coverage);
     const { runs, unlisted, planned } = this.#tally;
     const judged = judgeCampaign({ runs, unlisted, planned, coverage });
@@ -101,6 +104,25 @@ class CampaignRunner {
     // The merge tells each cause once for all shards.
     if (shard === undefined) tellCi(this.#campaign.out ?? defaultOut, judged);
     return isIdle ? exitCodes.passed : exitCodeOfJudgement(judged.judgement, signal.aborted);
+  }
+
+  /** @returns the end of the time for shrinking */
+  async #runAndExplain(): Promise<number> {
+    const { shrinking, jobs, mode, seeds, builds } = this.#campaign;
+    const signal = this.#signal;
+    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count });
+    try {
+      await this.#runKnown();
+      await this.#runSeeds(pool);
+      await (builds === undefined ? this.#search(pool) : this.#searchEtcd(pool));
+    } finally {
+      await pool.close();
+    }
+    // A job that is killed while it shrinks must not count as a missing shard.
+    if (!signal.aborted && this.#tally.failed.runs.length > 0) this.#writeShard(this.#counter.coverage);
+    const shrinkEndMs = performance.now() + shrinking.totalMs;
+    await this.#tally.finish(shrinking, signal);
+    return shrinkEndMs;
   }
 
   async #runKnown(): Promise<void> {
@@ -120,11 +142,10 @@ class CampaignRunner {
       for (const batch of batches) if (!batch.some((task) => ended.has(task.scope))) yield batch;
     }
     for await (const finished of pool.run(remaining())) {
-      const { task, result } = finished;
+      const { task } = finished;
       if (ended.has(task.scope)) continue;
-      this.#count(finished);
-      this.#tally.add(result, task.scope === scope ? "planned" : "accompanying");
-      if (result.verdict !== "holds" && scopes[task.scope].isSmall) ended.add(task.scope);
+      const fails = this.#add(finished, task.scope === scope ? "planned" : "accompanying");
+      if (fails && scopes[task.scope].isSmall) ended.add(task.scope);
       if (ended.has(scope)) return;
     }
   }
@@ -137,9 +158,7 @@ class CampaignRunner {
     this.#tally.searchEndMs = endMs;
     for await (const finished of pool.run(search.batches())) {
       search.learn(finished.task, finished.reached, finished.result.events ?? 0);
-      this.#count(finished);
-      this.#tally.add(finished.result, "searched");
-      if (finished.result.verdict !== "holds" || performance.now() >= endMs) break;
+      if (this.#add(finished, "searched") || performance.now() >= endMs) break;
     }
     if (known !== undefined) writeCorpus(known, search.interesting);
   }
@@ -159,8 +178,7 @@ class CampaignRunner {
     }
     for await (const finished of pool.run(batches())) {
       search.learn({ features: finished.feedback?.features ?? [] }, new Set(finished.feedback?.situations));
-      this.#count(finished);
-      this.#tally.add(finished.result, "searched");
+      this.#add(finished, "searched");
       if (performance.now() >= endMs) break;
     }
   }
@@ -175,9 +193,12 @@ class CampaignRunner {
     await this.#exchange.shrink(budgetMs, this.#signal, (name) => print([`shrink   ${name}`]));
   }
 
-  #count(finished: FinishedTask): void {
+  /** @returns whether the run fails the campaign */
+  #add(finished: FinishedTask, origin: RunOrigin): boolean {
     this.#counter.add(finished);
+    const fails = this.#tally.add(finished.result, origin);
     this.#exchange?.add(finished.result);
+    return fails;
   }
 
   #printCoverage(coverage: Coverage): void {

@@ -51,6 +51,7 @@ export function run(argv: readonly string[]): Promise<number> {
       .addOption(flag("--shard"))
       .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
       .addOption(flag("--known", "they run first, and new ones are added"))
+      .addOption(flag("--excuse", "a new cause fails it, and is added").conflicts("known"))
       .addOption(
         flag(
           "--shrink-s",
@@ -115,6 +116,7 @@ const randomFlags = [
   "seeds",
   "from",
   "known",
+  "excuse",
   "shrinkS",
   "drills",
   "jobs",

@@ -8,26 +8,24 @@ import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/campaign/totals.ts";
 import { jsonOfRun, linesOfRun, linesOfTested } from "../../reports/explain/verdict.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { RunMode } from "../scope.ts";
-import { FailedRuns, type ShrinkLimits } from "./failed-runs.ts";
+import { FailedRuns, type FailedRunsOptions, type ShrinkLimits } from "./failed-runs.ts";
 import { writeRun } from "./write-run-command.ts";
 
-export interface TallyOptions {
+export interface TallyOptions extends Omit<FailedRunsOptions, "progress"> {
   readonly planned: number;
   /** Further passed runs are only counted. */
   readonly listedMax: number;
-  readonly out: string;
   readonly json: boolean;
-  readonly mode: RunMode;
 }
 
 /**
  * A failed run is always reported. A passed run of a search is only counted. A passed run of a small scope that
  * accompanies the planned runs is not even counted, so that `--seeds N` gives N results.
  */
-type RunOrigin = "planned" | "searched" | "accompanying";
+export type RunOrigin = "planned" | "searched" | "accompanying";
 
 export class Tally {
   readonly #options: TallyOptions;
@@ -36,6 +34,7 @@ export class Tally {
   readonly #startedMs = performance.now();
   #events = 0;
   #done = 0;
+  #excused = 0;
   planned: number;
   /** Set while a search runs. */
   searchEndMs: number | undefined;
@@ -57,21 +56,35 @@ export class Tally {
     return this.#counter.totals;
   }
 
-  add(result: RunResult<AnyPlan | undefined>, origin: RunOrigin): void {
+  /** @returns whether the run fails the campaign */
+  add(result: RunResult<AnyPlan | undefined>, origin: RunOrigin): boolean {
     const holds = result.verdict === "holds";
     this.#events += result.events ?? 0;
-    if (holds && origin === "accompanying") return;
+    if (holds && origin === "accompanying") return false;
     this.#done += 1;
     if (origin !== "planned") this.planned += 1;
-    if (holds && origin === "searched") this.#counter.count(result);
-    else this.#report(result);
+    const isCounted = holds && origin === "searched";
+    if (isCounted) this.#counter.count(result);
+    const isExcused = !isCounted && knownCausesOf(this.#report(result).summary) !== undefined;
+    if (isExcused) this.#excused += 1;
     this.#showProgress();
+    return !holds && !isExcused;
   }
 
-  #report(run: RunResult<AnyPlan | undefined>): void {
+  #report(run: RunResult<AnyPlan | undefined>): ListedRun {
     const isLast = this.#done >= this.planned;
-    const { directory } = run.verdict === "holds" ? this.#addPassed(run) : this.failed.add(run, isLast);
-    if (this.#options.json) process.stdout.write(`${JSON.stringify(jsonOfRun(run, directory))}\n`);
+    const listed = run.verdict === "holds" ? this.#addPassed(run) : this.failed.add(run, isLast);
+    const {
+      summary: { causes },
+      directory,
+    } = listed;
+    if (this.#options.json)
+      process.stdout.write(`${JSON.stringify(jsonOfRun({ ...run, ...(causes && { causes }) }, directory))}\n`);
+    return listed;
+  }
+
+  #failedText(): string {
+    return `${this.failed.runs.length - this.#excused} failed${this.#excused === 0 ? "" : `, ${this.#excused} excused`}`;
   }
 
   /** A passed run has its plan only if it is to be kept. */
@@ -90,9 +103,7 @@ export class Tally {
     const { planned, searchEndMs } = this;
     const leftS = searchEndMs === undefined ? (planned - this.#done) / rate : (searchEndMs - performance.now()) / 1_000;
     const runs = searchEndMs === undefined ? `${this.#done}/${planned}` : this.#done;
-    this.#progress.show(
-      `${runs} runs, ${rate.toFixed(1)}/s, ${this.failed.runs.length} failed, ${Math.ceil(leftS)} s left`,
-    );
+    this.#progress.show(`${runs} runs, ${rate.toFixed(1)}/s, ${this.#failedText()}, ${Math.ceil(leftS)} s left`);
   }
 
   /** Prints the causes of the failures, then the totals. The speed does not include the time for shrinking. */
@@ -106,7 +117,7 @@ export class Tally {
     const tested = this.planned === 1 ? [] : linesOfTested(this.runs.map(({ summary }) => summary));
     this.#progress.print([
       ...tested.map((line) => line.trimStart()),
-      `${done} runs, ${this.failed.runs.length} failed, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
+      `${done} runs, ${this.#failedText()}, in ${seconds.toFixed(1)} s (${rate} runs/s, ${speed} M events/s)`,
     ]);
   }
 

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { UsageError } from "../../reports/exit-code.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -97,4 +99,37 @@ test("a directory of runs is refused as the directory of known failures", async 
   expect((await sim("holds.ts", `--known ${out}`)).stderr).toContain("is also the directory of --out");
   await sim("holds.ts");
   expect((await printedBy(() => run(["merge", out, "--known", out]))).stderr).toContain("contains the run mine-1");
+});
+
+function excusing() {
+  const folder = temporaryFolder({ "fails.ts": failingScenario });
+  const [causes, out] = [join(folder, "my causes"), join(folder, "out")];
+  const sim = (...flags: string[]) =>
+    printedBy(() =>
+      run(["sim", "--from", join(folder, "fails.ts"), "--jobs", "1", "--no-shrink", "--out", out, ...flags]),
+    );
+  return { causes, out, sim };
+}
+
+test("a cause fails sim --excuse once, and then neither sim nor the merge of its shards", async () => {
+  const { causes, out, sim } = excusing();
+  expect(await sim("--excuse", causes)).toMatchObject({ code: 1, stderr: expect.stringContaining("(new)") });
+  const again = await sim("--excuse", causes, "--json", "--shard", "1/1");
+  expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining("0 failed, 1 excused") });
+  expect(JSON.parse(again.stdout)).toMatchObject({ verdict: "violated", run: null });
+  expect((await printedBy(() => run(["merge", out, "--excuse", causes, "--out", out]))).code).toBe(0);
+  // One cause that is missing fails the run again.
+  const [first = ""] = readdirSync(causes);
+  rmSync(join(causes, first), { recursive: true });
+  expect((await sim("--excuse", causes)).code).toBe(1);
+});
+
+test.each(["--known", "--excuse"])("a violation is told although %s is on a full disk", async (flag) => {
+  const { causes, sim } = excusing();
+  vi.spyOn(KnownFailures.prototype, "offer").mockImplementation(() => {
+    throw new UsageError("no space left on device");
+  });
+  const { code, stderr } = await sim(flag, causes);
+  expect(stderr).toMatch(/violated mine seed 1.*repeat .*no space left on device/s);
+  expect(code).toBe(2);
 });

@@ -16,7 +16,7 @@ import { tellCi } from "../../../reports/files/ci.ts";
 import { KnownCauses } from "../../../reports/files/known-causes.ts";
 import { isSameFile, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts";
-import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../../scenarios/run.ts";
@@ -115,12 +115,7 @@ function listedRunOf(
   repeatOf: (run: RunSummary) => string,
 ): ListedRun {
   const { repeat = repeatOf(summary), explanation } = summary;
-  const marked = findings.map((finding) => {
-    const { cause, check, violation } = finding;
-    const position = summary.checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
-    const known = knownCauses?.nameOf(finding);
-    return { cause, check, position, ...(known !== undefined && { known }) };
-  });
+  const marked = findings.map((finding) => runCauseOf(summary, finding, knownCauses?.nameOf(finding)));
   return {
     summary: {
       ...summary,

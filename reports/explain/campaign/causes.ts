@@ -75,8 +75,9 @@ export function seedsText(runs: readonly ListedRun[]): string {
   return [...seeds, ...more].join("; ");
 }
 
-/** The example in full, and the seeds of the other runs. */
-export function linesOfCause({ example, runs }: Cause): string[] {
+/** The example in full, and the seeds of the other runs. An excused cause has one line. */
+export function linesOfCause({ example, runs, excuse }: Cause): string[] {
+  if (excuse !== undefined) return [`excused  ${excuse}: ${seedsText(runs)}`];
   const others = runs.filter((run) => run !== example);
   const count = others.length === 1 ? "1 more run fails" : `${countText(others.length)} more runs fail`;
   return [
