@@ -139,8 +139,12 @@ test("crashes that differ only in numbers and paths have the same cause, in ever
     "members-stay-up: panic: N of PATH is N",
   ]);
   expect(causeOf({ checks: [second] })).toBe("members-stay-up: panic: N of PATH is N");
-  const asserted = violated("invariants", { rule: "assertion", text: "n2: an index grows (7, 5)" });
-  expect(causeOf({ checks: [asserted] })).toBe("invariants: assertion: N: an index grows");
+  const asserted = violated("invariants", {
+    rule: "assertion",
+    text: "an index grows (7, 5)",
+    message: "an index grows",
+  });
+  expect(causeOf({ checks: [asserted] })).toBe("invariants: assertion: an index grows");
 });
 
 test("two nil pointers in different functions of a Go program have different causes", () => {
