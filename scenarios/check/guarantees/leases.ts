@@ -5,10 +5,10 @@
  * Requires a verified order of operations. Without one, only renewals after a revoke are checked.
  */
 
+import { firstIndex } from "../../binary-search.ts";
 import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
 import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
 import type { CheckContext } from "../context.ts";
-import { firstIndex } from "../order/binary-search.ts";
 import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 import {
   clockFaultOf,

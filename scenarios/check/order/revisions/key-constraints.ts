@@ -6,9 +6,9 @@
  * possibility is tried first.
  */
 import { unreachable } from "../../../../core/index.ts";
+import { firstIndex } from "../../../binary-search.ts";
 import type { HistoryKeyValue } from "../../../history/history.ts";
 import { type CompactHistory, type Op, unreported } from "../../../history/operations.ts";
-import { firstIndex } from "../binary-search.ts";
 import { type Constraint, collectKeyFacts, type KeyFacts, type KeyValueNumbers } from "./key-facts.ts";
 
 /** How well a change of a key at some revision fits what is known about the key. */

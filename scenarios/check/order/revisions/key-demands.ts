@@ -6,8 +6,9 @@
  * All writes of the key must change only this key, once, and without a lease. Its known puts and deletes are then
  * complete.
  */
+
+import { firstIndex } from "../../../binary-search.ts";
 import type { HistoryKeyValue } from "../../../history/history.ts";
-import { firstIndex } from "../binary-search.ts";
 import { countBetween, openEnd } from "./key-constraints.ts";
 import type { KeyFacts, KeyValueNumbers } from "./key-facts.ts";
 

@@ -6,8 +6,9 @@
  * revision of its own, and each revision has a job of its own. Both are matchings of intervals, which the earliest
  * deadline first decides exactly. The intervals may be too wide, but never too narrow, so no legal order is lost.
  */
+
+import { firstIndex } from "../../../binary-search.ts";
 import { type CompactHistory, mayWrite, type Op, type Step } from "../../../history/operations.ts";
-import { firstIndex } from "../binary-search.ts";
 import type { ReplayStore } from "../replay-store.ts";
 import { countBetween, openEnd } from "./key-constraints.ts";
 import { type Demand, KeyDemands } from "./key-demands.ts";
