@@ -218,14 +218,14 @@ export function readCount(bytes: Uint8Array, position: number): number {
 }
 
 /** Writes the lowest 32 bits. */
-function write32(bytes: Uint8Array, position: number, value: number): void {
+export function write32(bytes: Uint8Array, position: number, value: number): void {
   bytes[position] = value >>> 24;
   bytes[position + 1] = value >>> 16;
   bytes[position + 2] = value >>> 8;
   bytes[position + 3] = value;
 }
 
-function read32(bytes: Uint8Array, position: number): number {
+export function read32(bytes: Uint8Array, position: number): number {
   return (
     (((bytes[position] as number) << 24) |
       ((bytes[position + 1] as number) << 16) |

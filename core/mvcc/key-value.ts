@@ -153,9 +153,10 @@ export function decodeKeyText(bytes: Uint8Array): string {
   return textBetween(bytes, position, position + length);
 }
 
-const byteStringLength = (value: Uint8Array): number =>
+/** The bytes of a protobuf field with a one-byte tag. A default value takes none. */
+export const byteStringLength = (value: Uint8Array): number =>
   value.length === 0 ? 0 : 1 + varintLength(value.length) + value.length;
-const numberLength = (value: number): number => (value === 0 ? 0 : 1 + varintLength(value));
+export const numberLength = (value: number): number => (value === 0 ? 0 : 1 + varintLength(value));
 
 function writeByteString(bytes: Uint8Array, position: number, tag: number, value: Uint8Array): number {
   if (value.length === 0) return position;

@@ -15,6 +15,7 @@
  * payload has its end mark and no empty sector, the record was written completely. If its sums are wrong, it was
  * damaged later. Only a last record whose payload has a sector of zeros can be an interrupted write.
  */
+import { read32, write32 } from "../bytes/byte-io.ts";
 import { crc32cOfSlice, crc32cOfView } from "../bytes/crc32c.ts";
 
 /** A position in the log: `offset` bytes into the segment with that sequence. Ordered by sequence, then by offset. */
@@ -239,21 +240,4 @@ function allZero(bytes: Uint8Array, from: number, to: number): boolean {
     if (bytes[offset] !== 0) return false;
   }
   return true;
-}
-
-function write32(bytes: Uint8Array, offset: number, value: number): void {
-  bytes[offset] = value >>> 24;
-  bytes[offset + 1] = value >>> 16;
-  bytes[offset + 2] = value >>> 8;
-  bytes[offset + 3] = value;
-}
-
-function read32(bytes: Uint8Array, offset: number): number {
-  return (
-    (((bytes[offset] as number) << 24) |
-      ((bytes[offset + 1] as number) << 16) |
-      ((bytes[offset + 2] as number) << 8) |
-      (bytes[offset + 3] as number)) >>>
-    0
-  );
 }

@@ -26,6 +26,7 @@ import {
   buckets,
   type Checksum,
 } from "../ports.ts";
+import { isSameList } from "../raft/cluster-configuration.ts";
 import type { Configuration, SnapshotChunk, SnapshotChunkReply } from "../raft/message.ts";
 import {
   ChunkWriter,
@@ -414,9 +415,6 @@ const sameTransfer = (a: SnapshotChunk, b: SnapshotChunk): boolean =>
 const sameSnapshot = (a: SnapshotChunk, b: SnapshotChunk): boolean =>
   a.snapshotIndex === b.snapshotIndex &&
   a.snapshotTerm === b.snapshotTerm &&
-  sameIds(a.configuration.voters, b.configuration.voters) &&
-  sameIds(a.configuration.outgoing, b.configuration.outgoing) &&
-  sameIds(a.configuration.learners, b.configuration.learners);
-
-const sameIds = (a: readonly MemberId[], b: readonly MemberId[]): boolean =>
-  a.length === b.length && a.every((id, position) => id === b[position]);
+  isSameList(a.configuration.voters, b.configuration.voters) &&
+  isSameList(a.configuration.outgoing, b.configuration.outgoing) &&
+  isSameList(a.configuration.learners, b.configuration.learners);

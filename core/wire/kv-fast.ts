@@ -5,9 +5,11 @@
  * It reads only the usual fields. Messages with unknown fields, numbers beyond 53 bits or missing bytes are left to the
  * generated code, so only one place decides how to treat them.
  */
+
 import { ByteWriter, varintLength } from "../bytes/byte-io.ts";
 import { emptyBytes } from "../bytes/bytes.ts";
 import { leaseIdOf, noLease } from "../ids.ts";
+import { byteStringLength, numberLength } from "../mvcc/key-value.ts";
 import type { Header, KeyValue, PutAnswer, PutRequest, RangeAnswer, RangeRequest } from "../request.ts";
 import { sortOrders, sortTargets } from "./kv.ts";
 
@@ -229,11 +231,11 @@ export function writeHeader(writer: ByteWriter, header: Header): void {
 
 /** Length of the message, without its tag and length. */
 export const keyValueLength = (keyValue: KeyValue): number =>
-  stringLength(keyValue.key) +
+  byteStringLength(keyValue.key) +
   numberLength(keyValue.createRevision) +
   numberLength(keyValue.modRevision) +
   numberLength(keyValue.version) +
-  stringLength(keyValue.value) +
+  byteStringLength(keyValue.value) +
   wideLength(keyValue.lease);
 
 /** @param field 2 in the answers of Put and Range */
@@ -250,10 +252,6 @@ export function writeKeyValue(writer: ByteWriter, keyValue: KeyValue, field = 2)
 }
 
 // Lengths include the tag. Zero and empty fields are not written.
-
-export const numberLength = (value: number): number => (value === 0 ? 0 : 1 + varintLength(value));
-const stringLength = (value: Uint8Array): number =>
-  value.length === 0 ? 0 : 1 + varintLength(value.length) + value.length;
 
 export function writeNumber(writer: ByteWriter, field: number, value: number): void {
   if (value === 0) return;

@@ -3,22 +3,16 @@
  * Encoding 300,000 key-values in one step would take a quarter of a second. The bytes are the same as those of the
  * generated code. A first pass computes the lengths, which precede each message; a second one writes.
  */
+
 import { toBinary } from "@bufbuild/protobuf";
 import { unreachable } from "../assert.ts";
 import { ByteWriter, varintLength } from "../bytes/byte-io.ts";
 import { clusterIdOf, memberIdOf, termOf } from "../ids.ts";
+import { numberLength } from "../mvcc/key-value.ts";
 import type { Answer, Header, KeyValue, RangeAnswer, TxnResponse, WatchEvent, WatchReply } from "../request.ts";
 import type { Sliced } from "../sliced.ts";
 import { LeaseTimeToLiveResponseSchema, WatchResponseSchema } from "./gen/etcdserverpb/rpc_pb.ts";
-import {
-  bytesField,
-  headerLength,
-  keyValueLength,
-  numberLength,
-  writeHeader,
-  writeKeyValue,
-  writeNumber,
-} from "./kv-fast.ts";
+import { bytesField, headerLength, keyValueLength, writeHeader, writeKeyValue, writeNumber } from "./kv-fast.ts";
 import { leaseTimeToLiveAnswerToWire } from "./lease.ts";
 import { watchReplyToWire } from "./watch.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from "../../core/index.ts";
+import { firstIndex } from "../binary-search.ts";
 import { ColumnBuffer } from "./columns.ts";
 import { placeCompactions } from "./compactions.ts";
 import {
@@ -192,27 +193,15 @@ class OpTable {
   }
 }
 
-/** Returns the position of the first key ≥ text. */
-function lowerBound(keys: readonly string[], text: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < text) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 /** Returns the numbers [low, high) of the keys in a range. */
 export function keyInterval(
   keys: readonly string[],
   key: string,
   rangeEnd: string | undefined,
 ): { low: number; high: number } {
-  const low = lowerBound(keys, key);
+  const low = firstIndex(keys, (each) => each >= key);
   if (rangeEnd === undefined || rangeEnd === "") return { low, high: keys[low] === key ? low + 1 : low };
-  const high = rangeEnd === "\0" ? keys.length : lowerBound(keys, rangeEnd);
+  const high = rangeEnd === "\0" ? keys.length : firstIndex(keys, (each) => each >= rangeEnd);
   return { low, high: Math.max(low, high) };
 }
 

@@ -5,9 +5,11 @@
  * hold are checked again when the change is applied (core/apply/membership.ts).
  * Source: etcd v3 API, Cluster, MemberAdd to MemberPromote.
  */
+
 import type { StateMachine } from "../../apply/state-machine.ts";
 import type { RefusalName } from "../../errors.ts";
 import type { MemberId } from "../../ids.ts";
+import { majorityOf } from "../../raft/quorum.ts";
 import type { ProgressView, Raft } from "../../raft/raft.ts";
 import type { Answer, MemberAddRequest, MemberReconfigureRequest, MemberRecord } from "../../request.ts";
 import type { PeerLinks } from "../peer-links.ts";
@@ -123,7 +125,6 @@ const inFlightEntriesMax = 10;
 /** Age from which a connection counts as stable. */
 const stableMs = 5_000;
 
-const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 const votersOf = (records: readonly MemberRecord[]): readonly MemberRecord[] =>
   records.filter((record) => !record.isLearner);
 const isStarted = (record: MemberRecord): boolean => record.name !== "";

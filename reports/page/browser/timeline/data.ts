@@ -70,15 +70,3 @@ function watchOf(row: WatchRow): Watch {
   const replies = marks.map(([atMs, kind, text]) => ({ atMs, kind, text }));
   return { id, fromMs, toMs, client, member, request, end, isEvidence: isEvidence === 1, replies };
 }
-
-/** Index of the first item for which `isReached` is true. It must be false before that item and true after it. */
-export function firstIndex<Item>(items: readonly Item[], isReached: (item: Item) => boolean): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isReached(items[middle] as Item)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}

@@ -2,10 +2,11 @@
  * Finds the item at a position of the timeline, and writes its details as text. Nothing here is ever set as markup,
  * because keys and values may contain anything.
  */
+import { firstIndex } from "../../../../scenarios/binary-search.ts";
 import { secondsText } from "../../../html.ts";
 import { element } from "../../../markup.ts";
 import { fill } from "../dom.ts";
-import { type Fault, firstIndex, type Operation, type Watch } from "./data.ts";
+import type { Fault, Operation, Watch } from "./data.ts";
 import type { Layout } from "./rows.ts";
 import { type Item, leftPx, type View } from "./view.ts";
 

@@ -2,9 +2,10 @@
  * Draws the rows of the timeline. Only the visible part is drawn, and calls that would share a pixel are joined, so
  * that a run of a hundred thousand calls scrolls smoothly.
  */
+import { firstIndex } from "../../../../scenarios/binary-search.ts";
 import { drawTriangle, ticksOf } from "./axis.ts";
 import { type Colours, fitText, hatch, normalFont, prepareCanvas, smallFont, titleFont } from "./canvas.ts";
-import { firstIndex, type Operation, type Watch } from "./data.ts";
+import type { Operation, Watch } from "./data.ts";
 import type { Layout, Row } from "./rows.ts";
 import { leftPx, rightPx, type View } from "./view.ts";
 

@@ -5,6 +5,7 @@
  */
 
 import { unreachable } from "../../../../core/index.ts";
+import { firstIndex } from "../../../binary-search.ts";
 import { ColumnBuffer } from "../../../history/columns.ts";
 import { keyInterval } from "../../../history/compile-history.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
@@ -278,7 +279,7 @@ function collectScopes(history: CompactHistory, { writers, maxRevision }: Writer
     }
     if (start <= 0) continue;
     covered = Math.min(covered, trust.watchUpTo(watch));
-    for (let at = firstAtLeast(unclaimed, start); at < unclaimed.length; at++) {
+    for (let at = firstIndex(unclaimed, (each) => each >= start); at < unclaimed.length; at++) {
       const revision = unclaimed[at] as number;
       if (revision > covered) break;
       const list = scopes.get(revision) ?? [];
@@ -291,15 +292,4 @@ function collectScopes(history: CompactHistory, { writers, maxRevision }: Writer
     }
   }
   return scopes;
-}
-
-function firstAtLeast(sorted: readonly number[], value: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as number) < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
