@@ -15,14 +15,14 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { didYouMean } from "../../scenarios/similar-names.ts";
 import { exploreExhaustively, noSeeds, searchSeeds, writeBugReport } from "../campaign/bugs/bug-search.ts";
 import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
-import { bugsFolder, type PlantedBug, readBugs } from "../campaign/bugs/planted-bugs.ts";
+import { type PlantedBug, readBugs, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
 import type { SearchOrder } from "../campaign/bugs/search-process.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
-import { drillBugs, memberBugs } from "./drilled-bugs.ts";
+import { drillBugs } from "./drilled-bugs.ts";
+import { bugsNamed, searchEach } from "./each-bug.ts";
 
 interface Flags {
   readonly budgetS: number;
@@ -84,19 +84,21 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {
-  if (given.by === "drills" || memberBugs().some(({ name }) => names.includes(name))) return drillBugs(names, given);
-  const waiting = [...bugsNamed(names)];
-  checkCombination(waiting, given);
+  if (given.by === "drills" || readMemberBugs().some(({ name }) => names.includes(name))) {
+    checkDrilled(given);
+    return drillBugs(names, given);
+  }
+  const bugs = bugsNamed(
+    names,
+    readBugs().filter(({ isSimulated }) => isSimulated),
+  );
+  checkCombination(bugs, given);
   const flags: Flags = given.withoutInvariants ? { ...given, by: "seeds", scope: scenarioScope } : given;
   if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
   if (flags.report !== undefined) requireWritableDirectory("--report", flags.report);
-  const planned = waiting.length;
   const reports: BugReport[] = [];
   const progress = new Progress();
-  const print = (line: string): void => {
-    progress.clear();
-    process.stderr.write(`${line}\n`);
-  };
+  const print = (line: string): void => progress.print([line]);
   const onReport = (report: BugReport): void => {
     reports.push(report);
     if (flags.json) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -109,20 +111,33 @@ async function search(names: readonly string[], given: Flags, argv: readonly str
         argv,
       );
   };
-  const work = async (): Promise<void> => {
-    for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
-      const { name } = bug;
-      await searchOne(bug, flags, progress).then(onReport, (error: Error) =>
-        print(`error    ${name}: ${error.message}`),
-      );
-    }
-  };
-  await Promise.all(Array.from({ length: flags.jobs ?? defaultJobs() }, work));
-  if (reports.length < planned) return exitCodes.usage;
+  const jobs = flags.jobs ?? defaultJobs();
+  await searchEach(bugs, { jobs, search: (bug) => searchOne(bug, flags, progress), onResult: onReport, print });
+  if (reports.length < bugs.length) return exitCodes.usage;
   return reports.every(({ found }) => found) ? exitCodes.passed : exitCodes.failed;
 }
 
+function checkDrilled({ by = "drills", budgetCpuS, scope, unguided, withoutInvariants, report }: Flags): void {
+  const ofSimulator = {
+    [`--by ${by}`]: by === "drills" ? undefined : by,
+    "--budget-cpu-s": budgetCpuS,
+    "--scope": scope,
+    "--unguided": unguided,
+    "--without-invariants": withoutInvariants,
+    "--report": report,
+  };
+  const [given] = Object.entries(ofSimulator).find(([, value]) => value !== undefined) ?? [];
+  if (given !== undefined)
+    throw new UsageError(`${given} applies to the simulator, but these bugs need drills: leave it out`);
+}
+
 function checkCombination(bugs: readonly PlantedBug[], { withoutInvariants, by, scope = scenarioScope }: Flags): void {
+  const { name } = bugs.find(({ isSimulated }) => !isSimulated) ?? {};
+  if (name !== undefined) {
+    throw new UsageError(
+      `bug ${name} is in code that no simulation runs; run its reproduction: npx vitest run test/planted -t ${name}`,
+    );
+  }
   if (withoutInvariants && by === "exhaustive") {
     throw new UsageError("--without-invariants works only with random seeds: leave it out, or use --by seeds");
   }
@@ -163,25 +178,6 @@ function textOf(report: BugReport, flags: Flags): string {
 }
 
 const secondsOf = (wallMs: number): string => `${(wallMs / 1_000).toFixed(1)} s`;
-
-function bugsNamed(names: readonly string[]): readonly PlantedBug[] {
-  const known = readBugs();
-  if (known.length === 0) {
-    throw new UsageError(`there are no planted bugs in ${bugsFolder}: run this command in a source checkout`);
-  }
-  if (names.length === 0) return known.filter(({ isSimulated }) => isSimulated);
-  return names.map((name) => {
-    const bug = known.find((one) => one.name === name);
-    if (bug?.isSimulated === false) {
-      throw new UsageError(
-        `bug ${name} is in code that no simulation runs; run its reproduction: npx vitest run test/planted -t ${name}`,
-      );
-    }
-    if (bug !== undefined) return bug;
-    const names = known.map((one) => one.name);
-    throw new UsageError(`no bug is named "${name}"; ${didYouMean(name, names, "faultline bugs --help lists all")}`);
-  });
-}
 
 /** The same search for one bug. It has the flags that decide what the page shows. */
 const repeatLineOf = (

@@ -3,9 +3,6 @@
  * reads the tables of all worlds. It is among the simulator's commands because only they know which faults it makes.
  */
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { tableLines } from "../../core/text.ts";
 import { runVerb } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
@@ -20,6 +17,7 @@ import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { situations } from "../../scenarios/program/aim/situations.ts";
 import { faultKindMeanings, programFaultMeanings } from "../../scenarios/program/fault-meanings.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
+import { readBugs, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/etcd/profile.ts";
 
@@ -97,30 +95,15 @@ function rowsOf(
   }));
 }
 
-/**
- * Reads test/planted. The first line of each file says what the bug does; the line `Reproduction:` names the test that
- * shows it. The npm package has no planted bugs.
- */
+/** The npm package has no planted bugs. The note is the test that shows a bug. */
 function plantedBugs(): Row[] {
-  // From the sources, and from dist/.
-  const places = ["../../test/planted", "../../../test/planted"].map((path) =>
-    fileURLToPath(new URL(path, import.meta.url)),
-  );
-  const folder = places.find((path) => existsSync(path));
-  if (folder === undefined) return [];
-  return readdirSync(folder)
-    .filter((file) => file.endsWith(".change"))
-    .sort((a, b) => (a < b ? -1 : 1))
-    .map((file) => {
-      const text = readFileSync(join(folder, file), "utf8");
-      const witness = /^Reproduction: (\S+)$/m.exec(text)?.[1];
-      const meaning = text.split("\n")[0] ?? "";
-      return {
-        name: file.slice(0, -".change".length),
-        meaning,
-        ...(witness === undefined ? {} : { note: witness, more: { witness } }),
-      };
-    });
+  const ofCore = readBugs().map(({ name, description: meaning, reproduction: witness }): Row => {
+    return { name, meaning, ...(witness === undefined ? {} : { note: witness, more: { witness } }) };
+  });
+  const ofMember = readMemberBugs().map(({ name, description: meaning }): Row => {
+    return { name, meaning, note: "bugs --by drills", more: { of: "drills" } };
+  });
+  return [...ofCore, ...ofMember];
 }
 
 const help = `

@@ -42,7 +42,7 @@ test.each([
   ["scenarios", scenarioNames],
   ["faults", () => [...faultNames, ...programFaultKinds, ...situationNames, "cutOff", "killProcess", "compact"]],
   ["checks", () => [...checkNames, ...programRuleNames, ...namesOfResults(), "invariants", "lock-service"]],
-  ["bugs", () => ["read-without-proof"]],
+  ["bugs", () => ["read-without-proof", "log-is-never-synced"]],
 ])("list has all %s, each once and with its meaning", async (kind, namesOf) => {
   const rows = await listed(kind);
   const names = rows.map(({ name }) => name);
@@ -72,5 +72,7 @@ test("list says on which members the simulator and drills make a fault", async (
 });
 
 test("list names the reproduction of each planted bug", async () => {
-  expect((await listed("bugs")).filter(({ witness }) => !String(witness).startsWith("test/"))).toEqual([]);
+  expect(
+    (await listed("bugs")).filter(({ witness, of }) => of !== "drills" && !String(witness).startsWith("test/")),
+  ).toEqual([]);
 });

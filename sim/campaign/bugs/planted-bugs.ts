@@ -42,6 +42,9 @@ export function readBugs(folder: string = bugsFolder): readonly PlantedBug[] {
     .map((name) => readBug(folder, name));
 }
 
+/** The bugs that only drills can find. */
+export const readMemberBugs = (): readonly PlantedBug[] => readBugs(join(bugsFolder, "member"));
+
 function readBug(folder: string, name: string): PlantedBug {
   const change = parseCodeChange(readFileSync(join(folder, `${name}.change`), "utf8"));
   const { about, replacements } = change;
