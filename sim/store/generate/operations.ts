@@ -91,6 +91,14 @@ export function txn(choose: Choices, depth = 0): PlannedTxn {
   });
 }
 
+/** Changes one key twice in one revision. etcd allows that only if the range of the delete has no upper end. */
+export function rewritingTxn(choose: Choices): PlannedTxn {
+  const written = put(choose);
+  const deleted = { op: "deleteRange", key: written.key, rangeEnd: "\0", prevKv: choose.percent(50) } as const;
+  const success = choose.percent(70) ? [deleted, written] : [written, deleted];
+  return { op: "txn", compares: [], success, failure: [] };
+}
+
 /** A transaction with a single operation or comparison, at any depth and in any branch. That part alone decides a refusal. */
 export function sparseTxn(choose: Choices, depth = choose.random.below(3)): PlannedTxn {
   const empty: PlannedTxn = { op: "txn", compares: [], success: [], failure: [] };

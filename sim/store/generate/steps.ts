@@ -18,7 +18,7 @@ const snapshots: Feature<Choices, StoreStep> = { percent: 55, actions: [[3, act.
 const features: readonly Feature<Choices, StoreStep>[] = [
   { percent: 100, actions: [[5, byClient(operations.put)], [1, act.shortTick]] },
   { percent: 70, actions: [[2, byClient(operations.deleteRange)]] },
-  { percent: 40, isDeep: true, actions: [[4, byClient(operations.txn)]] },
+  { percent: 40, isDeep: true, actions: [[4, byClient(operations.txn)], [1, byClient(operations.rewritingTxn)]] },
   { percent: 25, actions: [[2, byClient(act.someKeys)]] },
   { percent: 50, actions: [[5, byClient(operations.read)]] },
   { percent: 15, actions: [[1, atMember("inspect")]] },
