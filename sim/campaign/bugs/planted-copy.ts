@@ -41,6 +41,29 @@ const pageScripts = (bug: PlantedBug): Plugin => ({
 
 const main = 'import { run } from "./program.mjs";\nprocess.exitCode = await run(process.argv.slice(2));\n';
 
+/** Removes a copy, or ends its command. A signal ends this process without its `finally` blocks. */
+const cleanUps = new Set<() => void>();
+const signals = ["SIGINT", "SIGTERM"] as const;
+
+function onSignal(signal: NodeJS.Signals): void {
+  for (const cleanUp of [...cleanUps].reverse()) cleanUp();
+  for (const each of signals) process.off(each, onSignal);
+  process.kill(process.pid, signal);
+}
+
+/** Calls `cleanUp` after the work, or when a signal ends it. */
+async function cleaningUp<Result>(cleanUp: () => void, work: () => Promise<Result>): Promise<Result> {
+  if (cleanUps.size === 0) for (const signal of signals) process.on(signal, onSignal);
+  cleanUps.add(cleanUp);
+  try {
+    return await work();
+  } finally {
+    cleanUps.delete(cleanUp);
+    if (cleanUps.size === 0) for (const signal of signals) process.off(signal, onSignal);
+    cleanUp();
+  }
+}
+
 export class PlantedCopy {
   readonly path: string;
 
@@ -66,14 +89,13 @@ export class PlantedCopy {
     use: (copy: PlantedCopy) => Promise<Result>,
   ): Promise<Result> {
     const copy = new PlantedCopy();
-    try {
+    const remove = (): void => rmSync(copy.path, { recursive: true, force: true });
+    return cleaningUp(remove, async () => {
       const plugins = entry.startsWith("sim/") ? [recordingPlugin, pageScripts(bug)] : [];
       await bundle(entry, join(copy.path, "program.mjs"), bug, plugins);
       writeFileSync(copy.main, main);
-      return await use(copy);
-    } finally {
-      rmSync(copy.path, { recursive: true, force: true });
-    }
+      return use(copy);
+    });
   }
 
   /** @param onLine called with each line of standard output */
@@ -87,8 +109,11 @@ export class PlantedCopy {
       errors = `${errors}${text.toString()}`.slice(-2_000);
     });
     const ended = new Promise<number | null>((resolve) => command.on("close", resolve));
-    for await (const line of createInterface({ input: command.stdout })) onLine(line);
-    const code = (await ended) ?? undefined;
-    return { code, errors, wallMs: Math.round(performance.now() - startedMs), wasStopped: command.killed };
+    const end = (): void => void command.kill("SIGKILL");
+    return cleaningUp(end, async () => {
+      for await (const line of createInterface({ input: command.stdout })) onLine(line);
+      const code = (await ended) ?? undefined;
+      return { code, errors, wallMs: Math.round(performance.now() - startedMs), wasStopped: command.killed };
+    });
   }
 }
