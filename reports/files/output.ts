@@ -140,6 +140,8 @@ export function writingTo<Result>(path: string, body: () => Result): Result {
 
 /** Creates the directory that an option names. @throws UsageError when it cannot be written */
 export function requireWritableDirectory(option: string, path: string): void {
+  // A variable of a script that is not set arrives like this.
+  if (path === "") throw new UsageError(`${option} is empty: give a directory`);
   try {
     createDirectory(path);
     if (!statSync(path).isDirectory()) throw new Error("it is not a directory");

@@ -105,6 +105,10 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const scenarios = named.length > 0 ? named : isOfEtcd ? scenariosOfEtcd() : simulatedScenarios;
   const only = named.length > 0 || flags.withoutInvariants || isOfEtcd ? scenarioScope : flags.scope;
   const shard = shardOf(flags);
+  // This is no error, because the shard may come from a CI runner, which has none with one job.
+  if (shard === undefined && flags.blob !== undefined) {
+    process.stderr.write(`faultline: ${flags.blob} is not written, because this is no shard; add --shard 1/1\n`);
+  }
   // Reports a mistake in these flags before a build takes minutes.
   seedsOf(flags);
   shrinkLimitsOf(flags);

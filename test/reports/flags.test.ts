@@ -54,7 +54,10 @@ test.each(["all", "sim", "drill", "run"])("%s refuses a wrong range of seeds in 
 });
 
 test.each(["drill", "run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
-  await expectRefusal(`${name} --target etcd@3.7.5`, "set FAULTLINE_ETCD to its binary, and give --target etcd");
+  await expectRefusal(
+    `${name} --target etcd@3.7.5${name === "run" ? " true" : ""}`,
+    "set FAULTLINE_ETCD to its binary, and give --target etcd",
+  );
 });
 
 test.each([
@@ -64,6 +67,7 @@ test.each([
   ["run --jobs 65 true", "give at most 64"],
   ["run --seeds 1000001 true", "at most 1000000 seeds"],
   ["drill --excuse known", "--excuse needs --search-s"],
+  ["sim --known=", "--known is empty"],
   ["sim --excuse a --known b", "cannot be used with"],
   ["sim --excuse same --out same", "--excuse same is also the directory of --out"],
   ["bugs --by drills --budget-cpu-s 5", "--budget-cpu-s applies to the simulator"],
