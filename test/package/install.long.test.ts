@@ -122,7 +122,7 @@ describe.each([
 
   describe("the examples compile and run", () => {
     beforeAll(async () => {
-      const names = ["vitest", "etcd3", "fast-check", "typescript", "@types/node"];
+      const names = ["vitest", "etcd3", "ioredis", "fast-check", "typescript", "@types/node"];
       await install(...names.map((name) => `${name}@${devDependencies[name] ?? dependencies[name]}`));
       const compilerOptions = {
         strict: true,

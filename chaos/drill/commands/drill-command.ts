@@ -306,7 +306,9 @@ async function runDrills(
       requireWritableDirectory("--out", flags.out);
     if (given.examine !== undefined) replaceTextFile(logFile, "");
     const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
-    if (target.trial !== undefined) await runTrial(target.trial, { target, network, out: flags.out, signal });
+    // A probe leaves running members alone.
+    const trial = flags.probe === true && !target.startsMembers ? undefined : target.trial;
+    if (trial !== undefined) await runTrial(trial, { target, network, out: flags.out, signal });
     const machine = await probeMachine(target, network);
     const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
     const text = [title, ...capabilityLines(machine.capabilities), ...lines].join("\n");

@@ -85,6 +85,12 @@ const allLosePower: FaultClass = {
   generate: ({ fromMs }) => [at(fromMs).powerLossOfAll(), at(fromMs + 100).restart("all")],
 };
 
+/** The others go on at once, so it has stale data for as long as it answers. */
+const isolatedFollower: FaultClass = {
+  name: "isolatedFollower",
+  generate: ({ fromMs, untilMs }) => [at(fromMs).isolate("follower"), at(untilMs).healNetwork()],
+};
+
 interface ClassRow {
   readonly kind: StoreFault;
   readonly faults: FaultClass;
@@ -98,6 +104,7 @@ const classes: readonly ClassRow[] = [
   { kind: "powerLoss", faults: allLosePower, needs: "powerLoss", weight: 3 },
   { kind: "pause", faults: swarm.pauses, needs: "processes", weight: 2 },
   { kind: "partition", faults: swarm.isolation, needs: "cut", weight: 4 },
+  { kind: "partition", faults: isolatedFollower, needs: "cut", weight: 5 },
   { kind: "partition", faults: swarm.partitions, needs: "cut", weight: 1 },
   { kind: "partition", faults: swarm.oneWayCuts, needs: "cut", weight: 1 },
   { kind: "slowLinks", faults: slowLinks, needs: "slowLinks", weight: 1 },

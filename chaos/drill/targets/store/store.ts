@@ -19,7 +19,7 @@ export interface StoreNode<Port extends string = string> {
 export type StoreNodes<Port extends string = string> = readonly [StoreNode<Port>, ...StoreNode<Port>[]];
 
 export const storePromises = ["linearizable-writes", "linearizable-reads", "durable"] as const;
-export type StorePromise = (typeof storePromises)[number];
+type StorePromise = (typeof storePromises)[number];
 
 export const storeFaults = [
   "kill",

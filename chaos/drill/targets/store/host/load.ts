@@ -21,7 +21,7 @@ export interface StoreCode {
   readonly settings: readonly (readonly [name: string, value: string])[];
 }
 
-export const storeFunctions = [
+const storeFunctions = [
   ...(["prepare", "start", "close", "setUp", "isReady", "isLeader"] as const),
   ...(["read", "write", "compareAndSet", "remove", "isNotDone"] as const),
 ];
