@@ -2,7 +2,7 @@
  * Finds what two runs of a command would share if they ran at the same time: a fixed port, or a file outside the
  * directory of the run. Source: proc_pid_fd(5), proc_pid_fdinfo(5) and proc_pid_net(5).
  */
-import { existsSync, readdirSync, readlinkSync, realpathSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync } from "node:fs";
 import { basename, resolve, sep } from "node:path";
 import { readProc, unlessGone } from "../../cluster/process/process-tree.ts";
 
@@ -46,7 +46,7 @@ export function sharedByProcess(pid: number, own: OwnResources): string | undefi
 /** A script keeps its files open too briefly for `sharedByProcess`. Most of them are in the working directory. */
 export function changedHere(sinceEpochMs: number): string | undefined {
   const hasChanged = (name: string): boolean => {
-    const stat = unlessGone(() => statSync(name));
+    const stat = unlessGone(() => lstatSync(name));
     return stat?.isFile() === true && stat.mtimeMs >= sinceEpochMs;
   };
   const name = unlessGone(() => readdirSync("."))?.find(hasChanged);
