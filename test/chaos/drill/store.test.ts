@@ -9,7 +9,9 @@ import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
 import { builtInStores } from "../../../chaos/drill/targets/store/load-store.ts";
+import { storeFaults } from "../../../chaos/drill/targets/store/store.ts";
 import { planOnStore } from "../../../chaos/drill/targets/store/store-plan.ts";
+import { storeScenario } from "../../../chaos/drill/targets/store/store-scenario.ts";
 import { localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
@@ -74,6 +76,11 @@ describe("a plan for a store", () => {
     expect(fitted(faults, { exceptFaults: ["powerLoss", "pause"] }).faults).toEqual([at(1).kill("leader")]);
     expect(() => fitted(faults, { exceptFaults: ["kill", "pause"] })).toThrow("exceptFaults");
   });
+
+  test("is refused in a search if no fault is left", () => {
+    const scenario = storeScenario({ ...facts, exceptFaults: storeFaults });
+    expect(() => generateDrill(scenario, 1)).toThrow("leaves no fault");
+  });
 });
 
 test("a command that takes no store names the one that does", () => {
@@ -122,6 +129,13 @@ describe("a bad store file", () => {
     ["lacks its server", 'start: () => ["absent-server"], install: "get it",', 2, "is not installed; run: get it"],
     ["cannot tell its version", 'version: ["false"], install: "get it",', 2, "to install the server, run: get it"],
     ["has a call that throws", "write: (map) => map.put(),", 2, /s\.ts:9:\d+: write: .*not a function/],
+    [
+      "can only create keys",
+      "compareAndSet: (map, key, expected) => expected !== undefined && map.swap(key),",
+      2,
+      /s\.ts:9:\d+: compareAndSet: .*not a function/,
+    ],
+    ["can read only missing keys", "read: (map, key) => map.get(key) && 7,", 2, "s.ts: read: it returned 7"],
     ["returns no string", "read: () => 7,", 2, "s.ts: read: it returned 7; return a string"],
     ["ends its process", "read: () => process.exit(5),", 2, "has ended (exit code 5)"],
     [
@@ -136,7 +150,12 @@ describe("a bad store file", () => {
       3,
       /n1 ended while.*last words/s,
     ],
-    ["loses writes", "write() {},", 2, "s.ts breaks the check linearizable without any fault"],
+    [
+      "loses writes",
+      'promises: ["linearizable-writes", "linearizable-reads"], write() {},',
+      2,
+      "s.ts breaks the check linearizable without any fault",
+    ],
   ])("that %s is refused with the place", async (_case, more, code, message) => {
     const result = await drill("leader-killed --target s.ts", { "s.ts": storeFile(more) });
     expect(result.stderr).toMatch(message);
@@ -152,6 +171,15 @@ describe("a bad store file", () => {
     });
     expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
   });
+});
+
+test("a probe names the faults that cannot test a store, and takes false from a write as no acknowledgement", async () => {
+  const refusing = `exceptFaults: ["slowDisk"],
+    write: (map, key, value) => !key.startsWith("w") && map.set(key, value),`;
+  const { code, stdout, stderr } = await drill("--probe --target s.ts", { "s.ts": storeFile(refusing) });
+  expect(code, stderr).toBe(0);
+  expect(stderr).toContain("s.ts: no node has a file in its directory");
+  expect(stdout).toMatch(/slow sync +no +the store's exceptFaults excludes it/);
 });
 
 test("on an operator's nodes a drill starts nothing, keeps to a prefix, and removes its keys", async () => {

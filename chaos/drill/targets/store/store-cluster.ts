@@ -174,6 +174,11 @@ export class StoreCluster extends Cluster {
     const key = this.#keyOf(probeKey);
     const atEach = (condition: Omit<Condition, "nodes">): Condition[] =>
       all.map((node) => ({ ...condition, nodes: [node] }));
+    const atOne = (test: Condition["test"]): Condition => ({ nodes: all, test });
+    const write = (value: string) => atOne((node, ms) => host.ask(ms, "write", node, key, value));
+    const compareAndSet = (expected: string | undefined, value: string) =>
+      atOne((node, ms) => host.ask(ms, "compareAndSet", node, key, expected, value));
+    const written = this.#store.has.includes("write") ? "2" : "3";
     const ifHas = (name: StoreFacts["has"][number], conditions: Condition | Condition[]) =>
       this.#store.has.includes(name) ? [conditions].flat() : [];
     return [
@@ -185,11 +190,13 @@ export class StoreCluster extends Cluster {
         atEach({ test: (node, ms) => host.ask(ms, "isReady", node), ifFalse: "isReady returns false" }),
       ),
       ...ifHas("read", atEach({ test: (node, ms) => host.ask(ms, "read", node, key) })),
-      ...ifHas("write", { nodes: all, test: (node, ms) => host.ask(ms, "write", node, key, "1") }),
-      ...ifHas("compareAndSet", {
-        nodes: all,
-        test: (node, ms) => host.ask(ms, "compareAndSet", node, key, undefined, "2"),
-      }),
+      // Each call must also work with a key that exists. In a run its errors are unknown outcomes, which break no check.
+      ...ifHas("write", [write("1"), write("2")]),
+      ...ifHas("compareAndSet", [compareAndSet(undefined, "3"), compareAndSet(written, "4")]),
+      ...ifHas(
+        "read",
+        atOne((node, ms) => host.ask(ms, "read", node, key)),
+      ),
       ...ifHas("isLeader", {
         nodes: all,
         test: (node, ms) => host.ask(ms, "isLeader", node),

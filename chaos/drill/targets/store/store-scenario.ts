@@ -14,6 +14,7 @@ import type { PlannedCompare, PlannedTxn } from "../../../../scenarios/plan/plan
 import type { Scenario, Workload } from "../../../../scenarios/plan/scenario.ts";
 import { at } from "../../../../scenarios/plan/timeline.ts";
 import { oneOf } from "../../../../scenarios/random-values.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
 import type { StoreFacts } from "./host/load.ts";
 import type { StoreFault } from "./store.ts";
 
@@ -134,7 +135,8 @@ export function storeScenario(store: StoreFacts): Scenario {
       const [first, ...others] = classes
         .filter(({ kind, needs }) => survives(store, kind) && abilities.has(needs))
         .flatMap(({ faults, weight }) => times(weight, () => faults));
-      return first === undefined ? {} : { faults: inSuccession([first, ...others], rhythm) };
+      if (first !== undefined) return { faults: inSuccession([first, ...others], rhythm) };
+      throw new OptionError("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
     },
     durationMs: { sim: 0, real: Math.max(5_000, 12 * failoverMs) },
     healAllAtOnce: true,

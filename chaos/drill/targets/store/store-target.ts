@@ -1,11 +1,12 @@
 /*
  * The target of a store file: the drill starts the store's nodes on this machine, and calls them through the file.
  */
-import { mkdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
+import type { Ability } from "../../../../scenarios/plan/abilities.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
 import type { Command } from "../../../cluster/link/links.ts";
@@ -20,7 +21,7 @@ import type { Launcher, MemberProcesses, MemberSetup } from "../../members/membe
 import { openMembers } from "../local.ts";
 import { localAbilities } from "../local-abilities.ts";
 import type { OpenTarget, Target } from "../target.ts";
-import type { StoreNodes } from "./store.ts";
+import type { StoreFault, StoreNodes } from "./store.ts";
 import { finalReadsOf, type LoadedStore, StoreCluster, startMsOf } from "./store-cluster.ts";
 import { planOnStore } from "./store-plan.ts";
 import { loadMs, onThisMachine } from "./store-process.ts";
@@ -36,6 +37,14 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
   }
   /** What the nodes have run so far. The trial comes first, so the abilities can depend on them. */
   const programs = new Set<string>();
+  let hasWarned = false;
+  const onNoFiles = (): void => {
+    if (hasWarned || !store.promises.includes("durable") || !survives(store, "powerLoss")) return;
+    hasWarned = true;
+    process.stderr.write(
+      `faultline: ${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory\n`,
+    );
+  };
   let tested: Promise<Tested> | undefined;
   const testedOnce = (): Promise<Tested> => (tested ??= testedOf(name, store));
   return {
@@ -50,9 +59,18 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     abilities: (network) => abilitiesOf(store, network, [...programs]),
     fit: (plan) => planOnStore(plan, store),
     tested: () => testedOnce(),
-    open: (options) => testedOnce().then(() => open(store, { ...setup, programs }, options)),
+    open: (options) => testedOnce().then(() => open(store, { ...setup, programs, onNoFiles }, options)),
   };
 }
+
+const inExceptFaults = { whyNot: "the store's exceptFaults excludes it" };
+
+/** The abilities that only one kind of fault needs. */
+const abilitiesOfFaults: readonly (readonly [StoreFault, readonly Ability[]])[] = [
+  ["powerLoss", ["powerLoss"]],
+  ["slowDisk", ["slowSync"]],
+  ["failingDisk", ["failingSync", "fullDisk"]],
+];
 
 async function abilitiesOf(
   store: LoadedStore,
@@ -68,8 +86,12 @@ async function abilitiesOf(
       ? {}
       : { cut: noLinks, loss: noLinks, delay: noLinks, clog: noLinks, slowLinks: noLinks };
   const ofEtcd = { whyNot: "the drill does not know the files or the API of this store" };
+  const excepted = abilitiesOfFaults.flatMap(([kind, names]) =>
+    survives(store, kind) ? [] : names.map((name) => [name, inExceptFaults] as const),
+  );
   return {
     ...all,
+    ...Object.fromEntries(excepted),
     ...links,
     clockJump: await clockOf(store, programs),
     oldDisk: ofEtcd,
@@ -81,7 +103,7 @@ async function abilitiesOf(
 }
 
 async function clockOf(store: LoadedStore, programs: readonly string[]): Promise<Answer> {
-  if (!survives(store, "clockJump")) return { whyNot: "it is in the store's exceptFaults" };
+  if (!survives(store, "clockJump")) return inExceptFaults;
   if (store.version === undefined) return { whyNot: "add version to the file; the drill tries libfaketime with it" };
   const scratch = createTemporaryDirectory("faultline-probe-");
   const server = { programs, version: store.version.map(String), timeoutMs: onThisMachine(2_000) };
@@ -104,7 +126,7 @@ async function testedOf(program: string, { version: command, file, install }: Lo
 
 async function open(
   store: LoadedStore,
-  { programs, ...setup }: Setup & { readonly programs: Set<string> },
+  { programs, onNoFiles, ...setup }: Setup & { readonly programs: Set<string>; readonly onNoFiles: () => void },
   options: ClusterOptions,
 ): Promise<OpenTarget> {
   // In its own namespace, each node can have the same ports.
@@ -136,7 +158,13 @@ async function open(
     },
   );
   // A kernel would write the files of a first start within half a minute, and many servers rely on that.
-  for (const name of opened.cluster.names) await opened.processes?.changeFiles(name, { kills: false }, () => undefined);
+  const files: string[] = [];
+  for (const name of opened.cluster.names) {
+    await opened.processes?.changeFiles(name, { kills: false }, (directory) => {
+      if (existsSync(directory)) files.push(...readdirSync(directory));
+    });
+  }
+  if (files.length === 0) onNoFiles();
   const close = async () => {
     const end = cluster?.host.end;
     const aftermath = await opened.close();

@@ -75,7 +75,7 @@ export interface Store<Port extends string = string, Client = unknown> {
 
   /** Returns undefined or null if the key does not exist. Keys and values are short ASCII texts. */
   read?(client: Client, key: string): Awaitable<string | undefined | null>;
-  /** Creates or replaces the key. */
+  /** Creates or replaces the key. The result false counts as an error. */
   write?(client: Client, key: string, value: string): Awaitable<unknown>;
   /** Writes the key if it has the expected value; undefined: if it does not exist. False: it had another value. */
   compareAndSet?(client: Client, key: string, expected: string | undefined, value: string): Awaitable<boolean>;

@@ -30,7 +30,9 @@ export function trialOf(store: LoadedStore): Trial {
     judge({ checks, history }) {
       const [broken, ...others] = checks.filter(({ verdict }) => verdict === "violated");
       if (broken === undefined) return undefined;
+      // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
       const isOfReads =
+        store.nodes > 1 &&
         broken.name === "linearizable" &&
         others.length === 0 &&
         checkRun(history.map(withStaleReads), { ...plan, checks: ["linearizable", "serializable"] }).every(

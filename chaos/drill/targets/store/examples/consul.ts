@@ -36,9 +36,7 @@ export default store({
   isLeader: async (consul, { host, ports }) => (await consul.status.leader()) === `${host}:${ports.server}`,
 
   read: async (consul, key) => (await consul.kv.get({ key, [reads]: true }))?.Value,
-  async write(consul, key, value) {
-    if (!(await consul.kv.set(key, value))) throw new Error("Consul answered false");
-  },
+  write: (consul, key, value) => consul.kv.set(key, value),
   async compareAndSet(consul, key, expected, value) {
     const request = { key, consistent: true };
     const found = await consul.kv.get(request);

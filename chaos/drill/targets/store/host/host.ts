@@ -79,7 +79,8 @@ const api = {
     throw new TypeError(`it returned ${describeValue(value)}; return a string, or undefined for a missing key`);
   }),
   write: withClient(async ({ store }, client, key: string, value: string) => {
-    await store.write?.(client, key, value);
+    // Some clients report a refusal in this way. As an acknowledgement, it would become a lost write.
+    if ((await store.write?.(client, key, value)) === false) throw new Error("it returned false");
   }),
   compareAndSet: withClient(async ({ store }, client, key: string, expected: string | undefined, value: string) =>
     trueOrFalse(await store.compareAndSet?.(client, key, expected, value)),
