@@ -1,10 +1,12 @@
 /*
  * A command with all its descendants, so that signals treat a wrapper and its children as one process. A descendant can
  * leave the process group (`setsid`), lose its parent, or clear its environment. It is found in /proc as long as it has
- * not done all three between two scans. Without /proc, as on macOS, the tree is the process group.
+ * not done all three between two scans, or keeps the marker file open. Without /proc, as on macOS, the tree is the
+ * process group.
  */
 import { randomUUID } from "node:crypto";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, openSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 interface ProcessEntry {
@@ -43,9 +45,22 @@ export class ProcessTree {
     this.#rootStartTicks = entryOf(pid)?.startTicks ?? 0;
   }
 
+  /**
+   * Opens a deleted file for descriptor 3 of the command; the caller closes it. A daemon such as Redis leaves its session
+   * and its parent, and overwrites its environment with its title, but keeps this descriptor.
+   */
+  openMarker(directory: string): number {
+    const path = join(directory, this.variables.FAULTLINE_TREE_ID);
+    const marker = openSync(path, "w");
+    rmSync(path);
+    return marker;
+  }
+
   /** A shell command that kills the tree, for the case that this process is killed. */
   get killScript(): string {
-    const marked = `$(grep -ls ${this.variables.FAULTLINE_TREE_ID} /proc/[0-9]*/environ | cut -d/ -f3)`;
+    const id = this.variables.FAULTLINE_TREE_ID;
+    const paths = `grep -ls ${id} /proc/[0-9]*/environ; find /proc/[0-9]*/fd/3 -lname "*${id}*" 2>/dev/null`;
+    const marked = `$({ ${paths}; } | cut -d/ -f3)`;
     return `kill -9 ${this.#root === undefined ? "" : `-${this.#root} `}${marked}`;
   }
 
@@ -96,10 +111,12 @@ export class ProcessTree {
     const candidates = readdirSync("/proc")
       .flatMap((name) => (/^\d+$/.test(name) && entryOf(Number(name))) || [])
       .filter(({ startTicks }) => startTicks >= this.#rootStartTicks);
+    const hasId = (text = ""): boolean => text.includes(this.variables.FAULTLINE_TREE_ID);
     const isMember = ({ pid, session, startTicks }: ProcessEntry): boolean =>
       session === root ||
       this.#known.get(pid) === startTicks ||
-      readProc(pid, "environ")?.includes(this.variables.FAULTLINE_TREE_ID) === true;
+      hasId(readProc(pid, "environ")) ||
+      hasId(unlessGone(() => readlinkSync(`/proc/${pid}/fd/3`)));
     const members = new Set(candidates.filter(isMember));
     // The loop also visits the members that it adds.
     for (const { pid } of members) for (const child of candidates) if (child.parent === pid) members.add(child);

@@ -6,6 +6,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, rmSync } from "node:fs";
+import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
@@ -108,15 +109,16 @@ export class Supervisor {
     if (this.#runs.has(start.name)) throw new Error(`${start.name} is running already`);
     const log = openSync(start.logFile, "a");
     const tree = new ProcessTree();
+    const marker = start.mayLeaveGroup === true ? [tree.openMarker(dirname(start.logFile))] : [];
     // This process may be killed before it learns the child's id.
     this.#updateGuard(tree.killScript);
     const child = spawn(start.command, [...start.args], {
       env: { ...start.env, ...tree.variables },
       cwd: start.cwd,
-      stdio: ["ignore", log, log],
+      stdio: ["ignore", log, log, ...marker],
       detached: true,
     });
-    closeSync(log);
+    for (const file of [log, ...marker]) closeSync(file);
     const failure = new Promise<Error | undefined>((resolve) => {
       child.once("spawn", () => resolve(undefined));
       child.once("error", resolve);

@@ -74,6 +74,16 @@ test("a pause and a kill reach a child in a session of its own, if the server ma
   await waitUntil(() => !isAlive(pid), "the end of the child");
 });
 
+test("a kill reaches a daemon that has left its session, its parent and its environment", async () => {
+  const daemon = `setsid -f env -i /bin/sh -c 'echo $$; exec sleep 999'; until [ -s "$0" ]; do sleep 0.02; done`;
+  const start = program("a", "");
+  await supervisor.start({ ...start, command: "sh", args: ["-c", daemon, start.logFile], mayLeaveGroup: true });
+  const parent = supervisor.pidOf("a");
+  await waitUntil(() => ticksOf("a") > 0 && !isAlive(parent), "the end of the parent");
+  await supervisor.kill("a");
+  await waitUntil(() => !isAlive(Number(readFileSync(start.logFile, "utf8"))), "the end of the daemon");
+});
+
 test("a process that ends by itself is reported as unexpected and can be started again", async () => {
   await supervisor.start(program("a", "setTimeout(() => process.exit(7), 50)"));
   await waitUntil(() => ends.length === 1, "the end");
