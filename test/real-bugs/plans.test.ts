@@ -7,10 +7,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 
-const folder = join(import.meta.dirname, "plans");
+const files = ["plans", "simulated"].flatMap((folder) =>
+  readdirSync(join(import.meta.dirname, folder)).map((file) => [folder, file] as const),
+);
 const page = readFileSync(join(import.meta.dirname, "README.md"), "utf8");
 
-test.each(readdirSync(folder))("%s is a valid plan, and the README describes it", (file) => {
-  expect(parsePlan(readFileSync(join(folder, file), "utf8"))).toMatchObject({ ok: true });
+test.each(files)("%s/%s is a valid plan, and the README describes it", (folder, file) => {
+  expect(parsePlan(readFileSync(join(import.meta.dirname, folder, file), "utf8"))).toMatchObject({ ok: true });
   expect(page).toContain(`\`${file.replace(".json", "")}\``);
 });

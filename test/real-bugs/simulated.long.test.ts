@@ -31,6 +31,14 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
     for (const file of files) await planOn(file).then(() => planOn(file, repaired));
   }, 4 * buildMsMax);
 
+  test.each([
+    ["false-corruption.json", /^progress: no-progress$/],
+    ["denied-read.json", / after a write that a member denied$/],
+    ["negative-lease.json", /^linearizable: revision-claimed-twice /],
+  ])("%s shows its bug", async (file, cause) => {
+    expect(causesOf(await planOn(file))).toContainEqual(expect.stringMatching(cause));
+  });
+
   describe.each(files.filter((file) => /^\d/.test(file)))("%s", (file) => {
     const bugs = realBugs.filter(({ issue }) => issue === Number.parseInt(file, 10));
 
