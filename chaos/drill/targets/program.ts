@@ -1,7 +1,7 @@
 /*
  * The targets `faultline` and `etcd`: programs that take etcd's flags, and so get the settings of a scenario.
  */
-import { type InitialCluster, jsonLogFlags, memberFlags } from "../../cluster/member-flags.ts";
+import { jsonLogFlags, memberFlags } from "../../cluster/member-flags.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
 import { releasesOf, titleOf } from "../../cluster/releases.ts";
 import { settingsOf } from "../../cluster/settings.ts";
@@ -54,21 +54,13 @@ export function programTarget(
   };
 }
 
-/** Operators often give a new member a host name where the cluster has an address. One other member gets a name here. */
-function respelled(cluster: InitialCluster, joiner: string): InitialCluster {
-  const other = cluster.members.find(({ name }) => name !== joiner);
-  if (cluster.state === "new" || other === undefined) return cluster;
-  const named = { ...other, peerUrl: other.peerUrl.replace("http://127.0.0.1:", "http://localhost:") };
-  return { ...cluster, members: cluster.members.map((member) => (member === other ? named : member)) };
-}
-
 const launcherOf =
   (program: MemberProgram): Launcher =>
   async (member, cluster) => {
     const { flags, lacking, changed } = await settingsOf(program, member);
     const title = changed.length === 0 ? "" : await titleOf(program);
     return {
-      ...etcdCommand(program, [...memberFlags(member, respelled(cluster, member.name)), ...jsonLogFlags, ...flags]),
+      ...etcdCommand(program, [...memberFlags(member, cluster), ...jsonLogFlags, ...flags]),
       env: memberEnvironment(program),
       notes: [...lacking.map((detail) => ({ detail })), ...changed.map((flag) => ({ ...flag, program: title }))],
     };
