@@ -11,6 +11,7 @@ import { freePorts } from "../chaos/cluster/link/free-ports.ts";
 import { saysBusy } from "./chaos/drill/drill-plan.ts";
 import { builtProgram } from "./kit/build.ts";
 import { whyNoEtcdctl } from "./kit/real-members.ts";
+import { whyNoRedis } from "./kit/redis.ts";
 import { root } from "./tidy/sources.ts";
 
 interface Command {
@@ -114,7 +115,7 @@ describe("a command of the README works as typed", () => {
     }
     const whySkipped = name.includes("--target etcd@")
       ? "it downloads and compiles etcd"
-      : name.includes("--target etcd") && noEtcd;
+      : (name.includes("--target etcd") && noEtcd) || (name.includes("--target redis") && whyNoRedis());
     test.skipIf(whySkipped)(whySkipped ? `${name}: ${whySkipped}` : name, async () => {
       const { code, output } = await run(commands);
       expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));

@@ -5,7 +5,6 @@ import { execFile, spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
 import { builtInStores } from "../../../chaos/drill/targets/store/load-store.ts";
@@ -19,6 +18,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { builtProgram } from "../../kit/build.ts";
+import { whyNoRedis } from "../../kit/redis.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
@@ -196,12 +196,6 @@ test("on an operator's nodes a drill starts nothing, keeps to a prefix, and remo
     /^(?:faultline-drill-\w+-\w+ \d+\n)+(?<= 0\n)$/,
   );
 });
-
-function whyNoRedis(): string | undefined {
-  if (programNamed("redis-server") !== undefined) return undefined;
-  if (process.env["CI"] === "true") throw new Error("Redis is missing: install the Debian package redis-server");
-  return "Redis is not installed (Debian package redis-server)";
-}
 
 test.skipIf(whyNoRedis() !== undefined)(`one Redis keeps each write across a crash ${whyNoRedis() ?? ""}`, async () => {
   const plan = drillPlanOf([at(500).powerLoss("leader"), at(600).restart("all")], 1_500);
