@@ -11,11 +11,13 @@ import { advance } from "../../guest/etcd/watchdog.ts";
 import type { Stage } from "./stage.ts";
 
 const lookEveryMs = 2;
+/** A busy program runs slower than real time and never catches up. The shell command is served after this real time. */
+const portionMs = 20;
 
 export class VirtualRunTime {
   readonly #stage: Stage;
-  /** While a shell command runs: whether virtual time is behind. */
-  #isBehind: (() => boolean) | undefined;
+  /** While a shell command runs: whether virtual time goes on in the portion that began at that real time. */
+  #passes: ((sinceMs: number) => boolean) | undefined;
   #obstacle: string | undefined;
 
   constructor(stage: Stage) {
@@ -42,8 +44,9 @@ export class VirtualRunTime {
     }
     const goesOn = (): boolean => !isLate && !isOver();
     while (goesOn()) {
-      this.#runWhile(() => goesOn() && (this.#isBehind?.() ?? true));
-      if (this.#isBehind === undefined) continue;
+      const sinceMs = performance.now();
+      this.#runWhile(() => goesOn() && (this.#passes?.(sinceMs) ?? true));
+      if (this.#passes === undefined) continue;
       if (performance.now() >= realEndMs) return;
       await sleep(lookEveryMs);
     }
@@ -54,7 +57,9 @@ export class VirtualRunTime {
     const { cluster } = this.#stage;
     const leadMs = cluster.nowMs() - performance.now();
     const unanswered = new Set<unknown>();
-    this.#isBehind = pace === "calls" ? () => unanswered.size > 0 : () => cluster.nowMs() < performance.now() + leadMs;
+    const followsRealTime = (sinceMs: number): boolean =>
+      cluster.nowMs() < sinceMs + leadMs && performance.now() < sinceMs + portionMs;
+    this.#passes = pace === "calls" ? () => unanswered.size > 0 : followsRealTime;
     const counted: Transport = (head, listener) => {
       const call = transport(head, {
         message(bytes, taken) {
@@ -78,7 +83,7 @@ export class VirtualRunTime {
       return { send, cancel, halfClose: call.halfClose };
     };
     const leave = (): void => {
-      this.#isBehind = undefined;
+      this.#passes = undefined;
     };
     return { transport: counted, leave };
   }
