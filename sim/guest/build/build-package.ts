@@ -27,18 +27,18 @@ interface Place {
 
 /** @throws BuildError */
 export async function buildPackage(
-  source: GoPackage,
+  guessed: GoPackage,
   observer: BuildObserver,
   advice: RealTimeAdvice,
 ): Promise<BuiltPackage> {
   const work = mkdtempSync(join(tmpdir(), "faultline-go-"));
+  let source = guessed;
   let build: PackageBuild | undefined;
   try {
     const go = await findToolchain({ work, signal: observer.signal, onLine: observer.onProgress });
-    build = new PackageBuild(source, await copyModule(go, { folder: source.folder, work }), {
-      goRoot: go.goRoot,
-      work,
-    });
+    const module = await copyModule(go, { folder: source.folder, work });
+    source = await withTrueKind(guessed, module);
+    build = new PackageBuild(source, module, { goRoot: go.goRoot, work });
     return { ...source, bytes: await build.compile() };
   } catch (error) {
     if (!(error instanceof GoFailure)) throw error;
@@ -51,6 +51,13 @@ export async function buildPackage(
     // An interrupted compiler may still be writing.
     rmSync(work, { recursive: true, force: true, maxRetries: 5 });
   }
+}
+
+/** A library may contain "package main" in a template, or in a file that a build tag excludes. Go knows its name. */
+async function withTrueKind(source: GoPackage, module: ModuleCopy): Promise<GoPackage> {
+  if (source.isTest) return source;
+  const [{ Name: name = "main" } = {}] = await module.list(["."]);
+  return { ...source, isTest: name !== "main" };
 }
 
 class PackageBuild {

@@ -112,6 +112,8 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("simulate runs a program and tests in a workspace with a later go line", async () => {
     writeFileSync(join(folder, "go.work"), "go 1.99\n\nuse ./programs\n");
+    // This file does not make the library a program.
+    writeFileSync(join(module, "etcd", "tools.go"), "//go:build tools\n\npackage main\n");
     const tests = (name: string) =>
       simulate({ limitMs: 4_000_000, out }, async ({ spawn }) => {
         const spawned = spawn("tests", join(module, "etcd"), { args: ["-run", name] });
