@@ -7,7 +7,7 @@ import { arch, platform } from "node:process";
 import { type CachedProgram, cachedOrBuilt, hashOf } from "./cache.ts";
 import { type EtcdSource, serverModule } from "./etcd-source.ts";
 import { overlayFolder, overlayHash, writeOverlay } from "./overlay.ts";
-import { findToolchain, GoFailure, goRelease, type Toolchain } from "./toolchain.ts";
+import { findToolchain, GoFailure, goRelease, readWholeProgram, type Toolchain } from "./toolchain.ts";
 
 export interface BuildObserver {
   readonly signal: AbortSignal;
@@ -52,7 +52,10 @@ async function compile(source: EtcdSource, work: string, observer: BuildObserver
   await go
     .run("build", "-v", "-mod=vendor", `-overlay=${overlay}`, "-trimpath", "-ldflags=-buildid=", "-o", "etcd.wasm", ".")
     .catch(failedAs(`etcd@${source.name} does not compile for the simulator`));
-  return join(work, "etcd.wasm");
+  const program = join(work, "etcd.wasm");
+  // The cache would keep a part of a program for ever.
+  readWholeProgram(program);
+  return program;
 }
 
 async function createModule(source: EtcdSource, go: Toolchain, work: string): Promise<void> {

@@ -11,7 +11,7 @@ import { type LinuxFiles, linuxFilesOf, linuxVariables, useLinuxFiles } from "./
 import { blamedIn, type Listed } from "./listed-packages.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
 import { changedPackages, packageOverlay } from "./package-overlay.ts";
-import { findToolchain, GoFailure, goRelease } from "./toolchain.ts";
+import { findToolchain, GoFailure, goRelease, readWholeProgram } from "./toolchain.ts";
 
 export interface BuiltPackage extends GoPackage {
   readonly bytes: Uint8Array;
@@ -92,7 +92,7 @@ class PackageBuild {
           output,
           ".",
         ]);
-        return readFileSync(output);
+        return readWholeProgram(output);
       } catch (error) {
         if (!(error instanceof GoFailure) || !(await this.#takeLinuxFiles(error.message))) throw error;
         await this.#listPackages(await this.#overlayFlag());

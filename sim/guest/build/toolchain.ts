@@ -3,9 +3,10 @@
  * with the same compiler. Any other Go downloads that release as a module.
  */
 import { spawn } from "node:child_process";
-import { chmodSync, readdirSync, symlinkSync } from "node:fs";
+import { chmodSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { wasm } from "../host/wasm.ts";
 import { BuildError } from "./build-error.ts";
 
 export const goRelease = "go1.26.8";
@@ -31,15 +32,23 @@ export interface GoPlace {
   readonly variables: NodeJS.ProcessEnv;
 }
 
+const fullDisk =
+  "a disk is too full for the build; free some space, or set TMPDIR, FAULTLINE_CACHE, GOCACHE or GOMODCACHE to a folder on another disk";
+
 /** A command of Go failed. The message is the end of its output. */
 export class GoFailure extends Error {
   /** @param usualCause the cause unless a disk is full, which can happen in every step */
   explainedAs(usualCause: string): BuildError {
-    const cause = /no space left on device|disk quota exceeded/.test(this.message)
-      ? "a disk is too full for the build; free some space, or set FAULTLINE_CACHE, GOCACHE or GOMODCACHE to a folder on another disk"
-      : usualCause;
+    const cause = /no space left on device|disk quota exceeded/.test(this.message) ? fullDisk : usualCause;
     return new BuildError(`${cause}:\n${this.message}`);
   }
+}
+
+/** On a full disk, Go's linker writes a part of a WebAssembly program and reports success. @throws BuildError */
+export function readWholeProgram(path: string): Uint8Array {
+  const bytes = readFileSync(path);
+  if (!wasm.validate(bytes)) throw new BuildError(`${fullDisk}:\n  Go has written only a part of ${path}`);
+  return bytes;
 }
 
 /** The user's settings for proxies and caches stay. Those that change the compiled code do not. */

@@ -15,6 +15,7 @@ export type Imports = { readonly [module: string]: HostCalls };
 export type HostCalls = { readonly [name: string]: (...args: never[]) => unknown };
 
 interface Api {
+  validate(bytes: Uint8Array): boolean;
   readonly Module: {
     new (bytes: Uint8Array): WasmModule;
     imports(module: WasmModule): readonly { readonly module: string; readonly name: string }[];

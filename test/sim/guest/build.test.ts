@@ -8,7 +8,7 @@ import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
 import { showsUnknownRelease } from "../../../sim/guest/build/build-etcd.ts";
 import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/build/cache.ts";
 import { etcdSourceOf } from "../../../sim/guest/build/etcd-source.ts";
-import { GoFailure } from "../../../sim/guest/build/toolchain.ts";
+import { GoFailure, readWholeProgram } from "../../../sim/guest/build/toolchain.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -87,6 +87,16 @@ test.each([
 test("a full disk is not blamed on the network or the code", () => {
   const { message } = new GoFailure("go: write vendor/a.go: no space left on device").explainedAs("no network");
   expect(message).toMatch(/^a disk is too full.*FAULTLINE_CACHE.*vendor\/a\.go/s);
+});
+
+test("a program that the linker has cut short is blamed on a full disk", () => {
+  const path = join(temporaryFolder(), "program.wasm");
+  // The header, and a section with one type.
+  const whole = Buffer.from("0061736d01000000010401600000", "hex");
+  writeFileSync(path, whole);
+  expect(readWholeProgram(path)).toEqual(whole);
+  writeFileSync(path, whole.subarray(0, -1));
+  expect(() => readWholeProgram(path)).toThrow(/^a disk is too full.*TMPDIR.*program\.wasm/s);
 });
 
 test("a missing Go is named with its remedy", async () => {
