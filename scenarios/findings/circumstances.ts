@@ -149,6 +149,8 @@ function crashTextOf(crashes: readonly Crash[], isSole: boolean): string | undef
 
 /** A member commits its backend several times within this time, so a later crash is unrelated to the defragmentation. */
 const afterDefragmentMs = 500;
+/** No member restarts and defragments within this time. */
+const cutCallMs = 5;
 
 function crashesIn(history: readonly HistoryEvent[]): Crash[] {
   const crashes: Crash[] = [];
@@ -166,6 +168,12 @@ function crashesIn(history: readonly HistoryEvent[]): Crash[] {
       const { powerLoss } = event;
       crashes.push({ position, powerLoss, followsDefragment, interruptsCompaction: compaction !== undefined });
       compaction = undefined;
+    }
+    // A crash at a step of a defragmentation ends that call, so the history has the crash first.
+    const last = crashes.at(-1);
+    const isCut = event.fault === "defragment" && event.result === "done" && history[last?.position ?? -1] === previous;
+    if (last !== undefined && previous !== undefined && isCut && event.atMs - previous.atMs < cutCallMs) {
+      crashes.splice(-1, 1, { ...last, followsDefragment: true });
     }
     previous = event;
   }

@@ -59,6 +59,7 @@ const mechanisms: [string, string, HistoryEvent[]][] = [
   ["after a power loss of one of several members", "", [fault("killAll", "power lost: n1")]],
   ["after a crash during a compaction", "", [compact, fault("kill")]],
   ["after a crash that followed a defragmentation", "", [fault("defragment"), fault("kill")]],
+  ["after a crash that followed a defragmentation", "", [fault("kill"), fault("defragment")]],
   [
     "after a writing transaction that read a compacted revision",
     "with writing transactions that read old revisions",
