@@ -10,7 +10,7 @@ export type DrillTrial =
       readonly isShown: boolean;
       /** The directory of the last drill, below that of the simulated run. */
       readonly directory: string;
-      /** The faults of the plan that a drill cannot make. */
+      /** The kinds of faults that the last drill skipped. */
       readonly skipped: readonly string[];
     }
   | { readonly problem: string };

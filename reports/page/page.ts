@@ -146,7 +146,7 @@ function replayablePlanOf({ world, target, scope, story, plan }: PicturedRun): A
   return world === "sim" && target === "faultline" && !isProgram ? plan : undefined;
 }
 
-/** Only the explained run has the logs of its members, and they say more than the calls that shrinking has removed. */
+/** Shows the shrunk run if it has the members' logs, because the whole run then lacks them. */
 function timelineSection(run: PicturedRun, history: readonly ShownEvent[], shrunk: PicturedRun | undefined): string {
   if (shrunk === undefined) return timeSection(timelineOf(history, run.checks, run.trace), "Timeline");
   return shrunk.trace?.some(({ isLog }) => isLog)

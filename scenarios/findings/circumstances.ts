@@ -150,7 +150,11 @@ function crashTextOf(crashes: readonly Crash[], isSole: boolean): string | undef
 /** A member commits its backend several times within this time, so a later crash is unrelated to the defragmentation. */
 const afterDefragmentMs = 500;
 /** No member restarts and defragments within this time. */
-const cutCallMs = 5;
+const sameMomentMs = 5;
+
+/** A history records a defragmentation when its call ends. So one that a crash interrupts can follow that crash. */
+const isDefragmentEndedBy = (crash: FaultEvent | undefined, { fault, result, atMs }: FaultEvent): boolean =>
+  crash !== undefined && fault === "defragment" && result === "done" && atMs - crash.atMs < sameMomentMs;
 
 function crashesIn(history: readonly HistoryEvent[]): Crash[] {
   const crashes: Crash[] = [];
@@ -169,11 +173,9 @@ function crashesIn(history: readonly HistoryEvent[]): Crash[] {
       crashes.push({ position, powerLoss, followsDefragment, interruptsCompaction: compaction !== undefined });
       compaction = undefined;
     }
-    // A crash at a step of a defragmentation ends that call, so the history has the crash first.
     const last = crashes.at(-1);
-    const isCut = event.fault === "defragment" && event.result === "done" && history[last?.position ?? -1] === previous;
-    if (last !== undefined && previous !== undefined && isCut && event.atMs - previous.atMs < cutCallMs) {
-      crashes.splice(-1, 1, { ...last, followsDefragment: true });
+    if (last !== undefined && history[last.position] === previous && isDefragmentEndedBy(previous, event)) {
+      crashes[crashes.length - 1] = { ...last, followsDefragment: true };
     }
     previous = event;
   }

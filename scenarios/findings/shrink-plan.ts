@@ -57,8 +57,8 @@ export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 }
 
 /**
- * For a world that repeats its runs exactly, but slowly. A cut of the end leaves all earlier events as they were, so it is
- * the surest step. A run with fewer clients is then cheaper for every later attempt.
+ * Removes the end of the fault phase, then the faults, watches and clients. It suits a world whose runs are exact but slow.
+ * The end comes first, because its removal changes no earlier event.
  */
 export function* cutPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (const share of [1 / 2, 3 / 4, 7 / 8]) while (yield* smallest.offer(firstPart(smallest.plan, share, 100)));

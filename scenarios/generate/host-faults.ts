@@ -72,8 +72,8 @@ export const oneWayDelays: FaultClass = {
 };
 
 /**
- * One link of the leader slows down, and later the others. Unlike a cut, this still delivers what was on its way, so the
- * leader hears old answers for as long as the others need to replace it.
+ * Delays one link of the leader, and later its other links. Unlike a cut, a delay still delivers the messages in flight.
+ * So the leader receives old answers while the other members elect its successor.
  */
 export const fadingLeaders: FaultClass = {
   name: "fadingLeaders",

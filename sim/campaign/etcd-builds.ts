@@ -4,7 +4,7 @@
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { buildEtcd } from "../guest/build/build-etcd.ts";
+import { type BuildObserver, buildEtcd } from "../guest/build/build-etcd.ts";
 import { etcdSourceOf } from "../guest/build/etcd-source.ts";
 import { type Build, isEtcdPlan, withBuilds } from "../guest/etcd/target.ts";
 
@@ -39,6 +39,13 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
   return builds === undefined ? bare : withBuilds(bare, builds);
 }
 
+/** Shows the progress of one build in the terminal. */
+export const buildObserverOf = (source: string, progress: Progress, signal: AbortSignal): BuildObserver => ({
+  signal,
+  onNote: (text) => progress.print([text]),
+  onProgress: (text) => progress.show(`etcd@${source}: ${text}`),
+});
+
 /** Ctrl-C ends the compiler and removes its files, and then the command. */
 async function buildAll(names: readonly string[]): Promise<readonly Build[]> {
   const sources = names.map(etcdSourceOf);
@@ -48,11 +55,7 @@ async function buildAll(names: readonly string[]): Promise<readonly Build[]> {
   try {
     const builds: Build[] = [];
     for (const source of sources) {
-      const { hash } = await buildEtcd(source, {
-        signal: stop.signal,
-        onNote: (text) => progress.print([text]),
-        onProgress: (text) => progress.show(`etcd@${source.name}: ${text}`),
-      });
+      const { hash } = await buildEtcd(source, buildObserverOf(source.name, progress, stop.signal));
       builds.push({ source: source.name, version: source.version, hash });
     }
     return builds;

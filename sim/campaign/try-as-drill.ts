@@ -18,25 +18,26 @@ import { BuildError } from "../guest/build/build-error.ts";
 import { buildNativeEtcd } from "../guest/build/build-etcd.ts";
 import { etcdSourceOf } from "../guest/build/etcd-source.ts";
 import { isEtcdPlan } from "../guest/etcd/target.ts";
+import { buildObserverOf } from "./etcd-builds.ts";
 
 export interface DrillOrder {
+  /** The directory of the simulated run. */
+  readonly path: string;
   readonly attemptsMax: number;
   readonly progress: Progress;
   readonly signal: AbortSignal;
 }
 
-type PlacedOrder = DrillOrder & { readonly path: string };
-
 /** Returns undefined unless a drill is wanted, and the directory has a shrunk run of etcd. */
-export async function tryAsDrill(path: string, order: DrillOrder): Promise<DrillTrial | undefined> {
-  const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(path);
+export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefined> {
+  const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(order.path);
   if (failed === undefined || !isEtcdPlan(failed.plan)) return undefined;
   const { plan } = failed;
   if (plan.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };
   }
   try {
-    return await drill(causeOf(failed), await binariesOf(plan.builds, order), { ...order, path });
+    return await drill(causeOf(failed), await binariesOf(plan.builds, order), order);
   } catch (error) {
     if (order.signal.aborted) return { problem: "the command was interrupted" };
     if (error instanceof BuildError) return { problem: error.message };
@@ -49,21 +50,13 @@ export async function tryAsDrill(path: string, order: DrillOrder): Promise<Drill
 async function binariesOf(builds: readonly PlannedBuild[], { progress, signal }: DrillOrder): Promise<string[]> {
   const binaries: string[] = [];
   for (const { source } of builds) {
-    const { path } = await buildNativeEtcd(etcdSourceOf(source), {
-      signal,
-      onNote: (note) => progress.print([note]),
-      onProgress: (line) => progress.show(`etcd@${source}: ${line}`),
-    });
+    const { path } = await buildNativeEtcd(etcdSourceOf(source), buildObserverOf(source, progress, signal));
     binaries.push(path);
   }
   return binaries;
 }
 
-async function drill(
-  symptom: string | undefined,
-  binaries: readonly string[],
-  order: PlacedOrder,
-): Promise<DrillTrial> {
+async function drill(symptom: string | undefined, binaries: readonly string[], order: DrillOrder): Promise<DrillTrial> {
   const { path, attemptsMax, progress } = order;
   for (let attempts = 1; ; attempts++) {
     progress.show(`trying real processes: drill ${attempts} of ${attemptsMax}`);
@@ -81,7 +74,7 @@ async function drill(
 
 async function runDrill(
   [first, ...others]: readonly string[],
-  { path, signal }: PlacedOrder,
+  { path, signal }: DrillOrder,
 ): Promise<{ readonly directory: string } | { readonly problem: string }> {
   const flags = ["--plan", join(path, "shrunk.json"), "--target", "etcd", "--out", join(path, "drill"), "--json"];
   const releases = others.flatMap((binary) => ["--release", binary]);
@@ -89,7 +82,7 @@ async function runDrill(
     env: { ...process.env, FAULTLINE_ETCD: first },
     stdio: ["ignore", "pipe", "pipe"],
   });
-  // The drill ends its members before it ends itself, so this waits for it also after an interruption.
+  // Wait for the drill after an interruption too, because it must still end its members.
   const interrupt = (): void => void child.kill("SIGTERM");
   signal.addEventListener("abort", interrupt);
   const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);

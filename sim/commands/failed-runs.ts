@@ -124,7 +124,7 @@ export class FailedRuns {
       const summary = await explainRun(directory, smallest.run, how);
       const shrunk = this.#excused && readShrunk(directory);
       if (shrunk !== undefined) this.#storeCauses(shrunk);
-      const drill = await tryAsDrill(directory, { ...how, attemptsMax: drills });
+      const drill = await tryAsDrill({ ...how, path: directory, attemptsMax: drills });
       if (drill !== undefined) rewriteReport(directory, simulatorScript(), { drill });
       this.runs[smallest.position] = { summary: { ...summary, ...(drill && { drill }) }, directory };
     }

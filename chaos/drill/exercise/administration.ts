@@ -129,7 +129,7 @@ async function compact(story: Story): Promise<void> {
   }
 }
 
-/** The retention by revisions is checked only every five minutes, which no run lasts. */
+/** Waits for the periodic compaction. A member compacts by revisions only every five minutes, and no run is that long. */
 async function retention(story: Story): Promise<void> {
   const { autoCompactionPeriodMs: periodMs } = story.stage.config;
   if (periodMs === 0) return;

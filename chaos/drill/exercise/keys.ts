@@ -121,7 +121,7 @@ export const keys: Exercise = async (story) => {
   });
 };
 
-/** A refusal that leaks a little of a connection's window or of a limit shows only after many of them. */
+/** Sends many oversized puts on one connection. If each refusal leaks part of its flow control window, later calls hang. */
 async function manyRefusals(story: Story, prefix: string): Promise<void> {
   const member = story.anyMember();
   // gRPC itself refuses a message that exceeds the limit by half a megabyte, before it has arrived completely.

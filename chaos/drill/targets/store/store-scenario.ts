@@ -86,7 +86,7 @@ const allLosePower: FaultClass = {
   generate: ({ fromMs }) => [at(fromMs).powerLossOfAll(), at(fromMs + 100).restart("all")],
 };
 
-/** The others go on at once, so it has stale data for as long as it answers. */
+/** The other nodes need no election and keep writing, so the isolated follower has stale data at once. */
 const isolatedFollower: FaultClass = {
   name: "isolatedFollower",
   generate: ({ fromMs, untilMs }) => [at(fromMs).isolate("follower"), at(untilMs).healNetwork()],
