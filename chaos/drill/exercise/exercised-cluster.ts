@@ -8,6 +8,7 @@ import type { OpenTarget, Target } from "../targets/target.ts";
 
 export interface ExercisedCluster {
   readonly addresses: readonly MemberAddresses[];
+  /** Those of root, if the plan has users. */
   readonly certificates: Certificates | undefined;
   /** The members are Faultline's. */
   readonly isOwn: boolean;
@@ -38,7 +39,7 @@ export function exercisedClusterOf(
   if (processes === undefined || !facilities.includes("exercises")) return undefined;
   return {
     addresses: processes.addresses,
-    certificates: processes.certificates,
+    certificates: processes.certificates?.ofUser.get("root") ?? processes.certificates,
     isOwn: facilities.includes("ownMember"),
     directory: processes.directory,
     running: () =>
