@@ -16,7 +16,7 @@ import {
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
-import type { Random } from "../../../core/index.ts";
+import { type Random, refusals } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { oneOf, someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { EtcdClient } from "../../client/client.ts";
@@ -80,8 +80,16 @@ export class MemberApi {
     method: Method<In, Out>,
     init: MessageInitShape<In>,
     options: CallOptions = {},
+    repeatsLeft = 20,
   ): Promise<MessageShape<Out>> {
-    for await (const response of this.stream(method, [init], options)) return response;
+    try {
+      for await (const response of this.stream(method, [init], options)) return response;
+    } catch (error) {
+      // A call with a certificate is refused without effect if any right changes before it is applied.
+      const isOvertaken = error instanceof CallFailed && error.reason === refusals.authOldRevision.text;
+      if (!isOvertaken || this.#options.certificates === undefined || repeatsLeft === 0) throw error;
+      return this.call(method, init, options, repeatsLeft - 1);
+    }
     throw new CallFailed(`${method.name} at ${this.name}`, "the call ended without a response");
   }
 
