@@ -71,7 +71,9 @@ export function crashReasonIn(log: readonly string[]): string | undefined {
 }
 
 function fromCrashReason(log: readonly string[]): readonly string[] {
-  const failure = log.findLastIndex((line) => plainFailure.test(line.trim()) || jsonFailure.test(line.trim()));
+  const isFailure = (line: string): boolean => plainFailure.test(line.trim()) || jsonFailure.test(line.trim());
+  // Go indents the panics of deferred functions, which only follow from the first one.
+  const failure = log.findLastIndex((line) => isFailure(line) && !line.startsWith("\tpanic: "));
   const start = failure >= 0 ? failure : log.findLastIndex((line) => line.trim() !== "");
   return start < 0 ? [] : log.slice(start);
 }

@@ -50,6 +50,21 @@ export function lastingStalls({ random: root, safetyMs }: GenerationContext): re
   return [at(0).stall("all", { ...sites, byMs, restMs, forMs: safetyMs })];
 }
 
+/**
+ * Only steps that the members do not take in their first time stall, such as those of a snapshot. These stalls can last
+ * long, because the everyday work goes on. Crashes may follow within them.
+ */
+export function rareStalls({ random: root, safetyMs }: GenerationContext): readonly PlannedFault[] {
+  const random = root.fork("rareStalls");
+  const byMs = anyMagnitude(random, { min: 50, max: 3_200 });
+  const how = { byMs, restMs: byMs, percent: oneOf(random, [5, 10, 25]), watchMs: 400, forMs: safetyMs };
+  const crashes = Array.from({ length: oneOf(random, [0, 0, 1, 3]) }, () => {
+    const moment = { after: "goroutineStalled", count: 1 + random.below(3), delayMs: byMs >> 1 } as const;
+    return { atMs: random.below(safetyMs), fault: crashAt(random, moment) };
+  });
+  return [at(0).stall("all", how), ...crashes];
+}
+
 export const crashesAtCalls: FaultClass = {
   name: "crashesAtCalls",
   generate: ({ fromMs }, { random }) => {

@@ -186,6 +186,45 @@ export const slowWhileCatchingUp: Disturbance = (target, fromMs, { random }) => 
   at(fromMs + 600).slowDisk(target, 0),
 ];
 
+/** One kind of step with files takes long, so that other steps overtake it. */
+export const slowStepWhileCatchingUp: Disturbance = (target, fromMs, { random }) => {
+  const file = oneOf(random, ["log", "backend", "backend", "snapshot"]);
+  const call = file === "log" ? "sync" : oneOf(random, ["sync", "rename"]);
+  const byMs = between(random, { min: 200, max: 2_000 });
+  return [at(fromMs).slowFile(target, { file, call, byMs }), at(fromMs + byMs).mendDisk(target)];
+};
+
+/** The time that an operator mostly needs for a leadership transfer. */
+const transferMs = 120;
+
+/**
+ * A member misses entries twice in a row. etcd keeps its whole log for 30 s after it has sent a snapshot, so another member
+ * leads the second time, and the restart at the end lets both send again. It also shows what the disks hold.
+ */
+export const relapses = (disturbance: Disturbance): FaultClass => ({
+  name: "relapses",
+  generate: ({ fromMs, untilMs }, context) => {
+    const { random, members } = context;
+    const target = anyMember(context);
+    const [first = target, second = first] = members.filter((member) => member !== target);
+    const healedMs = untilMs + transferMs;
+    const againMs = healedMs + between(random, { min: 200, max: 450 });
+    const backMs = againMs + untilMs - fromMs;
+    const endMs = backMs + between(random, { min: 400, max: 1_600 });
+    return [
+      at(fromMs).transferLeader(first),
+      at(fromMs + transferMs).isolate(target),
+      at(healedMs).healNetwork(),
+      ...disturbance(target, healedMs, context),
+      at(againMs - 50).transferLeader(second),
+      at(againMs).isolate(target),
+      at(backMs).healNetwork(),
+      at(endMs).killAll(),
+      at(endMs).restart("all"),
+    ];
+  },
+});
+
 /** A member misses entries. Mostly its process and its watches stay alive. */
 export const absences = (disturbance: Disturbance): FaultClass => ({
   name: "absences",

@@ -432,6 +432,10 @@ const rows = {
       restMs: milliseconds,
       /** The time after which the fault ends by itself. */
       forMs: milliseconds,
+      /** Sites that goroutines pass in this first time never stall. So only the sites of rare steps remain. */
+      watchMs: milliseconds,
+      /** The share of the sites that stall. Each site decides once. */
+      percent: wholeNumber({ min: 1, max: 100 }),
     },
     phrase: ({ members, detail }) => `a goroutine of ${members} stalls for ${detail}`,
     needs: "goroutines",

@@ -15,7 +15,7 @@ export interface Pace {
   /** Limits for each group of clients. */
   readonly clientsMax: number;
   readonly callsPerSecondMax: number;
-  /** Limit for all groups together, during the faults of one run. */
+  /** Limit for all groups together, during the faults of one run with three members. */
   readonly callsMax: number;
   /** Writes that measure progress after the faults. */
   readonly probesPerSecond: number;

@@ -73,7 +73,17 @@ function methodsAt(atMs: number) {
     delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
     /** By default at every site, each time, and for one second. */
     stall: (target: FaultTarget | "all", how: Options<"stall", "byMs">) =>
-      planned({ fault: "stall", target, firstSite: 1, lastSite, restMs: 0, forMs: 1_000, ...how }),
+      planned({
+        fault: "stall",
+        target,
+        firstSite: 1,
+        lastSite,
+        restMs: 0,
+        forMs: 1_000,
+        watchMs: 0,
+        percent: 100,
+        ...how,
+      }),
     /** By default the member panics at a random failpoint, and restarts after one second. */
     failpoint: (target: FaultTarget, how: Options<"failpoint"> = {}) =>
       planned({ fault: "failpoint", target, point: "*", action: "panic", forMs: 1_000, ...how }),

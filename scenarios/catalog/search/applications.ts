@@ -49,14 +49,17 @@ export const usersAndSnapshots: NamedTopic = {
   name: "users-and-snapshots",
   why: "A member that learns of changed rights from a snapshot must apply them like the other members.",
   needs: ["users"],
-  generate: (random) => ({
+  generate: (random, pace) => ({
     voters: 3,
     config: { ...smallLog, snapshotEntries: 500 },
     load: {
       keys: 10,
       groups: [flood],
       beside: {
-        workload: usersAndRights({ operationsPerSecond: 300, changeMs: oneOf(random, [300, 800]) }),
+        workload: usersAndRights({
+          operationsPerSecond: Math.min(300, pace.callsMax / 10),
+          changeMs: oneOf(random, [300, 800]),
+        }),
         user: "root",
       },
     },

@@ -3,7 +3,7 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
+import { crashesAtCalls, lastingStalls, rareStalls, stalls } from "../../generate/host-faults.ts";
 import { classesOfRows } from "../../generate/row-faults.ts";
 import type { Topic, TopicOf } from "../../generate/topic.ts";
 import { mayCheckpoint } from "../../generate/topics.ts";
@@ -155,11 +155,17 @@ const faults: Features = Object.fromEntries(
 const schedules: Features = Object.fromEntries(
   Object.entries({
     lastingStalls: { editFaults: (planned, context) => [...lastingStalls(context), ...planned] },
+    rareStalls: { editFaults: (planned, context) => [...rareStalls(context), ...planned] },
     denseStalls: { classes: times(2, () => stalls) },
     crashesAtCalls: { classes: [crashesAtCalls] },
   } satisfies Record<string, Topic>).map(([name, topic]): [string, Feature] => [
     name,
-    { needs: ["goroutines"], fits: ({ excludesFaults }) => excludesFaults !== true, generate: () => topic },
+    {
+      needs: ["goroutines"],
+      // Membership changes wait for each other in such a world, so they survive delays and short crashes.
+      fits: ({ excludesFaults, spares }) => excludesFaults !== true || spares !== undefined,
+      generate: () => topic,
+    },
   ]),
 );
 
@@ -241,7 +247,7 @@ export const featureKinds: { readonly [kind: string]: FeatureKind } = {
   load: { features: loads, percents: [10, 25, 50], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 15] },
   watch: { features: watcherKinds, percents: [15, 40], tunedPercents: [0, 0, 0, 15] },
   fault: { features: faults, percents: [0, 10, 40], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 10] },
-  schedule: { features: schedules, percents: [0, 50, 50], tunedPercents: [0, 50, 50] },
+  schedule: { features: schedules, percents: [0, 40, 40], tunedPercents: [0, 40, 40] },
   setting: { features: settings, percents: [20, 40, 60], tunedPercents: [0, 10, 25] },
   exercise: { features: exercisesBeside, percents: [30, 60, 90], tunedPercents: [0, 20, 50] },
 };

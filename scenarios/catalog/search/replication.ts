@@ -10,6 +10,8 @@ import {
   faultsInTransfer,
   lateLeaders,
   longDelays,
+  relapses,
+  slowStepWhileCatchingUp,
   slowWhileCatchingUp,
   undisturbed,
 } from "../../generate/load-faults.ts";
@@ -81,6 +83,33 @@ export const manySnapshots: NamedTopic = {
   },
 };
 
+export const snapshotsInARow: NamedTopic = {
+  name: "snapshots-in-a-row",
+  why: "A member that falls behind again while it installs a snapshot must still catch up.",
+  // Real processes take too long for each step, and the simulator of the core has a topic of its own.
+  needs: ["goroutines"],
+  isOnlyCombined: true,
+  share: 4,
+  generate: () => ({
+    voters: 3,
+    config: { tickMs: 30, snapshotEntries: 4, snapshotCatchUpEntries: 4 },
+    load: {
+      keys: 5,
+      groups: [{ clients: 6, callsPerSecond: 50, sources: [puts(6), deletes(1), lastingLeases(1)], timeoutMs: 200 }],
+    },
+    faults: inSuccession(
+      [
+        relapses(undisturbed),
+        relapses(defragmentsWhileCatchingUp),
+        relapses(slowStepWhileCatchingUp),
+        relapses(slowStepWhileCatchingUp),
+      ],
+      { quietMs: { min: 600, max: 900 }, lengthMs: { min: 350, max: 550 } },
+    ),
+    durationMs: 6_500,
+  }),
+};
+
 export const longSnapshots: NamedTopic = {
   name: "long-snapshots",
   why: "A snapshot that is on its way for a second must survive whatever happens to its sender and its receiver.",
@@ -138,7 +167,7 @@ export const slowOneWay: NamedTopic = {
   why: "A leader that hears only old messages must not answer a read that follows a write of its successor.",
   needs: ["oneWayDelay"],
   isOnlyCombined: true,
-  share: 2,
+  share: 3,
   generate: () => ({
     voters: 3,
     config: { tickMs: 20 },

@@ -5,7 +5,7 @@
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
 import type { Topic, TopicOf } from "../../generate/topic.ts";
-import { grouped } from "../../generate/workload/groups.ts";
+import { type ClientGroup, grouped, rateMaxOf } from "../../generate/workload/groups.ts";
 import type { Ability } from "../../plan/abilities.ts";
 import { standardChecks } from "../../plan/checks.ts";
 import type { Facility, Pace } from "../../plan/profile.ts";
@@ -45,26 +45,44 @@ const commonConfig = (random: Random): Partial<MemberConfig> => ({
 /** A timer commits the backend ten times a second, and so soon repairs whatever a member forgot to commit itself. */
 export const rareCommits: readonly string[] = ["--backend-batch-interval=3s"];
 
-/** Returns the one of these sizes that is generated, or `small` if the world cannot afford them. */
-export const valueBytes = (random: Random, pace: Pace, sizes: readonly [number, ...number[]], small = 4_000): number =>
-  Math.max(...sizes) > pace.valueBytesMax ? small : oneOf(random, sizes);
+/** Returns one of these sizes that the world can afford, or else `small`. */
+export function valueBytes(random: Random, pace: Pace, sizes: readonly number[], small = 4_000): number {
+  const [first, ...others] = sizes.filter((size) => size <= pace.valueBytesMax);
+  return first === undefined ? small : oneOf(random, [first, ...others]);
+}
 
 /** @param lengthFactor stretches or shortens the fault phase */
 export function variantOf(topic: Topic, random: Random, pace: Pace, lengthFactor = 1): Variant {
   const { voters = 3, spares = 0, memberConfig, flags = [], load, contenders, faults = [] } = topic;
   const ms = Math.round(lengthFactor * Math.min(topic.durationMs ?? topicMsDefault, pace.topicMsMax));
+  const config = { ...commonConfig(random.fork("config")), ...topic.config };
+  const rateMax = rateMaxOf(load?.groups ?? [], { pace, safetyMs: ms, members: Math.max(...[voters].flat()) });
   return {
     cluster: {
       voters,
       spares,
       swarm: false,
-      config: { ...commonConfig(random.fork("config")), ...topic.config },
+      config: withLogFor(config, load?.groups ?? [], rateMax),
       ...(memberConfig === undefined ? undefined : { memberConfig }),
       ...(flags.length === 0 ? undefined : { flags }),
     },
     workload: (context) => ({ ...grouped({ keys: 10, groups: [], ...load })(context), contenders }),
     faults,
     durationMs: { sim: ms, real: ms },
+  };
+}
+
+/** Shortens the log as much as the world thins out the calls. Otherwise no absence would cause a snapshot. */
+function withLogFor(config: Partial<MemberConfig>, groups: readonly ClientGroup[], rateMax: number) {
+  const callsUpTo = (max: number): number =>
+    groups.reduce((sum, group) => sum + Math.min(max, group.callsPerSecond), 0);
+  const share = callsUpTo(rateMax) / callsUpTo(Number.POSITIVE_INFINITY);
+  const { snapshotEntries, snapshotCatchUpEntries } = config;
+  if (!(share < 1)) return config;
+  return {
+    ...config,
+    ...(snapshotEntries && { snapshotEntries: Math.max(4, Math.ceil(share * snapshotEntries)) }),
+    ...(snapshotCatchUpEntries && { snapshotCatchUpEntries: Math.ceil(share * snapshotCatchUpEntries) }),
   };
 }
 

@@ -26,6 +26,7 @@ import {
   longSnapshots,
   manySnapshots,
   slowOneWay,
+  snapshotsInARow,
   snapshotsUnderFlood,
   stalledPeers,
 } from "./replication.ts";
@@ -68,4 +69,5 @@ export const mainTopics: readonly [NamedTopic, ...NamedTopic[]] = [
   lostDisks,
   fullDisks,
   slowOneWay,
+  snapshotsInARow,
 ];

@@ -4,6 +4,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { PlannedCall, PlannedClient } from "../../plan/plan.ts";
+import type { Pace } from "../../plan/profile.ts";
 import type { Workload } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 import { positionOf } from "./mix.ts";
@@ -64,11 +65,11 @@ export const grouped =
         });
       }
     };
-    const rateMax = Math.min(pace.callsPerSecondMax, (1_000 * pace.callsMax) / safetyMs / groups.length);
+    const rateMax = rateMaxOf(groups, { pace, safetyMs, members: members.length });
     for (const group of groups) {
       const limits = {
         clients: Math.min(group.clients, pace.clientsMax),
-        callsPerSecond: Math.min(group.callsPerSecond, rateMax),
+        callsPerSecond: Math.min(group.callsPerSecond, pace.callsPerSecondMax, rateMax),
       };
       addGroup({ ...group, ...limits }, { fromMs: 0, untilMs: safetyMs });
     }
@@ -85,6 +86,22 @@ export const grouped =
     }));
     return { clients, watches };
   };
+
+/** The rate to which the busiest groups are limited, so that all calls together stay within `pace.callsMax`. */
+export function rateMaxOf(
+  groups: readonly ClientGroup[],
+  { pace, safetyMs, members }: { readonly pace: Pace; readonly safetyMs: number; readonly members: number },
+): number {
+  // A call costs each member about as much as its client's member needs in addition.
+  let left = (4_000 * pace.callsMax) / (1 + members) / safetyMs;
+  const rates = groups.map(({ callsPerSecond }) => callsPerSecond).sort((a, b) => a - b);
+  for (const [position, rate] of rates.entries()) {
+    const even = left / (rates.length - position);
+    if (rate > even) return even;
+    left -= rate;
+  }
+  return Number.POSITIVE_INFINITY;
+}
 
 interface Period {
   readonly fromMs: number;

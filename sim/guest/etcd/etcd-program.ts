@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { askForSettings, type MemberSettings, showsKnownFlag } from "../../../scenarios/drive/member-settings.ts";
 import type { PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { cachedPathOf } from "../build/cache.ts";
-import { Program, useBaselineCompiler } from "../host/program.ts";
+import { optimizeLate, Program } from "../host/program.ts";
 
 /** etcd starts on WebAssembly only with the first variable. The other two make Go collect garbage less often. */
 const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];
@@ -16,7 +16,7 @@ export class EtcdProgram {
   readonly #hasFlag = new Map<string, boolean>();
 
   constructor(build: PlannedBuild) {
-    useBaselineCompiler();
+    optimizeLate();
     this.build = build;
     this.program = new Program(readFileSync(cachedPathOf(build.hash)), environment);
   }

@@ -208,8 +208,10 @@ export class Faults {
       done();
     };
     const change = memberChangeOf(fault, (target) => this.#resolve(target)[0]?.name);
+    const [[from], [to]] = [this.#resolve("leader"), this.#resolve(change?.transferTo[0] ?? "")];
     if (this.#healed.size > 0) finish(skipped("the fault phase ended before its turn"));
     else if (change === undefined) finish(skipped("there is no such member now"));
+    else if (from !== undefined && to !== undefined) this.#operator.transfer({ from, to }, finish);
     else this.#operator.change(change, finish);
   }
 
@@ -244,24 +246,23 @@ export class Faults {
     const links = this.#links;
     if (fault.fault !== "healNetwork" && this.#members.length === 1) return skipped("a sole member has no links");
     switch (fault.fault) {
-      // A cut link holds its packets, so the two are the same for TCP.
       case "isolate":
       case "clogLinks":
-        links.cut(linksOf(targets));
+        links.block(linksOf(targets), fault.fault === "isolate" ? "cut" : "clogged");
         return made(targets);
       case "cutOneWay":
       case "delayLink": {
         const ends = [...this.#resolve(fault.from), ...this.#resolve(fault.to)];
         if (new Set(ends).size < 2) return skipped("there is no such pair of members");
         const isBetween = (from: EtcdMember, to: EtcdMember): boolean => from === ends[0] && to === ends[1];
-        if (fault.fault === "cutOneWay") links.cut(isBetween);
+        if (fault.fault === "cutOneWay") links.block(isBetween);
         else links.delay(isBetween, fault.delayMs);
         return made(ends);
       }
       case "partition": {
         // A member that is in no group is cut off from all others.
         const { groups } = fault;
-        const isCut = links.cut((a, b) => !groups.some((group) => group.includes(a.name) && group.includes(b.name)));
+        const isCut = links.block((a, b) => !groups.some((group) => group.includes(a.name) && group.includes(b.name)));
         const detail = groups.map((group) => `{${group.join(", ")}}`).join(" | ");
         return isCut ? { members: groups.flat(), detail } : skipped("all members are in one group");
       }

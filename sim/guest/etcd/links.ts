@@ -2,7 +2,7 @@
  * The faults of the links between members. TCP neither repeats nor reorders, so those parameters have no effect.
  */
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
-import type { Link, LinkSettings } from "../host/network.ts";
+import type { Blockage, Link, LinkSettings } from "../host/network.ts";
 import { nsPerMs, nsPerUs } from "../host/timeline.ts";
 import type { EtcdMember } from "./member.ts";
 import type { Stage } from "./stage.ts";
@@ -37,9 +37,9 @@ export class Links {
   }
 
   /** Returns false if it selects no link. */
-  cut(selection: Selection): boolean {
+  block(selection: Selection, how: Blockage = "cut"): boolean {
     const links = this.#select(selection);
-    for (const link of links) link.cut();
+    for (const link of links) link.block(how);
     return links.length > 0;
   }
 

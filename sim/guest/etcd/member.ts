@@ -1,6 +1,7 @@
 /*
  * One member: a machine, the etcd process on it, and what its log tells about it.
  */
+import { type MemberId, memberIdOf } from "../../../core/index.ts";
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import { logMomentNames, momentFinder, rolesIn } from "../../../scenarios/drive/member-log.ts";
 import type { MemberSettings } from "../../../scenarios/drive/member-settings.ts";
@@ -51,6 +52,7 @@ export class EtcdMember {
   process: GuestProcess | undefined;
   /** As its log tells. Undefined while it is down. */
   belief: Belief | undefined;
+  loggedId: MemberId | undefined;
   isServing = false;
   readonly #stage: Stage;
   readonly #planned: PlannedMember;
@@ -185,7 +187,8 @@ export class EtcdMember {
     if (this.#lines.push(line) > 2 * linesMax) this.#lines.splice(0, linesMax);
     this.#observer.line(this, line);
     if (line.includes('"ready to serve client requests"')) this.isServing = true;
-    for (const { belief } of rolesIn(line)) {
+    for (const { memberId, belief } of rolesIn(line)) {
+      this.loggedId = memberIdOf(memberId);
       this.belief = belief;
       this.#recordRole(belief);
     }

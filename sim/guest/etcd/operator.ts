@@ -5,7 +5,7 @@
 import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
 import type { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
-import type { Cancel } from "../../../scenarios/drive/member-client.ts";
+import type { CallResult, Cancel } from "../../../scenarios/drive/member-client.ts";
 import { driveOperator, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
 import {
   allowedWithinMs,
@@ -30,6 +30,7 @@ import type { Stage } from "./stage.ts";
 export type Done = (result: FaultResult) => void;
 
 const answerMs = 3_000;
+const transferMs = 500;
 const askAgainMs = 200;
 
 export class Operator {
@@ -78,6 +79,22 @@ export class Operator {
       done(result);
     };
     driveOperator(session, { ...this.#world, handle, isOver: () => result !== undefined }, () => undefined);
+  }
+
+  /** Asks the leader at once. A session would need several turns to find it, and later faults may rely on the transfer. */
+  transfer({ from, to }: { readonly from: EtcdMember; readonly to: EtcdMember }, done: Done): void {
+    const [members, targetId] = [[to.name], to.loggedId];
+    if (targetId === undefined) done(skipped("it has not started yet", members));
+    else {
+      this.#withTimeLimit<CallResult>(
+        (answer) => this.#clientOf(from).call({ type: "moveLeader", targetId }, {}, answer),
+        (result) => {
+          if (result?.type === "status") done(skipped(`${from.name} refused: ${result.text}`, members));
+          else done({ members, detail: result?.type === "reply" ? "carried out" : "it did not report the end" });
+        },
+        transferMs,
+      );
+    }
   }
 
   /** Starts a new member again that has ended for a stale member list, unless that has happened too often. */
@@ -177,7 +194,11 @@ export class Operator {
   }
 
   /** `done` gets undefined if no answer comes in time. */
-  #withTimeLimit<Result>(ask: (answer: (result: Result) => void) => Cancel, done: (result?: Result) => void): void {
+  #withTimeLimit<Result>(
+    ask: (answer: (result: Result) => void) => Cancel,
+    done: (result?: Result) => void,
+    limitMs = answerMs,
+  ): void {
     let isOpen = true;
     const end = (result?: Result): void => {
       if (!isOpen) return;
@@ -185,7 +206,7 @@ export class Operator {
       done(result);
     };
     const cancel = ask(end);
-    this.#stage.timeline.later(answerMs, () => {
+    this.#stage.timeline.later(limitMs, () => {
       if (isOpen) cancel();
       end();
     });

@@ -17,7 +17,7 @@ export const etcdProfile: WorldProfile = {
   // A call costs a few milliseconds of a processor, and an idle second about as much as five calls.
   pace: {
     ...profiles.real.pace,
-    callsMax: 600,
+    callsMax: 400,
     probesPerSecond: 4,
     valueBytesMax: 100_000,
     lengthFactors: [0.5, 1, 1, 2],

@@ -3,6 +3,7 @@
  */
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { placeOf } from "../host/stalls.ts";
+import { nsPerMs } from "../host/timeline.ts";
 import type { EtcdMember } from "./member.ts";
 import type { Stage } from "./stage.ts";
 
@@ -11,11 +12,12 @@ const recordedMax = 50;
 
 /** @param onStall runs when a goroutine begins to sleep */
 export function beginStall(fault: FaultOf<"stall">, member: EtcdMember, stage: Stage, onStall: () => void): void {
-  const { firstSite, lastSite, byMs, restMs, forMs } = fault;
+  const { firstSite, lastSite, byMs, restMs, forMs, watchMs, percent } = fault;
   const places = new Map<number, string>();
   let stalls = 0;
   const end = member.machine.stalls.add({
-    ...{ firstSite, lastSite, byMs, restMs },
+    ...{ firstSite, lastSite, byMs, restMs, percent },
+    fromNs: stage.timeline.nowNs + watchMs * nsPerMs,
     random: stage.random.fork(`stall/${member.name}/${byMs}`),
     onStall: ({ site, durationMs, stack }) => {
       if (stack !== undefined) places.set(site, placeOf(stack));

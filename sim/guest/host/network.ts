@@ -1,6 +1,7 @@
 /*
  * TCP between simulated machines. Each direction between two machines is a link with its own delays and its own stream
- * of random numbers. A cut link holds its packets: TCP would send them again, so none is lost.
+ * of random numbers. A clogged link holds its packets, as if TCP sent them again. A cut link loses them, so each connection
+ * that has sent on it is reset when it heals, as in a drill.
  */
 import type { Random } from "../../../core/index.ts";
 import { errno } from "./errno.ts";
@@ -23,12 +24,19 @@ export interface LinkSettings {
 }
 const retransmissionNs = 200_000 * nsPerUs;
 
+export type Blockage = "clogged" | "cut";
+
+/** The packets of one connection that wait at a link. */
+interface HeldPackets {
+  deliver(): void;
+  lose(): void;
+}
+
 export class Link {
   settings: LinkSettings;
   readonly #random: Random;
-  #isCut = false;
-  /** Each function delivers the waiting packets of one connection. */
-  readonly #held = new Set<() => void>();
+  #state: "open" | Blockage = "open";
+  readonly #held = new Set<HeldPackets>();
   #busyUntilNs = 0;
 
   constructor(settings: LinkSettings, random: Random) {
@@ -36,23 +44,26 @@ export class Link {
     this.#random = random;
   }
 
-  get isCut(): boolean {
-    return this.#isCut;
+  get isBlocked(): boolean {
+    return this.#state !== "open";
   }
 
-  cut(): void {
-    this.#isCut = true;
+  block(how: Blockage): void {
+    if (this.#state !== "cut") this.#state = how;
   }
 
   /** The held packets arrive in later events. */
   heal(timeline: Timeline): void {
-    this.#isCut = false;
-    for (const deliver of this.#held) timeline.at(this.arrivalNs(timeline.nowNs, 0), deliver);
+    for (const { deliver, lose } of this.#held) {
+      if (this.#state === "cut") lose();
+      else timeline.at(this.arrivalNs(timeline.nowNs, 0), deliver);
+    }
+    this.#state = "open";
     this.#held.clear();
   }
 
-  hold(deliver: () => void): void {
-    this.#held.add(deliver);
+  hold(packets: HeldPackets): void {
+    this.#held.add(packets);
   }
 
   arrivalNs(sentNs: number, sizeBytes: number): number {
@@ -131,9 +142,10 @@ export class Network {
     const taps = this.#options.tapsOf?.(client, server);
     const name = `${client.ip}:${client.port}`;
     const { later } = this.#options.timeline;
-    return Socket.connect(
-      { address: client, later, carry: this.#carrierOf(`${name}>`, linkOf(machine, target), taps?.request) },
-      { address: server, later, carry: this.#carrierOf(`${name}<`, linkOf(target, machine), taps?.response) },
+    const onLoss = (): void => near.abort();
+    const near = Socket.connect(
+      { address: client, later, carry: this.#carrierOf(`${name}>`, linkOf(machine, target), taps?.request, onLoss) },
+      { address: server, later, carry: this.#carrierOf(`${name}<`, linkOf(target, machine), taps?.response, onLoss) },
       (socket) => {
         const listener = this.#listeners.get(`${target}:${to.port}`);
         listener?.backlog.push(socket);
@@ -141,6 +153,7 @@ export class Network {
         return listener !== undefined;
       },
     );
+    return near;
   }
 
   #listenerOfLoopback(machine: number, port: number): number {
@@ -156,13 +169,13 @@ export class Network {
   }
 
   /** @param link undefined within a machine */
-  #carrierOf(name: string, link: Link | undefined, tap: Tap | undefined): Carrier {
+  #carrierOf(name: string, link: Link | undefined, tap: Tap | undefined, onLoss: () => void): Carrier {
     const { timeline } = this.#options;
     const packets: { readonly atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
     let lastNs = 0;
     const deliver = (): void => {
-      if (link?.isCut) {
-        link.hold(deliver);
+      if (link?.isBlocked) {
+        if (packets.length > 0) link.hold(held);
         return;
       }
       for (let next = packets[0]; next !== undefined && next.atNs <= timeline.nowNs; next = packets[0]) {
@@ -170,6 +183,11 @@ export class Network {
         if (next.arrive() === true) tap?.arrived(next.sizeBytes);
       }
     };
+    const lose = (): void => {
+      packets.length = 0;
+      onLoss();
+    };
+    const held = { deliver, lose };
     return (arrive, bytes) => {
       if (bytes !== undefined) {
         timeline.note(name, bytes);

@@ -29,6 +29,11 @@ export function useBaselineCompiler(): void {
   setFlagsFromString("--no-wasm-tier-up");
 }
 
+/** Optimizes only functions that run very often. That costs the first runs a fifth more, and saves as much in all later ones. */
+export function optimizeLate(): void {
+  setFlagsFromString("--wasm-tiering-budget=50000000");
+}
+
 export class Program {
   readonly #module: WasmModule;
   readonly #environment: readonly string[];

@@ -107,7 +107,7 @@ export class Socket {
     else this.#inbox[0] = first.subarray(bytesMax);
     const wasFull = this.#unreadBytes >= windowBytes;
     this.#unreadBytes -= Math.min(first.length, bytesMax);
-    // The update of the window travels like any packet, so it does not pass a cut link.
+    // The update of the window travels like any packet, so it does not pass a blocked link.
     if (wasFull) this.#carry(() => this.#peer.onReady(writable));
     return first.length <= bytesMax ? first : first.subarray(0, bytesMax);
   }
@@ -138,6 +138,11 @@ export class Socket {
     else this.end();
   }
 
+  /** Resets both ends at once, after packets were lost. */
+  abort(): void {
+    for (const end of [this, this.#peer]) end.#setStatus(errno.ECONNRESET);
+  }
+
   #receive(bytes: Uint8Array): boolean {
     if (this.#isClosed) {
       this.#reset();
@@ -153,7 +158,7 @@ export class Socket {
   }
 
   #setStatus(status: number): void {
-    if (this.status !== errno.ECONNREFUSED) this.status = status;
+    if (this.status === 0 || this.status === errno.EINPROGRESS) this.status = status;
     this.onReady(readable | writable);
   }
 }

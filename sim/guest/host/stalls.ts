@@ -8,6 +8,7 @@
 import { posix } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { lastSite } from "../../../scenarios/plan/fault-fields.ts";
+import { withProbability } from "../../../scenarios/random-values.ts";
 import { hashName } from "../../random.ts";
 import { nsPerMs, nsPerUs } from "./timeline.ts";
 
@@ -24,6 +25,10 @@ export interface Stall {
   readonly byMs: number;
   /** The mean time after which a site stalls again. So a rare site always stalls, and a busy one only at times. */
   readonly restMs: number;
+  /** A site that a goroutine passes before this time never stalls. Absent: 0. */
+  readonly fromNs?: number;
+  /** The share of the other sites that stall. Absent: all. */
+  readonly percent?: number;
   readonly random: Random;
   /** Reports each stall. The first one at a site has its stack, the innermost frame first. */
   onStall(stalled: { readonly site: number; readonly durationMs: number; readonly stack?: readonly Frame[] }): void;
@@ -66,7 +71,8 @@ export class Stalls {
 
   /** From 1 to `lastSite`; 0 if the function never stalls. */
   siteOf(name: string, goroutine: string): number {
-    if (!this.#isOwnFunction(name)) return 0;
+    // Reading a directory takes a lock, which is the only point before some changes of files.
+    if (!this.#isOwnFunction(name.startsWith("os.") ? goroutine : name)) return 0;
     return 1 + (hashName(goroutine) % hashValues) * hashValues + (hashName(name) % hashValues);
   }
 
@@ -75,9 +81,9 @@ export class Stalls {
     for (const { stall, sites } of this.#active) {
       if (site < stall.firstSite || site > stall.lastSite) continue;
       const isFirst = !sites.has(site);
-      const state = sites.get(site) ?? { random: stall.random.fork(String(site)), restsUntilNs: 0 };
+      const state = sites.get(site) ?? firstStateOf(stall, site, nowNs);
+      if (isFirst) sites.set(site, state);
       if (nowNs < state.restsUntilNs) continue;
-      sites.set(site, state);
       const halfUs = stall.byMs * 500;
       const durationNs = (1 + halfUs + state.random.below(halfUs + 1)) * nsPerUs;
       state.restsUntilNs = nowNs + durationNs + state.random.below(2 * stall.restMs + 1) * nsPerMs;
@@ -94,6 +100,12 @@ export class Stalls {
     if (frame.line > 0) this.#reporting?.frames.push(frame);
     else this.#reporting?.end(this.#reporting.frames);
   }
+}
+
+function firstStateOf({ random: ofStall, fromNs = 0, percent = 100 }: Stall, site: number, nowNs: number): SiteState {
+  const random = ofStall.fork(String(site));
+  const stalls = nowNs >= fromNs && withProbability(random.fork("share"), percent);
+  return { random, restsUntilNs: stalls ? 0 : Number.POSITIVE_INFINITY };
 }
 
 /** The innermost function often only wraps a lock. */

@@ -36,10 +36,10 @@ test("bytes arrive in order, although packets are delayed and lost", () => {
   expect(received()).toBe(words.join(""));
 });
 
-test("a cut link holds one direction until it is healed", () => {
+test("a clogged link holds one direction until it is healed", () => {
   const { timeline, network, client, server, settle, received } = connected();
   const link = network.link({ from: 1, to: 2 });
-  link.cut();
+  link.block("clogged");
   client.write(Buffer.from("held"));
   server.write(Buffer.from("passes"));
   settle();
@@ -47,6 +47,20 @@ test("a cut link holds one direction until it is healed", () => {
   link.heal(timeline);
   settle();
   expect(received()).toBe("held");
+});
+
+test("a cut link loses what was sent on it, and resets that connection when it is healed", () => {
+  const { timeline, network, client, server, settle, received } = connected();
+  const link = network.link({ from: 1, to: 2 });
+  link.block("cut");
+  link.heal(timeline);
+  expect([client.status, server.status]).toEqual([0, 0]);
+  link.block("cut");
+  client.write(Buffer.from("lost"));
+  settle();
+  link.heal(timeline);
+  settle();
+  expect([received(), client.status, server.status]).toEqual(["", errno.ECONNRESET, errno.ECONNRESET]);
 });
 
 test("a writer waits while its peer does not read, and is told when it does", () => {
