@@ -298,6 +298,14 @@ describe("reads", () => {
     expect(accepted(cluster.call(alone, txnOf({ compares: [versionIs("k", 0)] })))).toMatchObject({ succeeded: true });
   });
 
+  test("the list of alarms is a linearizable read", () => {
+    const cluster = electedCluster(3);
+    const old = cluster.leader;
+    old.isCutOff = true;
+    const requestId = cluster.submit(old, { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "none" });
+    expect(cluster.reply(old, requestId)).toBeUndefined();
+  });
+
   test("a transaction of ranges is a linearizable read", () => {
     const cluster = electedCluster(3);
     const old = cluster.leader;

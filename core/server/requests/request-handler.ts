@@ -171,7 +171,8 @@ export class RequestHandler {
         } else this.#refuseTtl(requestId, request, call.identity);
         return;
       case "alarm":
-        if (request.action === "get") this.serve(requestId, request, call.credential, call.nowMs);
+        // As in etcd, the list is linearizable: `alarm disarm` disarms only what it has listed.
+        if (request.action === "get") this.#read(requestId, request, call);
         else this.#write(requestId, request, call);
         return;
       case "leaseTimeToLive":
