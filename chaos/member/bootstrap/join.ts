@@ -15,7 +15,7 @@ import { resolveHosts } from "./resolved-urls.ts";
 
 export interface Asking {
   readonly timeoutMs: number;
-  readonly dialler: PeerDialler;
+  readonly dialler: Pick<PeerDialler, "get">;
 }
 
 /**
@@ -30,7 +30,7 @@ export async function askRunningCluster(
   asking: Asking,
 ): Promise<string | undefined> {
   const others = members.filter((member) => member.memberId !== own.memberId);
-  const answers = await Promise.all(others.map((member) => fetchMembers(member.peerUrls[0] ?? "", "/members", asking)));
+  const answers = await Promise.all(others.map((member) => fetchMembers(member.peerUrls[0] ?? "", asking)));
   for (const running of answers.map((answer) => answer?.members ?? [])) {
     const known = running.find((member) => member.memberId === own.memberId && member.clientUrls.length > 0);
     if (known !== undefined) return bootstrapped(known, running);
@@ -46,7 +46,7 @@ export async function joinRunningCluster(
 ): Promise<JoinedCluster | { readonly problem: string }> {
   const incompatible: string[] = [];
   for (const peerUrl of cluster.flatMap((entry) => (entry === own ? [] : entry.peerUrls))) {
-    const running = await fetchMembers(peerUrl, "/members", asking);
+    const running = await fetchMembers(peerUrl, asking);
     if (running === undefined || running.members.length === 0) continue;
     const { members, clusterId } = running;
     const urls = [...cluster, ...members].flatMap((each) => each.peerUrls);
@@ -63,9 +63,11 @@ export async function joinRunningCluster(
       return { problem: `error validating peerURLs ${describe(members, clusterId)}: ${mismatch}` };
     }
     if (place === undefined) continue;
-    const founding = await fetchMembers(peerUrl, initialMembersPath, asking);
+    const answer = await asking.dialler.get(peerUrl, initialMembersPath, asking.timeoutMs);
+    const founding = answer && membersIn(answer);
     if (founding === undefined) {
-      incompatible.push(peerUrl);
+      // Without any answer, the link may have failed since the first request.
+      if (answer !== undefined) incompatible.push(peerUrl);
       continue;
     }
     return { memberId: place.memberId, clusterId, members, initialMembers: founding.members };
@@ -115,13 +117,18 @@ function describe(members: readonly MemberRecord[], clusterId: ClusterId): strin
   return `{ClusterID:${hexOf(clusterId)} Members:[${texts.join(" ")}] RemovedMemberIDs:[]}`;
 }
 
-async function fetchMembers(
-  peerUrl: string,
-  path: string,
-  { dialler, timeoutMs }: Asking,
-): Promise<{ readonly clusterId: ClusterId; readonly members: readonly MemberRecord[] } | undefined> {
-  const answer = await dialler.get(peerUrl, path, timeoutMs);
-  if (answer === undefined || !/^[0-9a-f]{1,16}$/.test(answer.clusterIdHex)) return undefined;
+interface ListedCluster {
+  readonly clusterId: ClusterId;
+  readonly members: readonly MemberRecord[];
+}
+
+async function fetchMembers(peerUrl: string, { dialler, timeoutMs }: Asking): Promise<ListedCluster | undefined> {
+  const answer = await dialler.get(peerUrl, "/members", timeoutMs);
+  return answer && membersIn(answer);
+}
+
+function membersIn(answer: { readonly clusterIdHex: string; readonly text: string }): ListedCluster | undefined {
+  if (!/^[0-9a-f]{1,16}$/.test(answer.clusterIdHex)) return undefined;
   // Ids are JSON numbers, which may exceed the range of a JavaScript number.
   const quoted = answer.text.replace(/"id":(\d+)/g, '"id":"$1"');
   try {

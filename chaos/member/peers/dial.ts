@@ -71,7 +71,7 @@ export class PeerDialler {
     };
   };
 
-  /** Sends one GET request. Returns undefined without a response of status 200. */
+  /** Sends one GET request. Returns undefined without a response. A response whose status is not 200 has no text. */
   get(
     peerUrl: string,
     path: string,
@@ -93,7 +93,7 @@ export class PeerDialler {
         response.on("end", () => {
           const clusterIdHex = String(response.headers["x-etcd-cluster-id"] ?? "0");
           const text = Buffer.concat(pieces).toString("utf8");
-          resolve(response.statusCode === 200 ? { clusterIdHex, text } : undefined);
+          resolve({ clusterIdHex, text: response.statusCode === 200 ? text : "" });
         });
       });
       const timer = setTimeout(() => request.destroy(), timeoutMs);
