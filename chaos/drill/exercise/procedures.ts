@@ -105,14 +105,11 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
     await cluster.start(name, ["--force-new-cluster"]);
     if (story.chance(50)) return;
     // The removal of the other members must be durable.
-    await story.eventually(
-      () =>
-        story
-          .anyMember()
-          .call(Maintenance.method.status, {})
-          .then(({ leader }) => expectEqual("no-leader", "whether the new cluster has a leader", leader !== 0n, true)),
-      servesWithinMs,
-    );
+    await story.eventually(async () => {
+      // The restart has ended all tokens.
+      const { status } = await story.anyMember().http("GET", "/health", { token: "" });
+      expectEqual("no-leader", "the status of /health in the new cluster", status, 200);
+    }, servesWithinMs);
     await restartAfter("shutDown")(story, cluster);
   },
   movePeerPort: async (story, cluster) => {

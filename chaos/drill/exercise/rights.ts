@@ -57,6 +57,8 @@ export async function withAuthentication(story: Story, work: () => Promise<void>
       await story.write(Auth.method.authDisable, {});
     }, retryMs);
     for (const member of story.stage.members()) member.token = "";
+    // A member demands a user until it has applied that change.
+    await story.eventually(() => Promise.all(story.stage.members().map(catchUp)), retryMs);
   }
 }
 

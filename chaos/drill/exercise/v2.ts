@@ -90,8 +90,8 @@ export const v2: Exercise = async (story) => {
   await expectEvents(story, `${root}/dir`, index, ["1", "2", undefined, "3", undefined]);
   const kept = story.chance(40) ? await expiry(story, root) : [];
   await story.keep(async (member) => {
-    const { node } = await send(member, "GET", root, { recursive: true, sorted: true, quorum: true });
-    expectEqual("v2-differs", `the files below ${root} at ${member.name}`, node && filesOf(node), [
+    const { node, errorCode } = await send(member, "GET", root, { recursive: true, sorted: true, quorum: true });
+    expectEqual("v2-differs", `the files below ${root} at ${member.name}`, node ? filesOf(node) : { errorCode }, [
       `${root}/dir2=é &=+`,
       ...kept,
       ...queued,

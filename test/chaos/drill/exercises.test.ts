@@ -5,6 +5,7 @@ import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
 import { drillPlanOf, ownTarget } from "./drill-plan.ts";
@@ -13,12 +14,13 @@ const files = new Supervisor();
 afterAll(() => files.close());
 
 /** Returns the check `exercises` of a run without faults. */
-async function exercised(planned: Partial<PlannedExercises>, members = 1) {
+async function exercised(planned: Partial<PlannedExercises>, members = 1, changes: Partial<Plan> = {}) {
   const logs = files.temporaryDirectory("faultline-exercises-");
   const plan = drillPlanOf([], 100, members);
   const { checks } = await runDrill({
     plan: {
       ...plan,
+      ...changes,
       members: plan.members.map((member) => ({ ...member, config: {}, flags: ["--bcrypt-cost=4"] })),
       exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
     },
@@ -34,6 +36,20 @@ async function exercised(planned: Partial<PlannedExercises>, members = 1) {
 
 test("a correct member keeps its state through every procedure", async () => {
   const check = await exercised({ after: ["records", "keys"], procedures: procedureNames });
+  expect(check).toMatchObject({ verdict: "holds" });
+});
+
+test("exercises act as root in a run whose users have enabled authentication", async () => {
+  const operations = [
+    { op: "auth", change: "addUser", user: "root", password: "root" },
+    { op: "auth", change: "addRole", role: "root" },
+    { op: "auth", change: "grantRole", user: "root", role: "root" },
+    { op: "auth", change: "enable" },
+    { op: "put", key: "k", value: "v" },
+  ] as const;
+  const calls = operations.map((operation, position) => ({ id: position + 1, atMs: 200, operation }));
+  const root = { client: 1, home: 0, timeoutMs: 5_000, failover: true, user: "root", calls };
+  const check = await exercised({ after: ["records", "leases"] }, 1, { clients: [root], watches: [] });
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
