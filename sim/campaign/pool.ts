@@ -6,7 +6,11 @@
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
+import { scenarioScope } from "../scopes.ts";
 import { cpuMsMaxOf } from "./endless-run.ts";
 import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
@@ -32,6 +36,7 @@ const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2),
 /** The threads live until `close`, so that their code stays optimized. */
 export class Pool {
   readonly #options: PoolOptions;
+  #starting: Promise<Piscina<Batch, BatchOutcome>> | undefined;
   #threads: Piscina<Batch, BatchOutcome> | undefined;
 
   constructor(options: PoolOptions) {
@@ -42,7 +47,8 @@ export class Pool {
   /** Yields the runs in the order of the batches. A batch of a small scope ends at its first failed run. */
   async *run(batches: Iterable<readonly RunTask[]>): AsyncGenerator<FinishedTask> {
     const { jobs, mode, signal } = this.#options;
-    if (jobs > 1) this.#threads ??= await startThreads(jobs, signal);
+    if (jobs > 1) this.#starting ??= startThreads(jobs, signal);
+    this.#threads = await this.#starting;
     const source = batches[Symbol.iterator]();
     const queue: { readonly tasks: readonly RunTask[]; readonly outcome: () => Promise<BatchOutcome> }[] = [];
     for (let finished = 0; !signal.aborted; finished++) {
@@ -61,6 +67,17 @@ export class Pool {
         if (outcome !== undefined) yield { task, ...outcome };
       }
     }
+  }
+
+  /** Runs one plan for etcd members, beside those of other callers. Returns undefined after an abort. */
+  async runOnEtcd(plan: Plan): Promise<RunResult<AnyPlan> | undefined> {
+    const { scenario, seed, builds = [] } = plan;
+    for await (const { result } of this.run([
+      [{ scope: scenarioScope, scenario, seed, variations: [], builds, plan }],
+    ])) {
+      return { ...result, plan };
+    }
+    return undefined;
   }
 
   async close(): Promise<void> {

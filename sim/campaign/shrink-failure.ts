@@ -7,8 +7,10 @@ import { causeOf } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { isEtcdPlan } from "../guest/etcd/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+import type { Pool } from "./pool.ts";
 
 /** The mode in which the failure occurred, and the limit of its shrinking. */
 export interface FailureShrinking {
@@ -17,6 +19,8 @@ export interface FailureShrinking {
   readonly mayGoOn: () => boolean;
   /** Receives the smallest plan so far, before each run. */
   readonly onProgress?: (plan: AnyPlan) => void;
+  /** Its threads run the attempts for etcd members. Absent: this thread does. */
+  readonly pool?: Pick<Pool, "runOnEtcd"> | undefined;
 }
 
 interface Shrunk<Kind> {
@@ -32,14 +36,16 @@ export function shrinkFailure<Kind extends AnyPlan>(
 ): Promise<Shrunk<Kind>>;
 export async function shrinkFailure(
   failed: RunResult<AnyPlan>,
-  { mode, mayGoOn, onProgress }: FailureShrinking,
+  { mode, mayGoOn, onProgress, pool }: FailureShrinking,
 ): Promise<Shrunk<AnyPlan>> {
   const scope = scopeOf(failed.plan);
+  const run = (plan: AnyPlan) =>
+    pool !== undefined && isEtcdPlan(plan) ? pool.runOnEtcd(plan) : unlessInterrupted(() => scope.run(plan, mode));
   let tries = 0;
   const smallest = new SmallestPlan(failed.plan);
   for (const attempt of scope.shrink(smallest)) {
     onProgress?.(smallest.plan);
-    const result = mayGoOn() ? await unlessInterrupted(() => scope.run(attempt.plan, mode)) : undefined;
+    const result = mayGoOn() ? await run(attempt.plan) : undefined;
     if (result === undefined) break;
     tries += 1;
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.

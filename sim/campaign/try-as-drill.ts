@@ -66,7 +66,7 @@ async function drill(symptom: string | undefined, binaries: readonly string[], o
     const isShown = symptom !== undefined && symptomsOf(run).includes(symptom);
     if (!isShown && attempts < attemptsMax) continue;
     const skipped = run.history.flatMap((event) =>
-      event.type === "fault" && event.result === "skipped" ? event.fault : [],
+      event.type === "fault" && event.result === "skipped" && event.fault !== "setting" ? event.fault : [],
     );
     return { attempts, isShown, directory: relative(path, outcome.directory), skipped: [...new Set(skipped)] };
   }

@@ -30,6 +30,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly file?: CompiledScenario | undefined;
   /** The programs of the members. Undefined: Faultline's core. */
   readonly builds?: readonly Build[] | undefined;
+  /** With `builds`: runs in place of the plan of the seed. */
+  readonly plan?: Plan;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -77,7 +79,7 @@ export function runBatch({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
 function runEtcdTask(task: RunTask, mode: RunMode): TaskOutcome {
   const { file, scenario, seed, builds = [] } = task;
   const generate = (given: Scenario): Plan => etcdPlanOf(given, seed, builds);
-  const plan = file === undefined ? generate(builtInScenario(scenario)) : planOfFile(file, seed, generate);
+  const plan = task.plan ?? (file ? planOfFile(file, seed, generate) : generate(builtInScenario(scenario)));
   const { result, reached: situations } = runOnEtcd(plan, mode);
   const feedback = { features: plan.features ?? [], situations };
   return { result: resultToSend(task, mode, result), reached: { points: [], moments: [] }, feedback };

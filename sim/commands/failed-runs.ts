@@ -16,7 +16,9 @@ import { findingsOf, focusedOn } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { Pool } from "../campaign/pool.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";
+import { isEtcdPlan } from "../guest/etcd/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
@@ -35,6 +37,8 @@ export interface ShrinkLimits {
 export interface FailedRunsOptions {
   readonly out: string;
   readonly mode: RunMode;
+  /** Threads for shrinking. Absent: 1. */
+  readonly jobs?: number;
   readonly progress: Progress;
   /** The causes of `--excuse`. */
   readonly excused?: KnownCauses | undefined;
@@ -49,14 +53,16 @@ interface Group {
 export class FailedRuns {
   readonly #out: string;
   readonly #mode: RunMode;
+  readonly #jobs: number;
   readonly #progress: Progress;
   readonly #excused: KnownCauses | undefined;
   readonly #groups = new Map<string, Group>();
   readonly runs: ListedRun[] = [];
 
-  constructor({ out, mode, progress, excused }: FailedRunsOptions) {
+  constructor({ out, mode, jobs = 1, progress, excused }: FailedRunsOptions) {
     this.#out = out;
     this.#mode = mode;
+    this.#jobs = jobs;
     this.#progress = progress;
     this.#excused = excused;
   }
@@ -114,21 +120,44 @@ export class FailedRuns {
   }
 
   /** Shrinks and prints each cause. After an abort it only prints. */
-  async explain({ causeMs, totalMs, drills }: ShrinkLimits, signal: AbortSignal): Promise<void> {
-    const endMs = performance.now() + totalMs;
-    let left = this.#groups.size;
+  async explain(limits: ShrinkLimits, signal: AbortSignal): Promise<void> {
+    await this.#shrinkAll(limits, signal);
+    // Drills come last, because they need a quiet machine.
     for (const { smallest } of this.#groups.values()) {
-      const shrinkMs = Math.min(causeMs, (endMs - performance.now()) / left--);
-      const directory = join(this.#out, runNameOf(smallest.run));
-      const how = { mode: this.#mode, shrinkMs, progress: this.#progress, signal };
-      const summary = await explainRun(directory, smallest.run, how);
-      const shrunk = this.#excused && readShrunk(directory);
-      if (shrunk !== undefined) this.#storeCauses(shrunk);
-      const drill = await tryAsDrill({ ...how, path: directory, attemptsMax: drills });
-      if (drill !== undefined) rewriteReport(directory, simulatorScript(), { drill });
-      this.runs[smallest.position] = { summary: { ...summary, ...(drill && { drill }) }, directory };
+      const { summary, directory: path } = this.runs[smallest.position] ?? {};
+      if (summary === undefined || path === undefined) continue;
+      const drill = await tryAsDrill({ path, attemptsMax: limits.drills, progress: this.#progress, signal });
+      if (drill === undefined) continue;
+      rewriteReport(path, simulatorScript(), { drill });
+      this.runs[smallest.position] = { summary: { ...summary, drill }, directory: path };
     }
     this.tell();
+  }
+
+  /** An attempt on etcd takes seconds, so several of its causes are shrunk at a time. */
+  async #shrinkAll({ causeMs, totalMs }: ShrinkLimits, signal: AbortSignal): Promise<void> {
+    const mode = this.#mode;
+    const waiting = [...this.#groups.values()].map(({ smallest }) => smallest);
+    const jobs = waiting.every(({ run }) => isEtcdPlan(run.plan)) ? Math.min(this.#jobs, waiting.length) : 1;
+    const pool = jobs > 1 ? new Pool({ jobs, mode, signal, plannedRuns: 0 }) : undefined;
+    const endMs = performance.now() + totalMs;
+    const shrinkInTurn = async (): Promise<void> => {
+      for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+        const shrinkMs = Math.min(causeMs, (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs));
+        const directory = join(this.#out, runNameOf(next.run));
+        const summary = await explainRun(directory, next.run, {
+          mode,
+          shrinkMs,
+          progress: this.#progress,
+          signal,
+          pool,
+        });
+        this.runs[next.position] = { summary, directory };
+        const shrunk = this.#excused && readShrunk(directory);
+        if (shrunk !== undefined) this.#storeCauses(shrunk);
+      }
+    };
+    await Promise.all(Array.from({ length: jobs }, shrinkInTurn)).finally(() => pool?.close());
   }
 
   /** @returns the number of runs of this cause so far */

@@ -60,7 +60,7 @@ class CampaignRunner {
   readonly #tally: Tally;
 
   constructor(campaign: Campaign, signal: AbortSignal) {
-    const { seeds, scenarios, mode, shard, known, excuse, json, builds, out = defaultOut } = campaign;
+    const { seeds, scenarios, mode, jobs, shard, known, excuse, json, builds, out = defaultOut } = campaign;
     this.#campaign = campaign;
     this.#signal = signal;
     this.#known = openKnownFailures({ known, excuse });
@@ -75,7 +75,9 @@ class CampaignRunner {
       out,
       json,
       mode,
+      jobs,
       excused,
+      searchesOn: campaign.search !== undefined && builds !== undefined,
     });
   }
 

@@ -19,6 +19,8 @@ export interface TallyOptions extends Omit<FailedRunsOptions, "progress"> {
   /** Further passed runs are only counted. */
   readonly listedMax: number;
   readonly json: boolean;
+  /** True: a search follows, and goes on after a failure. */
+  readonly searchesOn?: boolean;
 }
 
 /**
@@ -72,7 +74,7 @@ export class Tally {
   }
 
   #report(run: RunResult<AnyPlan | undefined>): ListedRun {
-    const isLast = this.#done >= this.planned;
+    const isLast = this.#done >= this.planned && this.#options.searchesOn !== true;
     const listed = run.verdict === "holds" ? this.#addPassed(run) : this.failed.add(run, isLast);
     const {
       summary: { causes },

@@ -13,7 +13,7 @@ import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts"
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
+import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -26,7 +26,7 @@ export const replayLine = (path: string, mode: RunMode, target?: string): string
   faultlineLine(["replay", path, ...(target === undefined ? [] : ["--target", target]), ...flagsOfMode(mode)]);
 
 /** How a failed run is shrunk before it is explained. */
-export interface Shrinking {
+export interface Shrinking extends Pick<FailureShrinking, "pool"> {
   readonly mode: RunMode;
   /** 0: the plan is explained as it is. */
   readonly shrinkMs: number;
@@ -69,13 +69,14 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
 export async function shrunkRunOf(
   failed: RunResult<AnyPlan>,
   file: string,
-  { mode, shrinkMs, progress, signal, repeat = replayLine(file, mode) }: Shrinking,
+  { mode, shrinkMs, progress, signal, pool, repeat = replayLine(file, mode) }: Shrinking,
 ): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
   const scope = scopeOf(failed.plan);
   const partsBefore = scope.sizeOf(failed.plan);
   const endMs = performance.now() + shrinkMs;
   const { plan, tries } = await shrinkFailure(failed, {
     mode,
+    pool,
     mayGoOn: () => performance.now() < endMs && signal?.aborted !== true,
     onProgress: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
   });

@@ -69,10 +69,10 @@ describe("a search of 80 runs", () => {
   });
 
   test("keeps to the calls that the pace affords", () => {
-    // The workload of users has a rate of its own.
-    for (const { clients, phases } of plans.filter((plan) => plan.clients.every(({ user }) => user === undefined))) {
+    // The workload of users has a rate of its own, and fewer members afford up to twice as many calls.
+    for (const { clients, phases, members } of plans.filter((plan) => plan.clients.every(({ user }) => user === undefined))) {
       const calls = clients.flatMap((client) => client.calls).filter(({ atMs }) => atMs < phases.safetyMs);
-      expect(calls.length).toBeLessThan(1.5 * callsMax);
+      expect(calls.length).toBeLessThan((members.length < 3 ? 3 : 1.5) * callsMax);
     }
   });
 });

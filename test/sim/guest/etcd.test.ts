@@ -59,6 +59,20 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     );
   });
 
+  test.each([
+    ["isolate", 1],
+    ["clogLinks", 0],
+  ] as const)("after the fault %s, a follower installs %d snapshots", (fault, snapshots) => {
+    const plan = putsPlan(builds, [at(0).transferLeader("n1"), at(100)[fault]("n3"), at(1_700).healNetwork()]);
+    const members = plan.members.map((member) => ({
+      ...member,
+      config: { snapshotEntries: 4, snapshotCatchUpEntries: 5 },
+    }));
+    const { verdict, situations, history } = etcdScope.run({ ...plan, members });
+    expect([verdict, situations?.snapshotInstalled ?? 0]).toEqual(["holds", snapshots]);
+    expect(history.find(({ type }) => type === "fault")).toMatchObject({ fault: "transferLeader", result: "done" });
+  });
+
   test("a member survives a kill between two calls, and ends in order at SIGTERM", () => {
     const crash = at(100).interrupt({ after: "hostCalled", by: "kill", count: 7, forMs: 100 });
     const { verdict, made } = madeIn([crash, at(1_500).shutDown("follower", { withinMs: 10_000 })]);
