@@ -10,7 +10,7 @@ import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect
 import { withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { type FaultContext, nameOf } from "./fault-targets.ts";
-import { hasWaited, type Interrupts } from "./interrupts.ts";
+import { hasWaited } from "./interrupts.ts";
 
 type Failpoint = FaultOf<"failpoint">;
 
@@ -18,12 +18,8 @@ const answerWithinMs = 2_000;
 const askEveryMs = 25;
 
 /** Returns undefined if the failpoint is set. Its result is recorded when it is reached, or cancelled. */
-export async function setFailpoint(
-  fault: Failpoint,
-  context: FaultContext,
-  interrupts: Interrupts,
-): Promise<FaultResult | undefined> {
-  const { cluster, processes } = context;
+export async function setFailpoint(fault: Failpoint, context: FaultContext): Promise<FaultResult | undefined> {
+  const { cluster, processes, interrupts } = context;
   const name = await nameOf(fault.target, cluster);
   if (name === undefined) return withoutMember(fault.target);
   if (processes.stateOf(name) !== "running") return skipped("it is down or paused", [name]);

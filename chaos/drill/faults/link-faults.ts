@@ -8,42 +8,43 @@ import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { linksBetween } from "../../cluster/link/links.ts";
 import type { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { type FaultContext, roleNote, withMember } from "./fault-targets.ts";
+import { type FaultTable, type Make, onMember, roleNote, withMember, withMembers } from "./fault-targets.ts";
 
 type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;
-type LinkFault = Cut | FaultOf<"healNetwork" | "linkLaw" | "clogLinks" | "slowLinks">;
 
-export async function makeLinkFault(fault: LinkFault, { cluster, processes }: FaultContext): Promise<FaultResult> {
-  const { links } = processes;
-  if (fault.fault !== "healNetwork" && processes.names.length === 1) return skipped("a sole member has no links");
-  switch (fault.fault) {
-    case "isolate":
-    case "cutOneWay":
-    case "partition":
-      return makeCut(fault, cluster, links);
-    case "healNetwork":
-      await links.heal();
-      return { members: [], detail: "every link works" };
-    case "linkLaw":
-      return { members: [], detail: await links.setParameters(fault.law) };
-    case "slowLinks": {
-      const { target, delayMs, bytesPerSecond } = fault;
-      const slow = async (members: readonly string[]): Promise<FaultResult> => {
-        await links.slow(members, { delayMs, bytesPerSecond });
-        const limit = bytesPerSecond === 0 ? "" : ` and carry ${bytesPerSecond} bytes a second`;
-        return { members, detail: `links from and to it have a delay of ${delayMs} ms${limit}${roleNote(target)}` };
-      };
-      return target === "all" ? slow(processes.names) : withMember(target, cluster, (name) => slow([name]));
-    }
-    case "clogLinks":
-      return withMember(fault.target, cluster, async (name) => {
-        await links.clog(name);
-        return { members: [name], detail: `links from and to it hold all data back${roleNote(fault.target)}` };
-      });
-    default:
-      return unreachable(fault);
-  }
-}
+const ifLinked =
+  <Of>(make: Make<Of>): Make<Of> =>
+  async (fault, context) =>
+    context.processes.names.length === 1 ? skipped("a sole member has no links") : make(fault, context);
+
+const cut = ifLinked<Cut>((fault, { cluster, processes }) => makeCut(fault, cluster, processes.links));
+
+export const linkFaults = {
+  isolate: cut,
+  cutOneWay: cut,
+  partition: cut,
+  async healNetwork(_fault, { processes }) {
+    await processes.links.heal();
+    return { members: [], detail: "every link works" };
+  },
+  linkLaw: ifLinked(async ({ law }, { processes }) => ({
+    members: [],
+    detail: await processes.links.setParameters(law),
+  })),
+  slowLinks: ifLinked(({ target, delayMs, bytesPerSecond }, { cluster, processes }) =>
+    withMembers(target, cluster, async (members) => {
+      await processes.links.slow(members, { delayMs, bytesPerSecond });
+      const limit = bytesPerSecond === 0 ? "" : ` and carry ${bytesPerSecond} bytes a second`;
+      return { members, detail: `links from and to it have a delay of ${delayMs} ms${limit}${roleNote(target)}` };
+    }),
+  ),
+  clogLinks: ifLinked(
+    onMember(async (name, _fault, { processes }) => {
+      await processes.links.clog(name);
+      return "links from and to it hold all data back";
+    }),
+  ),
+} satisfies Partial<FaultTable>;
 
 export async function makeCut(fault: Cut, cluster: Cluster, links: Pick<ProxyLinks, "cut">): Promise<FaultResult> {
   const { names } = cluster;

@@ -2,29 +2,29 @@
  * Makes the faults of a plan on the members that the drill has started.
  */
 import { once } from "node:events";
-import { unreachable } from "../../../core/index.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { joinAttemptsMax, joinPauseMs, staleMemberList } from "../../../scenarios/drive/join-rules.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
+import type { FaultName, FaultOf } from "../../../scenarios/plan/faults.ts";
 import { whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { makeDiskFault } from "./disk-faults.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
+import { diskFaults } from "./disk-faults.ts";
 import { setFailpoint } from "./failpoints.ts";
-import { type FaultContext, roleNote, skippedFault, withMember } from "./fault-targets.ts";
+import { type FaultContext, type FaultTable, onMember, skippedFault, withMember } from "./fault-targets.ts";
 import type { FaultMaker } from "./faults.ts";
-import { hasWaited, type Interrupts } from "./interrupts.ts";
-import { makeLinkFault } from "./link-faults.ts";
+import { hasWaited } from "./interrupts.ts";
+import { linkFaults } from "./link-faults.ts";
 import { makeMembershipFault } from "./operator.ts";
-import { makeProcessFault, resumePaused, startDown } from "./process-faults.ts";
+import { processFaults, resumePaused, startDown } from "./process-faults.ts";
 import { changeRelease, enableDowngrade } from "./releases.ts";
 
-export function localFaults(context: FaultContext): FaultMaker {
-  const { processes } = context;
+export function localFaults(cluster: Cluster, processes: MemberProcesses): FaultMaker {
   const joinAttempts = new Map<string, number>();
   return {
     async make(fault, interrupts, capabilities) {
       const reason = whyNotPossible(fault, capabilities);
-      return reason === undefined ? make(fault, context, interrupts) : skippedFault(fault, reason);
+      if (reason !== undefined) return skippedFault(fault, reason);
+      return make(fault.fault, fault, { cluster, processes, interrupts });
     },
     explains(end, interrupts) {
       if (processes.isCausedByFault(end)) return true;
@@ -40,86 +40,54 @@ export function localFaults(context: FaultContext): FaultMaker {
   };
 }
 
-async function make(fault: Fault, context: FaultContext, interrupts: Interrupts): Promise<FaultResult | undefined> {
-  const { cluster, processes } = context;
-  switch (fault.fault) {
-    case "kill":
-    case "killAll":
-    case "terminate":
-    case "shutDown":
-    case "restart":
-    case "pause":
-    case "resume":
-      return makeProcessFault(fault, context);
-    case "isolate":
-    case "cutOneWay":
-    case "partition":
-    case "healNetwork":
-    case "linkLaw":
-    case "clogLinks":
-    case "slowLinks":
-      return makeLinkFault(fault, context);
-    case "copyDisk":
-    case "restoreDisk":
-    case "rollBackDisk":
-    case "wipeDisk":
-    case "slowDisk":
-    case "slowFile":
-    case "fillDisk":
-    case "failSync":
-    case "failFile":
-    case "flipValue":
-    case "damageLog":
-    case "mendDisk":
-      return makeDiskFault(fault, context);
-    case "clockJump":
-      return withMember(fault.target, cluster, async (name) => {
-        processes.clocks.jump(name, fault.byMs);
-        return { members: [name], detail: `its wall clock jumps by ${fault.byMs} ms${roleNote(fault.target)}` };
-      });
-    case "clockDrift":
-      return withMember(fault.target, cluster, async (name) => {
-        processes.points.set(name, "clock-drift", fault.ppm);
-        return { members: [name], detail: `its clock runs ${fault.ppm} ppm faster${roleNote(fault.target)}` };
-      });
-    case "interrupt":
-      await interrupts.arm(fault, processes);
-      return undefined;
-    case "failpoint":
-      return setFailpoint(fault, context, interrupts);
-    case "delayLink":
-    case "stall":
-      return skipped("only simulated etcd members have this fault");
-    case "changeRelease":
-      return withMember(fault.target, cluster, (name) => changeRelease(name, fault.version, context));
-    case "enableDowngrade":
-      return withMember("leader", cluster, (name) => enableDowngrade(name, fault.version, cluster));
-    case "defragment":
-      return withMember(fault.target, cluster, (name) => defragment(name, cluster, interrupts));
-    case "disarmAlarms":
-      cluster.disarm();
-      return { members: cluster.names, detail: "NOSPACE alarms are disarmed for some seconds" };
-    case "addMember":
-    case "removeMember":
-    case "promoteMember":
-    case "changeMembers":
-    case "transferLeader":
-      return makeMembershipFault(fault, context);
-    case "healCore":
-      await interrupts.cancel();
-      await processes.links.healAmong(fault.members);
-      return heal(context, fault.members, interrupts);
-    case "healAll":
-      await interrupts.cancel();
-      await processes.links.heal();
-      return heal(context, processes.names, interrupts);
-    default:
-      return unreachable(fault);
-  }
-}
+const make = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, context: FaultContext) =>
+  table[name](fault, context);
+
+const onlySimulated = async (): Promise<FaultResult> => skipped("only simulated etcd members have this fault");
+
+const table: FaultTable = {
+  ...processFaults,
+  ...linkFaults,
+  ...diskFaults,
+  clockJump: onMember(async (name, { byMs }, { processes }) => {
+    processes.clocks.jump(name, byMs);
+    return `its wall clock jumps by ${byMs} ms`;
+  }),
+  clockDrift: onMember(async (name, { ppm }, { processes }) => {
+    processes.points.set(name, "clock-drift", ppm);
+    return `its clock runs ${ppm} ppm faster`;
+  }),
+  interrupt: async (fault, { processes, interrupts }) => void (await interrupts.arm(fault, processes)),
+  failpoint: setFailpoint,
+  delayLink: onlySimulated,
+  stall: onlySimulated,
+  changeRelease: onMember((name, { version }, context) => changeRelease(name, version, context)),
+  enableDowngrade: ({ version }, { cluster }) =>
+    withMember("leader", cluster, (name) => enableDowngrade(name, version, cluster)),
+  defragment: onMember((name, _fault, context) => defragment(name, context)),
+  async disarmAlarms(_fault, { cluster }) {
+    cluster.disarm();
+    return { members: cluster.names, detail: "NOSPACE alarms are disarmed for some seconds" };
+  },
+  addMember: makeMembershipFault,
+  removeMember: makeMembershipFault,
+  promoteMember: makeMembershipFault,
+  changeMembers: makeMembershipFault,
+  transferLeader: makeMembershipFault,
+  async healCore({ members }, context) {
+    await context.interrupts.cancel();
+    await context.processes.links.healAmong(members);
+    return heal(context, members);
+  },
+  async healAll(_fault, context) {
+    await context.interrupts.cancel();
+    await context.processes.links.heal();
+    return heal(context, context.processes.names);
+  },
+};
 
 /** Returns when the member has finished, so that the next fault of the plan follows the defragmentation directly. */
-async function defragment(name: string, cluster: Cluster, interrupts: Interrupts): Promise<FaultResult> {
+async function defragment(name: string, { cluster, interrupts }: FaultContext): Promise<FaultResult> {
   if (cluster.stateOf(name) !== "running") return skipped("it is down or paused", [name]);
   const client = cluster.clients[cluster.names.indexOf(name)];
   const call = client?.callBytes("/etcdserverpb.Maintenance/Defragment", new Uint8Array(), { timeoutMs: 3_000 });
@@ -133,8 +101,8 @@ async function defragment(name: string, cluster: Cluster, interrupts: Interrupts
  * Repairs disks and clocks, and resumes and starts the members. All links work already. Every disk gets space, because
  * one full disk stops the writes of all members.
  */
-async function heal(context: FaultContext, healed: readonly string[], interrupts: Interrupts): Promise<FaultResult> {
-  const { cluster, processes } = context;
+async function heal(context: FaultContext, healed: readonly string[]): Promise<FaultResult> {
+  const { cluster, processes, interrupts } = context;
   await Promise.all(
     processes.names.map((name) => (healed.includes(name) ? processes.repairDisk(name) : processes.disks.free(name))),
   );

@@ -2,46 +2,32 @@
  * Faults of whole processes: kills, power losses, shutdowns, pauses, and their repairs. A kill or a pause counts only if
  * the member stops answering. A program that starts its server elsewhere, for example in a container, ignores both.
  */
-import { unreachable } from "../../../core/index.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import { type FaultContext, roleNote, withMember } from "./fault-targets.ts";
+import { type FaultContext, type FaultTable, onMember, roleNote, withMembers } from "./fault-targets.ts";
 import { hasMajority, replaceMember } from "./operator.ts";
 import { shutDown } from "./shutdowns.ts";
 
-export async function makeProcessFault(
-  fault: FaultOf<"kill" | "killAll" | "terminate" | "shutDown" | "restart" | "pause" | "resume">,
-  context: FaultContext,
-): Promise<FaultResult> {
-  const { cluster, processes } = context;
-  switch (fault.fault) {
-    case "kill":
-      return withMember(fault.target, cluster, (name) => kill([name], context, fault, roleNote(fault.target)));
-    case "killAll":
-      return kill(processes.names, context, fault);
-    case "terminate":
-    case "shutDown":
-      return withMember(fault.target, cluster, async (name) =>
-        processes.stateOf(name) === "down"
-          ? skipped("it is down already", [name])
-          : ifSilent(await shutDown(name, fault, processes), context),
-      );
-    case "restart":
-      if (fault.target === "all") return startDown(context, processes.names, { waitsForMajority: false });
-      return withMember(fault.target, cluster, (name) => startDown(context, [name], { waitsForMajority: false }));
-    case "pause":
-      return withMember(fault.target, cluster, async (name) =>
-        processes.pause(name)
-          ? ifSilent({ members: [name], detail: `SIGSTOP${roleNote(fault.target)}` }, context)
-          : skipped("it is down or paused already", [name]),
-      );
-    case "resume":
-      if (fault.target === "all") return resumePaused(context, processes.names);
-      return withMember(fault.target, cluster, async (name) => resumePaused(context, [name]));
-    default:
-      return unreachable(fault);
-  }
-}
+const stop = onMember<FaultOf<"terminate" | "shutDown">>(async (name, fault, context) =>
+  context.processes.stateOf(name) === "down"
+    ? skipped("it is down already", [name])
+    : ifSilent(await shutDown(name, fault, context.processes), context),
+);
+
+export const processFaults = {
+  kill: onMember((name, fault, context) => kill([name], context, fault, roleNote(fault.target))),
+  killAll: (fault, context) => kill(context.processes.names, context, fault),
+  terminate: stop,
+  shutDown: stop,
+  restart: ({ target }, context) =>
+    withMembers(target, context.cluster, (names) => startDown(context, names, { waitsForMajority: false })),
+  pause: onMember(async (name, { target }, context) =>
+    context.processes.pause(name)
+      ? ifSilent({ members: [name], detail: `SIGSTOP${roleNote(target)}` }, context)
+      : skipped("it is down or paused already", [name]),
+  ),
+  resume: ({ target }, context) => withMembers(target, context.cluster, async (names) => resumePaused(context, names)),
+} satisfies Partial<FaultTable>;
 
 async function kill(
   names: readonly string[],

@@ -69,7 +69,7 @@ async function start(processes: MemberProcesses, clients: LocalClients): Promise
       cluster = own;
     }
     const pids = () => processes.names.flatMap((name) => processes.pidOf(name) ?? []);
-    return { ...localFaults({ cluster, processes }), cluster, pids, processes, close };
+    return { ...localFaults(cluster, processes), cluster, pids, processes, close };
   } catch (error) {
     await close();
     throw error;

@@ -4,7 +4,7 @@
 import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-effect.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Link } from "../../../cluster/link/links.ts";
-import { roleNote, skippedFault, withMember } from "../../faults/fault-targets.ts";
+import { roleNote, skippedFault, withMember, withMembers } from "../../faults/fault-targets.ts";
 import { makeCut } from "../../faults/link-faults.ts";
 import { whyNot } from "../../machine/abilities.ts";
 import type { Cluster } from "../../members/cluster.ts";
@@ -38,8 +38,7 @@ export async function makeNodeFault(fault: Fault, nodes: Nodes): Promise<FaultRe
     case "restart":
     case "resume": {
       const damage = fault.fault === "restart" ? "kill" : "pause";
-      if (fault.target === "all") return repair(nodes, damage, cluster.names);
-      return withMember(fault.target, cluster, (name) => repair(nodes, damage, [name]));
+      return withMembers(fault.target, cluster, (names) => repair(nodes, damage, names));
     }
     case "isolate":
     case "cutOneWay":
