@@ -5,8 +5,7 @@ import { readFileSync } from "node:fs";
 import type { ClientOptions, Cluster, ClusterLink, ClusterMember, MemberOrName } from "./cluster.ts";
 import { OptionError } from "./cluster-error.ts";
 import { retryTakenPorts } from "./link/free-ports.ts";
-import { type Link, linksBetween } from "./link/links.ts";
-import type { LinkState } from "./link/proxy.ts";
+import { type Link, type LinkState, linksBetween } from "./link/links.ts";
 import { type ClusterOptions, type ClusterSettings, settingsOf } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 import { TemporaryMembers } from "./temporary-members.ts";
@@ -154,7 +153,7 @@ function linkOf(links: readonly Link[], { local, readiness }: Parts): ClusterLin
     readiness.checkOpen();
     await local.setLinks(changed, state);
   };
-  const held = (): Link[] => links.filter((link) => local.linkState(link) === "held");
+  const held = (): Link[] => links.filter((link) => local.links.stateOf(link) === "held");
   return {
     isolate: () => set("cut"),
     pause: () => set("held"),

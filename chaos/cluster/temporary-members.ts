@@ -1,10 +1,9 @@
 /*
- * The members behind `startCluster`: their flags, the states of their links, and errors that quote their logs.
+ * The members behind `startCluster`: their flags, which of them can serve, and errors that quote their logs.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { ClusterError } from "./cluster-error.ts";
-import type { Link } from "./link/links.ts";
-import { type LinkState, linkName } from "./link/proxy.ts";
+import type { Link, LinkState } from "./link/links.ts";
 import { ProxyLinks } from "./link/proxy-links.ts";
 import { LocalMembers } from "./local-members.ts";
 import { jsonLogFlags, memberFlags } from "./member-flags.ts";
@@ -14,7 +13,6 @@ import { etcdCommand, memberEnvironment, whyNoLinkFaults } from "./programs.ts";
 
 export class TemporaryMembers extends LocalMembers {
   readonly #settings: ClusterSettings;
-  readonly #linkStates = new Map<string, LinkState>();
 
   constructor(settings: ClusterSettings) {
     const names = [...settings.members.keys()];
@@ -34,15 +32,10 @@ export class TemporaryMembers extends LocalMembers {
     await Promise.all(starts);
   }
 
-  linkState({ from, to }: Link): LinkState {
-    return this.#linkStates.get(linkName(from, to)) ?? "up";
-  }
-
   /** @throws ClusterError if the links cannot be broken */
   async setLinks(links: readonly Link[], state: LinkState): Promise<void> {
     const problem = state === "up" ? undefined : this.#whyNoLinkFaults();
     if (problem !== undefined) throw new ClusterError(`links cannot be broken: ${problem}`);
-    for (const { from, to } of links) this.#linkStates.set(linkName(from, to), state);
     await this.links.set(links, state);
   }
 
@@ -58,7 +51,7 @@ export class TemporaryMembers extends LocalMembers {
    */
   get connectedMajority(): readonly string[] {
     const running = this.names.filter((name) => this.stateOf(name) === "running");
-    const isUp = (from: string, to: string) => this.linkState({ from, to }) === "up";
+    const isUp = (from: string, to: string) => this.links.stateOf({ from, to }) === "up";
     const isSeparate = (group: readonly string[]): boolean =>
       group.every((a) => running.every((b) => isUp(a, b) === group.includes(b) && isUp(b, a) === group.includes(b)));
     const groups = running.map((member) => running.filter((other) => isUp(member, other)));
@@ -71,7 +64,7 @@ export class TemporaryMembers extends LocalMembers {
 
   /** An error with the state and the log of each member, because the files are deleted with the cluster. */
   failure(problem: string): ClusterError {
-    const broken = [...this.#linkStates].filter(([, state]) => state !== "up").map((entry) => entry.join(" "));
+    const broken = [...this.links.faults.states].filter(([, state]) => state !== "up").map((entry) => entry.join(" "));
     const logs = this.names.map((name) => {
       const state = this.stateOf(name);
       const how = state === "down" ? `, ${this.lastEndOf(name)?.how ?? "never started"}` : "";

@@ -34,6 +34,29 @@ export interface Slowness {
   readonly bytesPerSecond: number;
 }
 
+/** `cut` loses bytes, `held` holds them back, and `closed` closes each connection that the link's source opens. */
+export type LinkState = "up" | "cut" | "held" | "closed";
+
+/** All faults that the links of a cluster have now. */
+export interface LinkFaults {
+  /** By `linkName`; absent: up. */
+  readonly states: Map<string, LinkState>;
+  /** Members whose links hold all data back, up to a limit. */
+  readonly clogged: Set<string>;
+  /** By member. Connections on one link share its bandwidth. */
+  readonly slow: Map<string, Slowness>;
+  parameters: Pick<LinkParameters, "minDelayMs" | "maxDelayMs" | "lossPpm">;
+}
+
+export const noLinkFaults = (): LinkFaults => ({
+  states: new Map(),
+  clogged: new Set(),
+  slow: new Map(),
+  parameters: { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0 },
+});
+
+export const linkName = (from: string, to: string): string => `${from}→${to}`;
+
 /** Describes the parameters that have no equivalent on a TCP connection. */
 export function unsupportedParts({ duplicatePpm, reorderPpm }: LinkParameters): string {
   const left = [duplicatePpm > 0 ? "no duplicates" : "", reorderPpm > 0 ? "no reordering" : ""].filter(

@@ -9,13 +9,25 @@ import type { ProcessIdentity } from "../process/process-tree.ts";
 import { Thread } from "../thread.ts";
 import { hasSocketTable } from "./connection-owner.ts";
 import { freePorts } from "./free-ports.ts";
-import { type Command, type Link, type MemberEndpoints, type Slowness, unsupportedParts } from "./links.ts";
-import type { LinkState } from "./proxy.ts";
+import {
+  type Command,
+  type Link,
+  type LinkFaults,
+  type LinkState,
+  linkName,
+  linksBetween,
+  type MemberEndpoints,
+  noLinkFaults,
+  type Slowness,
+  unsupportedParts,
+} from "./links.ts";
 import type { Proxies } from "./proxy-worker.ts";
 
 const loopback = "127.0.0.1";
 
 export class ProxyLinks {
+  /** Only the methods of this class change them. */
+  faults = noLinkFaults();
   protected readonly proxies: Thread<Proxies> | undefined;
   readonly #dialFlags = new Map<string, string>();
 
@@ -53,8 +65,13 @@ export class ProxyLinks {
     this.proxies?.tell("noteProcess", name, running);
   }
 
-  async set(links: readonly Link[], state: LinkState): Promise<void> {
-    await this.proxies?.call("setLinks", links, state);
+  stateOf({ from, to }: Link): LinkState {
+    return this.faults.states.get(linkName(from, to)) ?? "up";
+  }
+
+  set(links: readonly Link[], state: LinkState): Promise<void> {
+    for (const { from, to } of links) this.faults.states.set(linkName(from, to), state);
+    return this.apply(this.faults);
   }
 
   /** These links lose all data. */
@@ -63,29 +80,42 @@ export class ProxyLinks {
   }
 
   /** The links from and to that member hold data back, up to a limit. */
-  async clog(name: string): Promise<void> {
-    await this.proxies?.call("clog", name);
+  clog(name: string): Promise<void> {
+    this.faults.clogged.add(name);
+    return this.apply(this.faults);
   }
 
   /** Delays and limits the links from and to these members. */
-  async slow(names: readonly string[], slowness: Slowness): Promise<void> {
-    await Promise.all(names.map((name) => this.proxies?.call("slow", name, slowness)));
+  slow(names: readonly string[], slowness: Slowness): Promise<void> {
+    for (const name of names) this.faults.slow.set(name, slowness);
+    return this.apply(this.faults);
   }
 
   /** Sets delay and loss of all links. Returns the part that these links support, as a phrase. */
   async setParameters(parameters: LinkParameters): Promise<string> {
     const { minDelayMs, maxDelayMs, lossPpm } = parameters;
-    await this.proxies?.call("setParameters", { minDelayMs, maxDelayMs, resetPpm: lossPpm });
+    this.faults.parameters = parameters;
+    await this.apply(this.faults);
     return `delay ${minDelayMs}..${maxDelayMs} ms, ${lossPpm} ppm of chunks lost as resets${unsupportedParts(parameters)}`;
   }
 
-  async heal(): Promise<void> {
-    await this.proxies?.call("heal");
+  heal(): Promise<void> {
+    this.faults = noLinkFaults();
+    return this.apply(this.faults);
   }
 
   /** Repairs the links between these members and leaves the others as they are. */
-  async healAmong(members: readonly string[]): Promise<void> {
-    await this.proxies?.call("healAmong", members);
+  healAmong(members: readonly string[]): Promise<void> {
+    for (const name of members) {
+      this.faults.clogged.delete(name);
+      this.faults.slow.delete(name);
+    }
+    return this.set(linksBetween(members), "up");
+  }
+
+  /** Resolves when the faults have taken effect. */
+  protected async apply(faults: LinkFaults): Promise<void> {
+    await this.proxies?.call("apply", faults);
   }
 
   /** All members must be down. */

@@ -46,12 +46,7 @@ const api = {
     if (process !== undefined) proxy.closeUnknown();
   },
   addSender: proxy.addSender.bind(proxy),
-  setLinks: proxy.setLinks.bind(proxy),
-  clog: proxy.clog.bind(proxy),
-  slow: proxy.slow.bind(proxy),
-  setParameters: proxy.setParameters.bind(proxy),
-  heal: proxy.heal.bind(proxy),
-  healAmong: proxy.healAmong.bind(proxy),
+  apply: proxy.apply.bind(proxy),
 };
 export type Proxies = typeof api;
 

@@ -4,25 +4,14 @@
  * bytes from a use link a→b, and the replies use b→a.
  *
  * A cut link loses bytes without notifying either end. TCP cannot continue after lost bytes, so such a connection is
- * reset when its link heals. Both members then connect again, as after a real outage.
+ * reset when its link heals. Both members then connect again, as after a real outage. Lost packets appear as a reset too:
+ * `lossPpm` is the probability that the connection is reset instead of forwarding one chunk.
  */
 import { type AddressInfo, createServer, connect as dial, type Server, type Socket } from "node:net";
 import type { Random } from "../../../core/index.ts";
 import type { DialledConnection } from "./connection-owner.ts";
 import { DelayLine } from "./delay-line.ts";
-import { type Link, linksBetween, type Slowness } from "./links.ts";
-
-/** `cut` loses bytes, `held` holds them back, and `closed` closes each connection that the link's source opens. */
-export type LinkState = "up" | "cut" | "held" | "closed";
-
-/** How links transfer bytes. Lost packets appear as a reset connection, because TCP does not lose single bytes. */
-export interface ProxyParameters {
-  readonly minDelayMs: number;
-  readonly maxDelayMs: number;
-  /** Probability that the connection is reset instead of forwarding one chunk. */
-  readonly resetPpm: number;
-}
-const defaultParameters: ProxyParameters = { minDelayMs: 0, maxDelayMs: 0, resetPpm: 0 };
+import { type LinkFaults, type LinkState, linkName, noLinkFaults } from "./links.ts";
 
 /** Most bytes that one direction of a connection holds back. At this limit the proxy stops reading from the source. */
 const heldBytesMax = 8 * 1024 * 1024;
@@ -33,20 +22,14 @@ export interface Address {
 }
 
 export class LinkProxy {
-  readonly #random: Pick<Random, "below">;
+  readonly random: Pick<Random, "below">;
   readonly #senderOf: (dialled: DialledConnection) => string | undefined;
   readonly #servers: Server[] = [];
   readonly #members: { readonly name: string; readonly proxy: Address; readonly own: Address }[] = [];
   readonly #connections = new Set<Connection>();
-  /** By `linkName`; absent: up. */
-  readonly #states = new Map<string, LinkState>();
-  /** Members whose links hold all data back. */
-  readonly #clogged = new Set<string>();
-  readonly #slow = new Map<string, Slowness>();
   /** By `linkName`: when the link will have sent all bytes that it has taken. */
   readonly #busyUntilMs = new Map<string, number>();
-  #parameters = defaultParameters;
-  #unknownSenders = 0;
+  #faults = noLinkFaults();
 
   /** @param options.senderOf returns the member that opened a new connection */
   constructor(options: {
@@ -54,12 +37,7 @@ export class LinkProxy {
     readonly random: Pick<Random, "below">;
   }) {
     this.#senderOf = options.senderOf;
-    this.#random = options.random;
-  }
-
-  /** Number of connections from processes that are no members. Cuts do not affect them. */
-  get unknownSenders(): number {
-    return this.#unknownSenders;
+    this.random = options.random;
   }
 
   /** Starts the proxy of one member on that host; it forwards to the member's own address. Returns the proxy's port. */
@@ -85,52 +63,20 @@ export class LinkProxy {
     return `--peer-dial=${pairs.join(",")}`;
   }
 
-  /** Loses all bytes from `from` to `to`. */
-  cutOneWay(link: Link): void {
-    this.setLinks([link], "cut");
+  get parameters(): LinkFaults["parameters"] {
+    return this.#faults.parameters;
   }
 
-  setLinks(links: readonly Link[], state: LinkState): void {
-    for (const { from, to } of links) this.#states.set(linkName(from, to), state);
+  /** Replaces all faults. Resets the connections that lost bytes on a link that is no longer cut. */
+  apply(faults: LinkFaults): void {
+    this.#faults = faults;
+    if (faults.slow.size === 0) this.#busyUntilMs.clear();
     for (const connection of [...this.#connections]) connection.followLinks();
-  }
-
-  /** Holds back all data from and to that member, up to the limit. */
-  clog(name: string): void {
-    this.#clogged.add(name);
-  }
-
-  /** Slows down all links from and to that member. Connections on one link share its bandwidth. */
-  slow(name: string, slowness: Slowness): void {
-    this.#slow.set(name, slowness);
-  }
-
-  /** Repairs all links and resets connections that lost bytes. */
-  heal(): void {
-    this.#states.clear();
-    this.#parameters = defaultParameters;
-    this.#clogged.clear();
-    this.#slow.clear();
-    this.#busyUntilMs.clear();
-    for (const connection of [...this.#connections]) connection.followLinks();
-  }
-
-  /** Repairs the links between these members and leaves the others as they are. */
-  healAmong(members: readonly string[]): void {
-    for (const name of members) {
-      this.#clogged.delete(name);
-      this.#slow.delete(name);
-    }
-    this.setLinks(linksBetween(members), "up");
   }
 
   /** Closes the connections whose sender was not identified. A member connects again, and is identified then. */
   closeUnknown(): void {
     for (const connection of [...this.#connections]) if (connection.from === undefined) connection.destroy();
-  }
-
-  setParameters(parameters: ProxyParameters): void {
-    this.#parameters = parameters;
   }
 
   async close(): Promise<void> {
@@ -149,26 +95,21 @@ export class LinkProxy {
   }
 
   #accept(near: Socket, from: string | undefined, to: string, { host, port }: Address): void {
-    if (from === undefined) this.#unknownSenders += 1;
     const far = dial({ host, port, noDelay: true });
-    const connection = new Connection({
+    const connection = new Connection(this, {
       near,
       far,
       from,
       to,
-      parametersOf: () => this.#parameters,
-      stateOf: (source, sink) => this.#stateOf(source, sink),
-      send: (source, sink, bytes) => this.#send(source, sink, bytes),
-      random: this.#random,
       closed: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);
     connection.followLinks();
   }
 
-  #send(from: string | undefined, to: string | undefined, bytes: number): Sending {
-    if (this.#slow.size === 0 || from === undefined || to === undefined) return atOnce;
-    const ends = [from, to].flatMap((name) => this.#slow.get(name) ?? []);
+  send(from: string | undefined, to: string | undefined, bytes: number): Sending {
+    if (this.#faults.slow.size === 0 || from === undefined || to === undefined) return atOnce;
+    const ends = [from, to].flatMap((name) => this.#faults.slow.get(name) ?? []);
     const delayMs = Math.max(0, ...ends.map((end) => end.delayMs));
     const ownMs = Math.max(0, ...ends.map(({ bytesPerSecond }) => bytesPerSecond && (1_000 * bytes) / bytesPerSecond));
     if (ownMs === 0) return { delayMs, sendMs: 0 };
@@ -178,14 +119,14 @@ export class LinkProxy {
     return { delayMs, sendMs: untilMs - nowMs };
   }
 
-  #stateOf(from: string | undefined, to: string | undefined): LinkState {
+  /** Cuts do not affect the connections of processes that are no members. */
+  stateOf(from: string | undefined, to: string | undefined): LinkState {
     if (from === undefined || to === undefined) return "up";
-    const state = this.#states.get(linkName(from, to)) ?? "up";
-    return state === "up" && (this.#clogged.has(from) || this.#clogged.has(to)) ? "held" : state;
+    const { states, clogged } = this.#faults;
+    const state = states.get(linkName(from, to)) ?? "up";
+    return state === "up" && (clogged.has(from) || clogged.has(to)) ? "held" : state;
   }
 }
-
-export const linkName = (from: string, to: string): string => `${from}→${to}`;
 
 const clientEndOf = (near: Socket): DialledConnection => ({
   localAddress: near.remoteAddress ?? "",
@@ -207,10 +148,6 @@ interface ConnectionOptions {
   readonly far: Socket;
   readonly from: string | undefined;
   readonly to: string;
-  readonly parametersOf: () => ProxyParameters;
-  readonly stateOf: (from: string | undefined, to: string | undefined) => LinkState;
-  readonly send: (from: string | undefined, to: string | undefined, bytes: number) => Sending;
-  readonly random: Pick<Random, "below">;
   readonly closed: () => void;
 }
 
@@ -219,11 +156,13 @@ class Connection {
   readonly from: string | undefined;
   /** The state of each direction that has lost bytes. */
   readonly #lossy = new Set<() => LinkState>();
+  readonly #proxy: LinkProxy;
   readonly #options: ConnectionOptions;
   readonly #lines: readonly DelayLine[];
   #open = true;
 
-  constructor(options: ConnectionOptions) {
+  constructor(proxy: LinkProxy, options: ConnectionOptions) {
+    this.#proxy = proxy;
     this.#options = options;
     const { from, to } = options;
     this.from = from;
@@ -237,8 +176,8 @@ class Connection {
 
   /** Reacts to changed links. A direction that has lost bytes must never forward later ones. */
   followLinks(): void {
-    const { from, to, stateOf } = this.#options;
-    if (stateOf(from, to) === "closed" || [...this.#lossy].some((state) => state() !== "cut")) this.destroy();
+    const isClosed = this.#proxy.stateOf(this.from, this.#options.to) === "closed";
+    if (isClosed || [...this.#lossy].some((state) => state() !== "cut")) this.destroy();
     else for (const line of this.#lines) line.release();
   }
 
@@ -255,8 +194,8 @@ class Connection {
    * Forwards bytes in one direction, each chunk after the current delay. The end of the stream follows the last byte.
    */
   #carry(source: Socket, sink: Socket, from: string | undefined, to: string | undefined): DelayLine {
-    const { parametersOf: lawOf, stateOf, send, random } = this.#options;
-    const state = (): LinkState => stateOf(from, to);
+    const proxy = this.#proxy;
+    const state = (): LinkState => proxy.stateOf(from, to);
     const isCut = (): boolean => state() === "cut";
     const line = new DelayLine(() => state() === "held");
     let heldBytes = 0;
@@ -266,21 +205,21 @@ class Connection {
       if (!isSending && heldBytes <= heldBytesMax && !sink.writableNeedDrain) source.resume();
     };
     const delayMs = () => {
-      const { minDelayMs, maxDelayMs } = lawOf();
-      return maxDelayMs === 0 ? 0 : minDelayMs + random.below(maxDelayMs - minDelayMs + 1);
+      const { minDelayMs, maxDelayMs } = proxy.parameters;
+      return maxDelayMs === 0 ? 0 : minDelayMs + proxy.random.below(maxDelayMs - minDelayMs + 1);
     };
     source.on("data", (bytes: Buffer) => {
       if (isCut()) {
         this.#lossy.add(state);
         return;
       }
-      const { resetPpm } = lawOf();
-      if (resetPpm > 0 && random.below(1_000_000) < resetPpm) {
+      const { lossPpm } = proxy.parameters;
+      if (lossPpm > 0 && proxy.random.below(1_000_000) < lossPpm) {
         this.destroy();
         return;
       }
       heldBytes += bytes.length;
-      const slow = send(from, to, bytes.length);
+      const slow = proxy.send(from, to, bytes.length);
       if (slow.sendMs >= 1) {
         isSending = true;
         setTimeout(() => {

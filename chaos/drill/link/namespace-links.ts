@@ -8,14 +8,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
-import {
-  type Command,
-  type Link,
-  type MemberEndpoints,
-  type Slowness,
-  unsupportedParts,
-} from "../../cluster/link/links.ts";
-import { linkName } from "../../cluster/link/proxy.ts";
+import { type Command, type LinkFaults, type MemberEndpoints, unsupportedParts } from "../../cluster/link/links.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import type { Capabilities } from "../machine/abilities.ts";
 import { whyNot } from "../machine/abilities.ts";
@@ -37,14 +30,8 @@ export class NamespaceLinks extends ProxyLinks {
   /** From each peer port of each member to its proxy. */
   readonly #redirects: PacketRules["redirects"][number][] = [];
   #namespaces: readonly MemberNamespace[] = [];
-  /** Cut links as "from→to". */
-  readonly #cut = new Set<string>();
-  readonly #clogged = new Set<string>();
-  /** Members whose interfaces have a token bucket, open or closed. */
-  readonly #withBucket = new Set<string>();
-  #lossPpm = 0;
-  #isDelayed = false;
-  #isSlow = false;
+  /** The token bucket of each member's interfaces. A member without one counts as open. */
+  readonly #buckets = new Map<string, readonly string[]>();
 
   /**
    * @param options.directory directory for the namespace files; created if missing
@@ -85,51 +72,26 @@ export class NamespaceLinks extends ProxyLinks {
     return { command: program, args: rest };
   }
 
-  override async cut(links: readonly Link[]): Promise<void> {
-    for (const link of links) this.#cut.add(linkName(link.from, link.to));
-    await super.cut(links);
-    await this.#applyRules();
-  }
-
-  override async clog(name: string): Promise<void> {
-    this.#clogged.add(name);
-    await super.clog(name);
-    await this.#applyBuckets();
-  }
-
-  override async slow(names: readonly string[], slowness: Slowness): Promise<void> {
-    await super.slow(names, slowness);
-    this.#isSlow = true;
-    await this.#applyRules();
-  }
-
   override async setParameters(parameters: LinkParameters): Promise<string> {
-    const { minDelayMs, maxDelayMs, lossPpm } = parameters;
-    this.#lossPpm = this.#can("loss") ? lossPpm : 0;
-    this.#isDelayed = maxDelayMs > 0 && this.#can("delay");
-    await super.setParameters({ ...parameters, lossPpm: 0 });
-    await this.#applyRules();
+    await super.setParameters(parameters);
+    const { minDelayMs, maxDelayMs } = parameters;
     const delay = this.#isDelayed ? `delay ${minDelayMs}..${maxDelayMs} ms by a proxy` : "no delay";
     return `${delay}, ${this.#lossPpm} ppm of packets lost${unsupportedParts(parameters)}`;
   }
 
-  override async heal(): Promise<void> {
-    this.#cut.clear();
-    this.#clogged.clear();
-    this.#lossPpm = 0;
-    this.#isDelayed = false;
-    this.#isSlow = false;
-    await super.heal();
+  /** Connections that were redirected pass the proxy, so it gets all faults except the loss, which nft makes. */
+  protected override async apply(faults: LinkFaults): Promise<void> {
+    await super.apply({ ...faults, parameters: { ...faults.parameters, lossPpm: 0 } });
     await this.#applyRules();
     await this.#applyBuckets();
   }
 
-  override async healAmong(members: readonly string[]): Promise<void> {
-    for (const from of members) for (const to of members) this.#cut.delete(linkName(from, to));
-    for (const name of members) this.#clogged.delete(name);
-    await super.healAmong(members);
-    await this.#applyRules();
-    await this.#applyBuckets();
+  get #lossPpm(): number {
+    return this.#can("loss") ? this.faults.parameters.lossPpm : 0;
+  }
+
+  get #isDelayed(): boolean {
+    return this.faults.parameters.maxDelayMs > 0 && this.#can("delay");
   }
 
   override async close(): Promise<void> {
@@ -146,17 +108,17 @@ export class NamespaceLinks extends ProxyLinks {
 
   #rulesOf(to: MemberNamespace): PacketRules {
     const others = this.#namespaces.filter(({ name }) => name !== to.name);
-    const cut = others.filter(({ name }) => this.#cut.has(linkName(name, to.name)));
-    const isMutual = ({ name }: MemberNamespace): boolean => this.#cut.has(linkName(to.name, name));
+    const cut = others.filter(({ name }) => this.stateOf({ from: name, to: to.name }) === "cut");
+    const isMutual = ({ name }: MemberNamespace): boolean => this.stateOf({ from: to.name, to: name }) === "cut";
     const addressesOf = (namespaces: readonly MemberNamespace[]): string[] =>
       namespaces.map(({ peerAddress }) => peerAddress);
+    const needsProxy = this.#isDelayed || this.faults.slow.size > 0;
     return {
       // If both directions are cut, drop all packets.
       dropFrom: addressesOf(cut.filter(isMutual)),
       dropDataFrom: addressesOf(cut.filter((namespace) => !isMutual(namespace))),
       lossPpm: this.#lossPpm,
-      redirects:
-        this.#isDelayed || this.#isSlow ? this.#redirects.filter(({ from }) => from.host !== to.peerAddress) : [],
+      redirects: needsProxy ? this.#redirects.filter(({ from }) => from.host !== to.peerAddress) : [],
     };
   }
 
@@ -166,13 +128,12 @@ export class NamespaceLinks extends ProxyLinks {
    */
   async #applyBuckets(): Promise<void> {
     for (const namespace of this.#namespaces) {
-      const isClogged = this.#clogged.has(namespace.name);
-      if (!isClogged && !this.#withBucket.has(namespace.name)) continue;
-      const bucket = isClogged ? closedBucket : openBucket;
+      const bucket = this.faults.clogged.has(namespace.name) ? closedBucket : openBucket;
+      if (bucket === (this.#buckets.get(namespace.name) ?? openBucket)) continue;
+      this.#buckets.set(namespace.name, bucket);
       const tc = (device: string): string[] => ["tc", "qdisc", "replace", "dev", device, "root", "tbf", ...bucket];
       await runTool(inside(namespace, tc(peerInterface)));
       await runTool(tc(namespace.bridgePort));
-      this.#withBucket.add(namespace.name);
     }
   }
 

@@ -2,6 +2,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, describe, expect, test } from "vitest";
 import { connectionOwner, hasSocketTable } from "../../../chaos/cluster/link/connection-owner.ts";
+import { type LinkFaults, linkName, noLinkFaults } from "../../../chaos/cluster/link/links.ts";
 import { LinkProxy } from "../../../chaos/cluster/link/proxy.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -53,6 +54,11 @@ async function dial(port: number): Promise<Dialler> {
   return { socket, received, closed };
 }
 
+const cut = (from: string, to: string): LinkFaults => ({
+  ...noLinkFaults(),
+  states: new Map([[linkName(from, to), "cut"]]),
+});
+
 const startProxy = (links: LinkProxy, port: number): Promise<number> =>
   links.addMember("b", { at: "127.0.0.1", to: { host: "127.0.0.1", port } });
 
@@ -87,8 +93,11 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     const a = await dial(port);
     a.socket.write("one");
     await waitUntil(() => a.received.join("") === "echo one", "the echo");
-    expect(echo.received).toEqual(["one"]);
-    expect(links.unknownSenders).toBe(0);
+    // Its sender is known, so the connection stays open.
+    links.closeUnknown();
+    a.socket.write("two");
+    await waitUntil(() => a.received.join("") === "echo oneecho two", "the second echo");
+    expect(echo.received).toEqual(["one", "two"]);
   });
 
   test("a one-way cut loses bytes in one direction only", async () => {
@@ -96,7 +105,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     const a = await dial(port);
     a.socket.write("before");
     await waitUntil(() => a.received.length === 1, "the first echo");
-    links.cutOneWay({ from: "a", to: "b" });
+    links.apply(cut("a", "b"));
     a.socket.write("lost");
     echo.say("still heard");
     await waitUntil(() => a.received.includes("still heard"), "the other way");
@@ -107,7 +116,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
   test("a cut of the reply direction forwards requests and loses the replies", async () => {
     const { links, echo, port } = await network();
     const a = await dial(port);
-    links.cutOneWay({ from: "b", to: "a" });
+    links.apply(cut("b", "a"));
     a.socket.write("request");
     await waitUntil(() => echo.received.includes("request"), "the request");
     await pause(50);
@@ -118,9 +127,9 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     const { links, echo, port } = await network();
     const a = await dial(port);
     const untouched = await dial(port);
-    links.cutOneWay({ from: "a", to: "b" });
+    links.apply(cut("a", "b"));
     await write(a.socket, "lost");
-    links.heal();
+    links.apply(noLinkFaults());
     await a.closed;
     untouched.socket.write("fine");
     await waitUntil(() => untouched.received.join("") === "echo fine", "the untouched connection");
@@ -135,13 +144,13 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     const { socket, received } = await dial(port);
     socket.write("before ");
     await waitUntil(() => received.join("").includes("echo before"), "an answer");
-    links.clog("b");
+    links.apply({ ...noLinkFaults(), clogged: new Set(["b"]) });
     socket.write("held ");
     echo.say("said ");
     await pause(100);
     expect(echo.received.join("")).toBe("before ");
     expect(received.join("")).toBe("echo before ");
-    links.heal();
+    links.apply(noLinkFaults());
     await waitUntil(() => received.join("").includes("echo held"), "the answer to what was held back");
     expect(received.join("")).toBe("echo before said echo held ");
     expect(socket.destroyed).toBe(false);
@@ -149,7 +158,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
 
   test("delayed bytes keep their order", async () => {
     const { links, echo, port } = await network();
-    links.setParameters({ minDelayMs: 1, maxDelayMs: 40, resetPpm: 0 });
+    links.apply({ ...noLinkFaults(), parameters: { minDelayMs: 1, maxDelayMs: 40, lossPpm: 0 } });
     const a = await dial(port);
     a.socket.setNoDelay(true);
     for (let number = 0; number < 30; number++) {
@@ -162,23 +171,24 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
 
   test("a loss of 100 % resets the connection and forwards no byte", async () => {
     const { links, echo, port } = await network();
-    links.setParameters({ minDelayMs: 0, maxDelayMs: 0, resetPpm: 1_000_000 });
+    links.apply({ ...noLinkFaults(), parameters: { minDelayMs: 0, maxDelayMs: 0, lossPpm: 1_000_000 } });
     const a = await dial(port);
     a.socket.write("gone");
     await a.closed;
     expect(echo.received).toEqual([]);
   });
 
-  test("cuts do not affect connections from other processes", async () => {
+  test("cuts do not affect connections from other processes, but they can be closed", async () => {
     const echo = await startEcho();
     const links = new LinkProxy({ senderOf: () => undefined, random: seededRandom("proxy-test") });
     closers.push(() => links.close());
     const port = await startProxy(links, echo.port);
-    links.cutOneWay({ from: "a", to: "b" });
+    links.apply(cut("a", "b"));
     const outsider = await dial(port);
     outsider.socket.write("hello");
     await waitUntil(() => outsider.received.join("") === "echo hello", "the echo");
-    expect(links.unknownSenders).toBe(1);
+    links.closeUnknown();
+    await outsider.closed;
   });
 
   test("a closed connection has no known sender", () => {
