@@ -8,13 +8,13 @@ import { closeSync } from "node:fs";
 import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
-import { describeLoss, type FileSystemKind, type PowerLoss } from "../../../scenarios/disk/file-tree.ts";
+import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
 import { problemOf, ToolError } from "../machine/tools.ts";
 import type { Disks } from "./disks.ts";
 import { type Mount, mountFuse } from "./fuse/mount.ts";
-import type { DiskCommand, DiskMessage } from "./fuse/server.ts";
+import type { DiskCommands, DiskMessage } from "./fuse/server.ts";
 
 /** Mounts a file system once, to see whether this machine allows it. */
 export async function probeServedDisks(): Promise<Answer> {
@@ -32,7 +32,7 @@ export class ServedDisks implements Disks {
   /** Resolves with the way in which the server ended. */
   readonly #ended: Promise<string>;
   /** One function for each command without an answer, oldest first. */
-  readonly #waiting: ((loss: PowerLoss | undefined) => void)[] = [];
+  readonly #waiting: ((answer: unknown) => void)[] = [];
   readonly #traps = new Map<number, (member: string) => void>();
   #lastTrapId = 0;
   readonly #attached = new Set<string>();
@@ -58,7 +58,7 @@ export class ServedDisks implements Disks {
       server.once("exit", (exitCode, signal) => resolve(signal ?? `exit code ${exitCode}`));
     });
     server.on("message", (message: DiskMessage) => {
-      if (message.type === "done") this.#waiting.shift()?.(message.loss);
+      if (message.type === "done") this.#waiting.shift()?.(message.result);
       else this.#traps.get(message.id)?.(message.member);
     });
   }
@@ -70,41 +70,38 @@ export class ServedDisks implements Disks {
 
   beforeStart(member: string): Promise<void> {
     this.#attached.add(member);
-    return this.#tell({ type: "attach", member });
+    return this.#ask("attach", member);
   }
 
   /** Never fails: if the server has ended, no call waits. */
   async afterKill(member: string): Promise<void> {
     this.#attached.delete(member);
-    await this.#send({ type: "detach", member, wasKilled: true });
+    await problemOf(() => this.#ask("detach", member, { wasKilled: true }));
   }
 
   slowSyncs = (member: string, delayMs: number): Promise<void> => this.addRule(member, { ...allSyncs, delayMs });
   failSyncs = (member: string, { persistent }: { readonly persistent: boolean }): Promise<void> =>
     this.addRule(member, { ...allSyncs, error: "EIO", once: !persistent });
-  addRule = (member: string, rule: CallRule): Promise<void> => this.#tell({ type: "addRule", member, rule });
-  holdSyncs = (member: string): Promise<void> => this.#tell({ type: "holdSyncs", member });
-  free = (member: string): Promise<void> => this.#tell({ type: "free", member });
+  addRule = (member: string, rule: CallRule): Promise<void> => this.#ask("addRule", member, rule);
+  holdSyncs = (member: string): Promise<void> => this.#ask("holdSyncs", member);
+  free = (member: string): Promise<void> => this.#ask("free", member);
 
   async fill(member: string): Promise<string> {
-    await this.#tell({ type: "fill", member });
+    await this.#ask("fill", member);
     return "its disk is full: files grow only into space that the member frees";
   }
 
   async repair(member: string): Promise<void> {
-    await Promise.all([this.free(member), this.#tell({ type: "repair", member })]);
+    await Promise.all([this.free(member), this.#ask("repair", member)]);
   }
 
-  async losePower(member: string, random: Random): Promise<string> {
-    const loss = await this.#ask({ type: "losePower", member, seed: random.nextUint32() });
-    return describeLoss(loss ?? { lostBytes: 0, lostNames: 0 });
-  }
+  losePower = (member: string, random: Random): Promise<string> => this.#ask("losePower", member, random.nextUint32());
 
   /** Afterwards all files count as synced. */
   async access<Result>(member: string, work: () => Promise<Result>): Promise<Result> {
-    await this.#tell({ type: "detach", member, wasKilled: false });
+    await this.#ask("detach", member, { wasKilled: false });
     const result = await work();
-    await this.#tell({ type: "syncAll", member });
+    await this.#ask("syncAll", member);
     if (this.#attached.has(member)) await this.beforeStart(member);
     return result;
   }
@@ -120,9 +117,9 @@ export class ServedDisks implements Disks {
   async setTrap(trap: Omit<Trap, "id">, onCall: (member: string) => void): Promise<() => Promise<void>> {
     const id = ++this.#lastTrapId;
     this.#traps.set(id, onCall);
-    await this.#tell({ type: "addTrap", trap: { ...trap, id } });
+    await this.#ask("addTrap", { ...trap, id });
     return async () => {
-      if (this.#traps.delete(id)) await this.#tell({ type: "removeTrap", id });
+      if (this.#traps.delete(id)) await this.#ask("removeTrap", id);
     };
   }
 
@@ -132,20 +129,13 @@ export class ServedDisks implements Disks {
     await this.#mount.unmount();
   }
 
-  async #tell(command: DiskCommand): Promise<void> {
-    await this.#ask(command);
-  }
-
   /** @throws ToolError when the server has ended */
-  async #ask(command: DiskCommand): Promise<PowerLoss | undefined> {
-    const answer = await this.#send(command);
-    if (typeof answer === "string") throw new ToolError(`the process that serves the members' disks ended: ${answer}`);
-    return answer;
-  }
-
-  #send(command: DiskCommand): Promise<PowerLoss | undefined | string> {
-    const answered = new Promise<PowerLoss | undefined>((resolve) => this.#waiting.push(resolve));
-    this.#server.send(command);
-    return Promise.race([answered, this.#ended]);
+  #ask<Name extends keyof DiskCommands>(name: Name, ...args: Parameters<DiskCommands[Name]>) {
+    const answered = new Promise((resolve) => this.#waiting.push(resolve));
+    this.#server.send({ name, args });
+    const failed = this.#ended.then((how) => {
+      throw new ToolError(`the process that serves the members' disks ended: ${how}`);
+    });
+    return Promise.race([answered, failed]) as Promise<ReturnType<DiskCommands[Name]>>;
   }
 }

@@ -6,26 +6,15 @@
  *   node server.js KIND MEMBER…
  */
 import { read, writevSync } from "node:fs";
-import { CallFaults, type CallRule, type Trap } from "../../../../scenarios/disk/call-faults.ts";
-import type { PowerLoss } from "../../../../scenarios/disk/file-tree.ts";
+import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import { describeLoss } from "../../../../scenarios/disk/file-tree.ts";
 import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
 import { decodeRequest, requestBytesMax } from "./protocol.ts";
 
-export type DiskCommand =
-  | {
-      readonly type: "attach" | "holdSyncs" | "repair" | "syncAll" | "fill" | "free";
-      readonly member: string;
-    }
-  | { readonly type: "losePower"; readonly member: string; readonly seed: number }
-  | { readonly type: "detach"; readonly member: string; readonly wasKilled: boolean }
-  | { readonly type: "addRule"; readonly member: string; readonly rule: CallRule }
-  | { readonly type: "addTrap"; readonly trap: Trap }
-  | { readonly type: "removeTrap"; readonly id: number };
-
 /** Each command gets one `done`, in the order of the commands. */
 export type DiskMessage =
-  | { readonly type: "done"; readonly loss?: PowerLoss | undefined }
+  | { readonly type: "done"; readonly result?: unknown }
   | { readonly type: "trapped"; readonly id: number; readonly member: string };
 
 const device = 3;
@@ -37,39 +26,27 @@ const faults = new CallFaults(
 );
 const fileSystem = new FileSystem(members, kind === "ext4" ? kind : "posix", faults);
 
-function carryOut(command: DiskCommand): PowerLoss | undefined {
-  switch (command.type) {
-    case "attach":
-    case "holdSyncs":
-    case "repair":
-      faults[command.type](command.member);
-      return undefined;
-    case "detach":
-      faults.detach(command.member, !command.wasKilled);
-      return undefined;
-    case "addRule":
-      faults.addRule(command.member, command.rule);
-      return undefined;
-    case "addTrap":
-      faults.addTrap(command.trap);
-      return undefined;
-    case "removeTrap":
-      faults.removeTrap(command.id);
-      return undefined;
-    case "fill":
-    case "free":
-      fileSystem.treeOf(command.member).freeBytes = command.type === "fill" ? 0 : Number.POSITIVE_INFINITY;
-      return undefined;
-    case "syncAll":
-      fileSystem.treeOf(command.member).syncAll();
-      return undefined;
-    case "losePower":
-      fileSystem.dropCaches(command.member);
-      return fileSystem.treeOf(command.member).losePower(seededRandom(String(command.seed)));
-    default:
-      return command satisfies never;
-  }
-}
+const setFreeBytes = (bytes: number) => (member: string) => {
+  fileSystem.treeOf(member).freeBytes = bytes;
+};
+
+const commands = {
+  attach: faults.attach.bind(faults),
+  detach: (member: string, { wasKilled }: { readonly wasKilled: boolean }) => faults.detach(member, !wasKilled),
+  holdSyncs: faults.holdSyncs.bind(faults),
+  repair: faults.repair.bind(faults),
+  addRule: faults.addRule.bind(faults),
+  addTrap: faults.addTrap.bind(faults),
+  removeTrap: faults.removeTrap.bind(faults),
+  fill: setFreeBytes(0),
+  free: setFreeBytes(Number.POSITIVE_INFINITY),
+  syncAll: (member: string) => fileSystem.treeOf(member).syncAll(),
+  losePower(member: string, seed: number): string {
+    fileSystem.dropCaches(member);
+    return describeLoss(fileSystem.treeOf(member).losePower(seededRandom(String(seed))));
+  },
+};
+export type DiskCommands = typeof commands;
 
 /** An ordinary exit would wait for the read that is in progress. */
 const end = (): void => void process.kill(process.pid, "SIGKILL");
@@ -99,5 +76,7 @@ function serve(): void {
 
 process.on("uncaughtException", handleError);
 process.on("disconnect", end);
-process.on("message", (command: DiskCommand) => send({ type: "done", loss: carryOut(command) }));
+process.on("message", ({ name, args }: { readonly name: keyof DiskCommands; readonly args: readonly unknown[] }) =>
+  send({ type: "done", result: Reflect.apply(commands[name], undefined, args) }),
+);
 if (process.connected) serve();
