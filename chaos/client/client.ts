@@ -15,7 +15,7 @@ import {
   type ServiceError,
   status as statusNumbers,
 } from "@grpc/grpc-js";
-import type { LeaseId, Request } from "../../core/index.ts";
+import type { Answer, Header, LeaseId, Request } from "../../core/index.ts";
 import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
 import {
   type BytesResult,
@@ -35,6 +35,8 @@ export interface Pending<Result> {
   readonly result: Promise<Result>;
   cancel(): void;
 }
+
+export type Answered<Of extends Request> = Extract<Answer, { type: Of["type"] }> & { readonly header: Header };
 
 export interface CallSettings extends CallMetadata {
   /** Absent: no time limit. */
@@ -101,6 +103,11 @@ export class EtcdClient {
       ),
       cancel,
     };
+  }
+
+  /** As `call`, for a caller that needs no reason. Returns undefined if the call fails. */
+  async ask<Of extends Request>(request: Of, settings: CallSettings): Promise<Answered<Of> | undefined> {
+    return answerTo(request, await this.call(request, settings).result);
   }
 
   /** Sends one unary call as encoded bytes, for fields that `core` does not decode. The result never rejects. */
@@ -213,6 +220,15 @@ export class EtcdClient {
     });
   }
 }
+
+/** Returns undefined if the call has failed. */
+export function answerTo<Of extends Request>(request: Of, result: CallResult): Answered<Of> | undefined {
+  if (result.type !== "reply" || !answers(result.reply.answer, request)) return undefined;
+  return { ...result.reply.answer, header: result.reply.header };
+}
+
+const answers = <Of extends Request>(answer: Answer, request: Of): answer is Extract<Answer, { type: Of["type"] }> =>
+  answer.type === request.type;
 
 function metadataOf(settings: CallSettings): Metadata {
   const metadata = new Metadata();

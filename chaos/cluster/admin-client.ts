@@ -4,13 +4,11 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { type Answer, type Header, type Request, refusals } from "../../core/index.ts";
-import { type CallResult, type ClientOptions, EtcdClient } from "../client/client.ts";
+import { type Request, refusals } from "../../core/index.ts";
+import { type Answered, answerTo, type CallResult, type ClientOptions, EtcdClient } from "../client/client.ts";
 import { Transport, TransportError } from "../client/transport.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";
 import type { Credentials } from "./credentials.ts";
-
-export type Answered<Of extends Request> = Extract<Answer, { type: Of["type"] }> & { readonly header: Header };
 
 /** The last attempt of a call failed. */
 export class CallError extends ClusterError {
@@ -60,9 +58,8 @@ export class AdminClient {
     for (let attempt = 0; !signal.aborted; attempt++) {
       const endpoint = endpoints[attempt % endpoints.length] ?? "";
       const result = await this.#authenticated(endpoint, request, signal);
-      if (result.type === "reply" && answers(result.reply.answer, request)) {
-        return { ...result.reply.answer, header: result.reply.header };
-      }
+      const answer = answerTo(request, result);
+      if (answer !== undefined) return answer;
       if (signal.aborted) break;
       failure = new CallError(endpoint, reasonOf(result));
       const isAnotherLeft = attempt + 1 < endpoints.length && failure.reason === refusals.notSupportedForLearner.text;
@@ -131,9 +128,6 @@ export async function within<Result>(
     abort();
   }
 }
-
-const answers = <Of extends Request>(answer: Answer, request: Of): answer is Extract<Answer, { type: Of["type"] }> =>
-  answer.type === request.type;
 
 function canPass(result: CallResult): boolean {
   if (result.type !== "status") return true;

@@ -115,9 +115,7 @@ async function runOnStage(stage: DrillStage, plan: Plan, body: (cluster: RealClu
 
 /** @throws ClusterError */
 async function clientUrlsOf({ clients, names }: DrillStage["cluster"]): Promise<readonly string[]> {
-  const result = await clients[0]?.call({ type: "memberList", linearizable: false }, { timeoutMs: listTimeoutMs })
-    .result;
-  const answer = result?.type === "reply" ? result.reply.answer : undefined;
-  if (answer?.type !== "memberList") throw new ClusterError(`${names[0]} did not answer which members the cluster has`);
+  const answer = await clients[0]?.ask({ type: "memberList", linearizable: false }, { timeoutMs: listTimeoutMs });
+  if (answer === undefined) throw new ClusterError(`${names[0]} did not answer which members the cluster has`);
   return names.map((name) => answer.members.find((member) => member.name === name)?.clientUrls[0] ?? "");
 }

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 import { type OpenCall, silentCall, type Transport } from "../../scenarios/program/transport.ts";
-import type { EtcdClient } from "../client/client.ts";
+import { answerTo, type EtcdClient } from "../client/client.ts";
 
 const attemptsMax = 40;
 const timeoutMs = 5_000;
@@ -60,15 +60,10 @@ export class RootAccess {
   }
 }
 
-async function logIn(
-  client: EtcdClient,
-  password: string,
-): Promise<{ readonly token?: string; readonly refusal?: string }> {
-  const login = await client.call({ type: "authenticate", name: "root", password }, { timeoutMs }).result;
-  if (login.type === "status") return { refusal: login.text };
-  return login.type === "reply" && login.reply.answer.type === "authenticate"
-    ? { token: login.reply.answer.token }
-    : {};
+async function logIn(client: EtcdClient, password: string) {
+  const request = { type: "authenticate", name: "root", password } as const;
+  const login = await client.call(request, { timeoutMs }).result;
+  return { token: answerTo(request, login)?.token, refusal: login.type === "status" ? login.text : undefined };
 }
 
 async function disable(client: EtcdClient, password: string): Promise<boolean> {

@@ -3,8 +3,9 @@
  * has made the change. Source: etcd operations guide, runtime reconfiguration.
  */
 import { hexOf, type MemberId, type MemberRecord, memberIdOf, type Refusal, refusals } from "../../../core/index.ts";
+import type { Answered } from "../../client/client.ts";
 import { memberListText } from "../../client/member-names.ts";
-import { type AdminClient, type Answered, CallError, type Retrying } from "../admin-client.ts";
+import { type AdminClient, CallError, type Retrying } from "../admin-client.ts";
 import { ClusterError } from "../cluster-error.ts";
 
 /** A running cluster and the way to it. */

@@ -5,7 +5,6 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { type MemberRecord, utf8Encode } from "../../../core/index.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { memberOfTarget, withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
@@ -19,7 +18,6 @@ import {
   OperatorSession,
   objectionTo,
 } from "../../../scenarios/session/operator.ts";
-import { plainRange } from "../../client/plain-range.ts";
 import { driveOperator } from "../members/operator-driver.ts";
 import type { FaultContext } from "./fault-targets.ts";
 
@@ -59,15 +57,10 @@ export async function replaceMember(name: string, context: FaultContext): Promis
 
 /** Whether members could be changed now, because some member reaches a majority. */
 export async function hasMajority({ cluster, processes }: FaultContext): Promise<boolean> {
-  const answers = cluster.names.map(async (name, position) => {
-    if (!canAnswer(name, processes)) return false;
-    // A read of a key, because members up to etcd 3.4 answer the member list from their local state.
-    const read = cluster.clients[position]?.call(
-      { ...plainRange, key: utf8Encode("\0") },
-      { timeoutMs: majorityAnswersMs },
-    );
-    return (await read?.result)?.type === "reply";
-  });
+  // A read of a key, because members up to etcd 3.4 answer the member list from their local state.
+  const answers = cluster.names.map(
+    (name, member) => canAnswer(name, processes) && cluster.serves(member, majorityAnswersMs),
+  );
   return (await Promise.all(answers)).includes(true);
 }
 
@@ -125,7 +118,12 @@ async function listedMembers(change: MemberChange, { cluster, processes }: Fault
   while (performance.now() - beganMs < listedWithinMs && !cluster.closing.aborted) {
     for (const [position, name] of cluster.names.entries()) {
       if (!canAnswer(name, processes)) continue;
-      const urls = (await localMemberList(cluster, position)).flatMap((record) => record.peerUrls);
+      // Not linearizable, because there may be no majority until the new member runs.
+      const list = await cluster.clients[position]?.ask(
+        { type: "memberList", linearizable: false },
+        { timeoutMs: answerMs },
+      );
+      const urls = list?.members.flatMap((record) => record.peerUrls) ?? [];
       // A member that lags behind does not list the new members yet.
       if (!joining.every((url) => urls.includes(url))) continue;
       if (leaving.some((url) => urls.includes(url)) && performance.now() - beganMs < leftWithinMs) continue;
@@ -134,13 +132,6 @@ async function listedMembers(change: MemberChange, { cluster, processes }: Fault
     await pause(50);
   }
   throw new Error(`no member lists ${joiningOf(change).join(", ")}, although the cluster accepted the change`);
-}
-
-/** Not linearizable, because there may be no majority until the new member runs. */
-async function localMemberList(cluster: FaultContext["cluster"], member: number): Promise<readonly MemberRecord[]> {
-  const call = cluster.clients[member]?.call({ type: "memberList", linearizable: false }, { timeoutMs: answerMs });
-  const result = await call?.result;
-  return result?.type === "reply" && result.reply.answer.type === "memberList" ? result.reply.answer.members : [];
 }
 
 const canAnswer = (name: string, processes: FaultContext["processes"]): boolean =>

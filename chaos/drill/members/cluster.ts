@@ -9,7 +9,6 @@ import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
-import { requestOf } from "../../../scenarios/session/convert.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import type { PlanClient } from "../../client/with-callbacks.ts";
@@ -129,7 +128,7 @@ export class Cluster {
   }
 
   async serves(member: number, timeoutMs: number): Promise<boolean> {
-    return (await this.clients[member]?.call(emptyRead, { timeoutMs }).result)?.type === "reply";
+    return (await this.clients[member]?.ask(emptyRead, { timeoutMs })) !== undefined;
   }
 
   /**
@@ -139,21 +138,18 @@ export class Cluster {
    * @throws ClusterError when the store has keys
    */
   async emptyStoreRevision(): Promise<number> {
-    const count = requestOf({ op: "range", key: "\0", rangeEnd: "\0", countOnly: true });
-    const read = () => this.clients[0]?.call(count, { timeoutMs: 10_000 }).result;
-    let result = await read();
+    const count = { ...emptyRead, key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+    const read = () => this.clients[0]?.ask(count, { timeoutMs: 10_000 });
+    let answer = await read();
     // A read fails if the leader changes meanwhile.
-    for (let attempts = 1; attempts < firstReadsMax && result?.type !== "reply"; attempts++) result = await read();
-    if (result?.type !== "reply" || result.reply.answer.type !== "range") {
-      throw new ClusterError(`${this.names[0]} did not answer how many keys it has`);
-    }
-    const { header, answer } = result.reply;
+    for (let attempts = 1; attempts < firstReadsMax && answer === undefined; attempts++) answer = await read();
+    if (answer === undefined) throw new ClusterError(`${this.names[0]} did not answer how many keys it has`);
     if (answer.count > 0) {
       throw new ClusterError(
         `the cluster holds ${answer.count} keys; a drill needs an empty key space, because its checks know only what it wrote; with --target nodes:FILE it keeps to a prefix`,
       );
     }
-    return header.revision;
+    return answer.header.revision;
   }
 
   /** Disarms NOSPACE alarms for some seconds. */
@@ -232,13 +228,8 @@ function startLimitMs(members: readonly PlannedMember[]): number {
 
 /** Returns undefined if the member does not answer in time. */
 export async function statusOf(client: EtcdClient | undefined, timeoutMs: number): Promise<MemberStatus | undefined> {
-  const result = await client?.call({ type: "status" }, { timeoutMs }).result;
-  if (result?.type !== "reply" || result.reply.answer.type !== "status") return undefined;
-  const { header, answer } = result.reply;
-  return {
-    memberId: header.memberId,
-    leaderId: answer.leaderId,
-    term: answer.raftTerm,
-    revision: header.revision,
-  };
+  const status = await client?.ask({ type: "status" }, { timeoutMs });
+  if (status === undefined) return undefined;
+  const { header, leaderId, raftTerm } = status;
+  return { memberId: header.memberId, leaderId, term: raftTerm, revision: header.revision };
 }

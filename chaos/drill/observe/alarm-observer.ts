@@ -2,13 +2,9 @@
  * Records which corruption alarms are active, for the check of corruption alarms. It asks one member after the other,
  * five times a second, and records each change.
  */
-import { type MemberId, memberIdOf } from "../../../core/index.ts";
-import { Observer } from "./observer.ts";
 
-interface StandingAlarm {
-  readonly memberId: MemberId;
-  readonly alarm: "none" | "noSpace" | "corrupt";
-}
+import { type Answer, type MemberId, memberIdOf } from "../../../core/index.ts";
+import { Observer } from "./observer.ts";
 
 const askEveryMs = 200;
 const answerMs = 500;
@@ -30,18 +26,15 @@ export class AlarmObserver extends Observer {
     if (!this.isOpen) return;
     if (status !== undefined) this.#nameOf.set(status.memberId, names[position] ?? "");
     const list = { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "corrupt" } as const;
-    const result = await clients[position]?.call(list, { timeoutMs: answerMs }).result;
-    if (!this.isOpen) return;
-    if (result?.type === "reply" && result.reply.answer.type === "alarm") {
-      this.#note(names[position] ?? "", result.reply.answer.alarms);
-    }
+    const answer = await clients[position]?.ask(list, { timeoutMs: answerMs });
+    if (this.isOpen && answer !== undefined) this.#note(names[position] ?? "", answer.alarms);
   }
 
   /**
    * Ignores a list without alarms: a member that lags behind does not know them yet. Records a list only if the name of
    * each member in it is known; members report their ids one by one.
    */
-  #note(member: string, standing: readonly StandingAlarm[]): void {
+  #note(member: string, standing: Extract<Answer, { type: "alarm" }>["alarms"]): void {
     const alarms = standing.flatMap(({ memberId, alarm }) => {
       const name = this.#nameOf.get(memberId);
       return name === undefined || alarm === "none" ? [] : [{ member: name, alarm }];

@@ -48,12 +48,7 @@ function trialOf(client: EtcdClient, api: ServerApi, key: string): Trial {
       return (await ask(client, guardedWrite(change, old?.modRevision ?? 0))).revision;
     },
     events: (watch) => firstEvents(client, key, watch),
-    async namesLeader() {
-      const result = await client.call({ type: "status" }, { timeoutMs }).result;
-      return (
-        result.type === "reply" && result.reply.answer.type === "status" && result.reply.answer.leaderId !== undefined
-      );
-    },
+    namesLeader: async () => (await client.ask({ type: "status" }, { timeoutMs }))?.leaderId !== undefined,
   };
 }
 

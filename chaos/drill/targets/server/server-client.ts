@@ -30,9 +30,9 @@ export async function serverClientsOf(
     return undefined;
   const options = addresses.map(({ clientUrl }) => ({ endpoint: new URL(clientUrl).host }));
   const first = options[0] && new EtcdClient(options[0]);
-  const result = await first?.call(emptyRead, { timeoutMs: 15_000 }).result.finally(() => first.close());
-  if (result?.type !== "reply") throw new ClusterError("the server stopped answering right after its start");
-  return options.map((each) => new ServerClient(each, api, result.reply.header.revision));
+  const answer = await first?.ask(emptyRead, { timeoutMs: 15_000 }).finally(() => first.close());
+  if (answer === undefined) throw new ClusterError("the server stopped answering right after its start");
+  return options.map((each) => new ServerClient(each, api, answer.header.revision));
 }
 
 class ServerClient extends ScopedClient {
