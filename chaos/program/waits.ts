@@ -2,6 +2,7 @@
  * The timers of one run, and the waits between its phases. The first error ends every wait.
  */
 import type { Later } from "../../scenarios/later.ts";
+import { Timers } from "../drill/load/timers.ts";
 
 /** Real or virtual. */
 export interface RunTime {
@@ -58,19 +59,8 @@ export class Waits {
 /** Some conditions change without an event, such as the end of a descendant. */
 const pollMs = 100;
 
-export class RealTime implements RunTime {
-  readonly #timers = new Set<NodeJS.Timeout>();
-  #isClosed = false;
+export class RealTime extends Timers implements RunTime {
   #wake: () => void = () => {};
-
-  readonly later: Later = (delayMs, work) => {
-    if (this.#isClosed) return;
-    const timer = setTimeout(() => {
-      this.#timers.delete(timer);
-      work();
-    }, delayMs);
-    this.#timers.add(timer);
-  };
 
   async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
     const endMs = performance.now() + timeoutMs;
@@ -84,10 +74,5 @@ export class RealTime implements RunTime {
 
   wake(): void {
     this.#wake();
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const timer of this.#timers) clearTimeout(timer);
   }
 }

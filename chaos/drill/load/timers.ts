@@ -1,18 +1,19 @@
 /*
- * Real time for the pure code that drives a plan.
+ * Real time for the pure code that drives a plan or a program, and for observers.
  */
 import type { Later } from "../../../scenarios/later.ts";
 
 /** A set of timers that can be cancelled together. */
 export class Timers {
   readonly #timers = new Set<NodeJS.Timeout>();
-  #isOpen = true;
+  /** False after `close`. */
+  isOpen = true;
 
   /** Does nothing after `close`. */
   readonly later: Later = (delayMs, work) => {
-    if (!this.#isOpen) return;
+    if (!this.isOpen) return;
     if (delayMs <= 0) {
-      setImmediate(() => this.#isOpen && work());
+      setImmediate(() => this.isOpen && work());
       return;
     }
     const timer = setTimeout(() => {
@@ -23,7 +24,7 @@ export class Timers {
   };
 
   close(): void {
-    this.#isOpen = false;
+    this.isOpen = false;
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers.clear();
   }

@@ -2,6 +2,7 @@
  * Base class of observers: each asks the members the same question repeatedly and records what it sees.
  */
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { Timers } from "../load/timers.ts";
 import type { Cluster } from "../members/cluster.ts";
 
 export interface Observation {
@@ -12,8 +13,7 @@ export interface Observation {
 
 export abstract class Observer {
   protected readonly observed: Observation;
-  readonly #timers = new Set<NodeJS.Timeout>();
-  #open = true;
+  readonly #timers = new Timers();
 
   constructor(observed: Observation) {
     this.observed = observed;
@@ -21,23 +21,15 @@ export abstract class Observer {
 
   /** Asks now, and again `everyMs` after each round has finished, until `close`. */
   protected repeat(everyMs: number, ask: () => Promise<void>): void {
-    void ask().then(() => {
-      if (!this.#open) return;
-      const timer = setTimeout(() => {
-        this.#timers.delete(timer);
-        this.repeat(everyMs, ask);
-      }, everyMs);
-      this.#timers.add(timer);
-    });
+    void ask().then(() => this.#timers.later(everyMs, () => this.repeat(everyMs, ask)));
   }
 
   /** False after `close`: answers that arrive later are ignored. */
   protected get isOpen(): boolean {
-    return this.#open;
+    return this.#timers.isOpen;
   }
 
   close(): void {
-    this.#open = false;
-    for (const timer of this.#timers) clearTimeout(timer);
+    this.#timers.close();
   }
 }
