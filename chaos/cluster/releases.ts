@@ -1,13 +1,8 @@
 /*
- * Finds out which release a binary of etcd is, what it offers, and which versions a running member reports.
+ * Finds out which release a binary of etcd is, and what it offers.
  */
 
 import { readFile } from "node:fs/promises";
-import { get as getPlain } from "node:http";
-import { get as getSecure } from "node:https";
-import { json } from "node:stream/consumers";
-import { type Versions, versionsIn } from "../../scenarios/drive/release-rules.ts";
-import type { Certificates } from "./certificates.ts";
 import { ClusterError } from "./cluster-error.ts";
 import { type ProgramResult, runProgram } from "./process/run-program.ts";
 import { etcdCommand, type MemberProgram, memberEnvironment, type StockEtcd } from "./programs.ts";
@@ -55,26 +50,3 @@ export const failpointVariable = "GOFAIL_HTTP";
 /** Whether the binary was built with gofail, whose code contains the name of its variable. */
 export const hasFailpoints = async ({ binary }: StockEtcd): Promise<boolean> =>
   (await readFile(binary)).includes(failpointVariable);
-
-/** Returns undefined if the member does not answer within a second, or knows no cluster version yet. */
-export async function versionsAt(
-  clientUrl: string,
-  certificates: Certificates | undefined,
-): Promise<Versions | undefined> {
-  const options = { signal: AbortSignal.timeout(1_000), ...(certificates && (await tlsOptionsOf(certificates))) };
-  const get = certificates === undefined ? getPlain : getSecure;
-  const answer = await new Promise<unknown>((resolve) => {
-    const withoutAnswer = (): void => resolve(undefined);
-    get(`${clientUrl}/version`, options, (response) => json(response).then(resolve, withoutAnswer)).on(
-      "error",
-      withoutAnswer,
-    );
-  });
-  return versionsIn(answer);
-}
-
-const tlsOptionsOf = async ({ caFile, certFile, keyFile }: Certificates) => ({
-  ca: await readFile(caFile),
-  cert: await readFile(certFile),
-  key: await readFile(keyFile),
-});

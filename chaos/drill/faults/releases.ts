@@ -4,8 +4,8 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
-import { allowedWithinMs, minorOf, objectionToRelease } from "../../../scenarios/drive/release-rules.ts";
-import { versionsAt } from "../../cluster/releases.ts";
+import { allowedWithinMs, minorOf, objectionToRelease, versionsIn } from "../../../scenarios/drive/release-rules.ts";
+import { Transport } from "../../client/transport.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { FaultContext } from "./fault-targets.ts";
 
@@ -34,9 +34,12 @@ async function waitUntilAllowed(
   version: string,
   { cluster, processes }: FaultContext,
 ): Promise<string | undefined> {
+  const { caFile: cacert, certFile: cert, keyFile: key } = processes.certificates ?? {};
+  const transport = new Transport({ cacert, cert, key, insecureTransport: true, insecureSkipTlsVerify: false });
   for (const untilMs = performance.now() + allowedWithinMs; ; await pause(100)) {
     if (processes.stateOf(name) !== "running") return "it is down or paused";
-    const versions = await versionsAt(processes.addressOf(name).clientUrl, processes.certificates);
+    const answer = transport.get(processes.addressOf(name).clientUrl, "/version", 1_000).then(JSON.parse);
+    const versions = await answer.then(versionsIn, () => undefined);
     const objection =
       versions === undefined ? "it does not tell the cluster version" : objectionToRelease(version, versions);
     if (objection === undefined || performance.now() > untilMs || cluster.closing.aborted) return objection;
