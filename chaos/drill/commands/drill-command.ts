@@ -42,7 +42,7 @@ import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machi
 import {
   type DrilledRun,
   type DrillOptions,
-  drillPlans,
+  drillSideBySide,
   exitCodeOfDrillError,
   generateDrill,
   writeOverview,
@@ -133,7 +133,7 @@ Examples:
 `;
 
 /** Runs the drills of a command line. Returns the exit code. */
-type Work = (options: Omit<DrillOptions, "onRun">) => Promise<number>;
+type Work = (options: DrillOptions) => Promise<number>;
 
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
   const target = await loadTarget(given.target, given, compileStore);
@@ -167,7 +167,7 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   }
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
-  return runDrills(work, { target, network: chosen.network, flags });
+  return runDrills(work, target, chosen.network, flags);
 }
 
 /** The flags that must be equal in all shards of a search. Their first seeds may differ, as the default ones do. */
@@ -289,14 +289,7 @@ async function chooseNetwork(
 }
 
 /** Probes the machine, and calls `work` unless the probe is all that was asked for. */
-async function runDrills(
-  work: Work,
-  {
-    target: given,
-    network,
-    flags,
-  }: { readonly target: Target; readonly network: NetworkKind; readonly flags: DrillFlags },
-): Promise<number> {
+async function runDrills(work: Work, given: Target, network: NetworkKind, flags: DrillFlags): Promise<number> {
   const interruption = new Interruption();
   whenOuterEnds(interruption.interrupt);
   try {
@@ -326,24 +319,18 @@ async function runDrills(
 }
 
 /** @returns the exit code for the worst verdict */
-async function reportDrills(
-  plans: readonly Plan[],
-  options: Omit<DrillOptions, "onRun">,
-  json: boolean,
-): Promise<number> {
+async function reportDrills(plans: readonly Plan[], options: DrillOptions, json: boolean): Promise<number> {
   const results: DrilledRun[] = [];
   const told = new ToldCauses();
+  const onRun = (done: DrilledRun): void => {
+    const { run, directory } = done;
+    results.push(done);
+    const text = json ? JSON.stringify(jsonOfRun(run, directory)) : told.linesOf(run, directory).join("\n");
+    process.stdout.write(`${text}\n`);
+  };
   let judgement: Judgement;
   try {
-    await drillPlans(plans, {
-      ...options,
-      onRun: (done) => {
-        const { run, directory } = done;
-        results.push(done);
-        const text = json ? JSON.stringify(jsonOfRun(run, directory)) : told.linesOf(run, directory).join("\n");
-        process.stdout.write(`${text}\n`);
-      },
-    });
+    for (const plan of plans) if (!options.signal.aborted) await drillSideBySide([plan], { ...options, onRun });
   } finally {
     judgement = writeOverview(options.out, results, plans.length);
   }

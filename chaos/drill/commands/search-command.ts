@@ -26,22 +26,17 @@ import { reduce, sizeText } from "../search/reduce.ts";
 import { type CauseGroup, type SearchedRun, search } from "../search/search.ts";
 import { type CauseReport, lineOfSearchedRun, linesOfSummary, summaryOfSearch } from "../search/summary.ts";
 
-type Options = Omit<DrillOptions, "onRun">;
+interface OutputFlags {
+  readonly json: boolean;
+  /** The flags that must be equal in all shards. */
+  readonly flags: readonly string[];
+  /** The values of `--member-flag`. */
+  readonly memberFlags: readonly string[];
+}
 
-/**
- * @param how.flags the flags that must be equal in all shards
- * @param how.memberFlags the values of `--member-flag`
- * @returns the exit code
- */
-export async function runSearch(
-  chosen: Search,
-  options: Options,
-  {
-    json,
-    flags,
-    memberFlags,
-  }: { readonly json: boolean; readonly flags: readonly string[]; readonly memberFlags: readonly string[] },
-): Promise<number> {
+/** @returns the exit code */
+export async function runSearch(chosen: Search, options: DrillOptions, how: OutputFlags): Promise<number> {
+  const { json, flags, memberFlags } = how;
   const { shard } = chosen;
   const { out, signal } = options;
   requireWritableDirectory("--out", out);
@@ -87,7 +82,7 @@ export async function runSearch(
     const report = causeReportOf(group, isKnown(group), options);
     const shareMs = report.isKnown ? 0 : (untilMs - performance.now()) / unreduced--;
     if (shareMs <= 0 || signal.aborted || errors.length > 0) causes.push(report);
-    else causes.push({ ...report, ...(await reduceCause(group, { known, options, shareMs })) });
+    else causes.push({ ...report, ...(await reduceCause(group, options, known, shareMs)) });
   }
   // Other shards may still be writing, so the merge does both for them.
   if (shard === undefined) chosen.known?.settle();
@@ -128,7 +123,11 @@ function listedRunOf(
   };
 }
 
-function causeReportOf({ first, foundAfterMs, runs }: CauseGroup, isKnown: boolean, options: Options): CauseReport {
+function causeReportOf(
+  { first, foundAfterMs, runs }: CauseGroup,
+  isKnown: boolean,
+  options: DrillOptions,
+): CauseReport {
   const [{ summary, directory = options.out }] = runs;
   return {
     cause: first.cause,
@@ -148,11 +147,9 @@ function causeReportOf({ first, foundAfterMs, runs }: CauseGroup, isKnown: boole
 /** Writes the reduced plan beside the first run of the cause. */
 async function reduceCause(
   { first, plan: found, runs }: CauseGroup,
-  {
-    known,
-    options,
-    shareMs,
-  }: { readonly known: KnownCauses | undefined; readonly options: Options; readonly shareMs: number },
+  options: DrillOptions,
+  known: KnownCauses | undefined,
+  shareMs: number,
 ): Promise<Pick<CauseReport, "reduced" | "repeat">> {
   const { cause } = first;
   process.stderr.write(`reducing ${cause}\n`);
@@ -174,7 +171,7 @@ const shardFileOf = (out: string, { index, count }: Shard): string => join(out, 
 function writeShard(
   runs: readonly ListedRun[],
   { shard, scenarios, searchMs }: Search & { readonly shard: Shard },
-  { options, flags }: { readonly options: Options; readonly flags: readonly string[] },
+  { options, flags }: { readonly options: DrillOptions; readonly flags: readonly string[] },
 ): void {
   writeBlob(shardFileOf(options.out, shard), {
     format: "faultline-shard",

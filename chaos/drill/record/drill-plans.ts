@@ -44,7 +44,6 @@ export interface DrillOptions {
   readonly out: string;
   /** Aborted: the current run ends in order, and no other starts. */
   readonly signal: AbortSignal;
-  readonly onRun: (done: DrilledRun) => void;
 }
 
 /** Generates the plan of a drill from a scenario and a seed. */
@@ -52,25 +51,16 @@ export const generateDrill = (scenario: Scenario, seed: number): Plan =>
   generatePlan(scenario, { seed, random: seededRandom(String(seed)), world: "real" });
 
 /**
- * Runs the plans one after the other.
- *
- * @throws ClusterError when members cannot be started or reached, after the report of that run
- * @throws OutputError when the run cannot be written
- */
-export async function drillPlans(plans: readonly Plan[], options: DrillOptions): Promise<void> {
-  for (const plan of plans) {
-    if (options.signal.aborted) return;
-    await drillSideBySide([plan], options);
-  }
-}
-
-/**
  * Runs the plans at the same time, each on its own cluster, and reports them in order when all have ended. Several plans
  * need the network `proxy`.
  *
- * @throws as {@link drillPlans}, with the error of the first plan that has one
+ * @throws ClusterError when members cannot be started or reached, after the reports; that of the first such plan
+ * @throws OutputError when a run cannot be written
  */
-export async function drillSideBySide(plans: readonly Plan[], options: DrillOptions): Promise<void> {
+export async function drillSideBySide(
+  plans: readonly Plan[],
+  options: DrillOptions & { readonly onRun: (done: DrilledRun) => void },
+): Promise<void> {
   const progress = new Progress();
   const beganMs = performance.now();
   const [first] = plans;
@@ -133,7 +123,7 @@ function asOutputError(out: string, error: unknown): unknown {
  */
 export async function drillOne(
   plan: Plan,
-  options: Omit<DrillOptions, "onRun">,
+  options: DrillOptions,
   hooks: { readonly keeps?: (run: RunResult) => boolean; readonly onFinalReads?: () => void } = {},
 ): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
   const { target, machine, out, signal } = options;
@@ -169,14 +159,10 @@ export async function drillOne(
       signal: AbortSignal.any([signal, failing.signal]),
     });
     if (failure !== undefined) throw failure;
+    const done = { directory: directory.path, failure: clusterFailure };
     if (hooks.keeps?.(checked) === false) {
       writing(out, () => rmSync(directory.path, { recursive: true }));
-      return {
-        run: checked,
-        summary: await explained(checked, undefined),
-        directory: directory.path,
-        failure: clusterFailure,
-      };
+      return { ...done, run: checked, summary: await explained(checked, undefined) };
     }
     const gap = longestWriteGap(checked.history);
     const repeatPlan = repeatCommandOf(join(directory.path, "plan.json"), options);
@@ -190,7 +176,7 @@ export async function drillOne(
     const summary = await explained(run, directory.path).catch((error: unknown) =>
       Promise.reject(asOutputError(out, error)),
     );
-    return { run, summary, directory: directory.path, failure: clusterFailure };
+    return { ...done, run, summary };
   } finally {
     clearInterval(flush);
     record(() => history.close());
@@ -247,7 +233,7 @@ async function runOrFail(
 }
 
 /** The command that repeats the run by its seed. Undefined for a plan from a file, and for the shorter ones of `all`. */
-function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">): string | undefined {
+function repeatOf(plan: Plan, options: DrillOptions): string | undefined {
   const scenario = scenarioNamed(plan.scenario);
   const generated = scenario?.worlds.includes("real") ? serialisePlan(generateDrill(scenario, plan.seed)) : undefined;
   if (generated !== serialisePlan(plan)) return undefined;
@@ -255,13 +241,12 @@ function repeatOf(plan: Plan, options: Omit<DrillOptions, "onRun">): string | un
 }
 
 /** The command that runs this plan file on the same target and network. */
-export const repeatCommandOf = (file: string, options: Omit<DrillOptions, "onRun">): string =>
-  drillLine(["--plan", file], options);
+export const repeatCommandOf = (file: string, options: DrillOptions): string => drillLine(["--plan", file], options);
 
 /** @param rest the seed, and flags that the plan does not hold */
 export function drillLine(
   source: readonly string[],
-  { target, machine }: Omit<DrillOptions, "onRun">,
+  { target, machine }: DrillOptions,
   rest: readonly string[] = [],
 ): string {
   const network = machine.network === "netns" ? ["--network", "netns"] : [];

@@ -52,7 +52,7 @@ const failedStartsMax = 3;
  */
 export async function search(
   { planOf, learn, searchMs, jobs }: Search,
-  options: Omit<DrillOptions, "onRun">,
+  options: DrillOptions,
   events: SearchEvents,
 ): Promise<void> {
   const beganMs = performance.now();
