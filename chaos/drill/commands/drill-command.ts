@@ -24,18 +24,15 @@ import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../report
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileStore } from "../../../reports/files/scenario-file/compile-store.ts";
-import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
+import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import type { Judgement } from "../../../scenarios/findings/judgement.ts";
-import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
-import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
-import { seededRandom } from "../../member/random.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { capabilityLines, type NetworkKind } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
@@ -47,8 +44,8 @@ import {
   generateDrill,
   writeOverview,
 } from "../record/drill-plans.ts";
-import { chooseSearch, type SearchFlags, scenarioFor, shrinkSDefault } from "../search/choose-search.ts";
-import { profileOf } from "../search/drill-profile.ts";
+import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
+import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
 import { runSearch } from "./search-command.ts";
@@ -145,7 +142,7 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
-  const search = await chooseSearch(names, { ...flags, seed }, target, (scenario) => whyNotDrilled(scenario, target));
+  const search = await chooseSearch(names, { ...flags, seed }, target);
   if (search !== undefined && !target.startsMembers) {
     throw new UsageError("--search-s starts a new cluster for each run; give a --target that the drill starts itself");
   }
@@ -187,31 +184,21 @@ function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network
 const seedsMax = 1_000;
 
 async function plansOf(
-  {
-    names,
-    from,
-    runsAll,
-  }: { readonly names: readonly string[]; readonly from: readonly string[]; readonly runsAll: boolean },
+  given: { readonly names: readonly string[]; readonly from: readonly string[]; readonly runsAll: boolean },
   target: Target,
   seeds: Seeds,
 ): Promise<(profile: WorldProfile) => readonly Plan[]> {
   if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
-  const files = await loadScenarioFiles(from, names);
-  const builtIn = runsAll
-    ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined)
-    : names.map((name) => scenarioFor(name, target));
-  const chosen = [...builtIn, ...files.map((file) => file.scenario)];
-  for (const scenario of chosen) {
-    const why = whyNotDrilled(scenario, target);
-    if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
-  }
+  const { runsAll } = given;
+  const all = runsAll ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined) : [];
+  const { scenarios: chosen, files } = await chooseScenarios(given, target, all);
   const runs = chooseRuns({ scenarios: chosen, seeds, shard: undefined });
   if (!runsAll) tellScenariosWithoutRun(chosen, runs);
   // A mistake in a file shows here, before the machine is probed.
   const makers = runs.map(({ scenario, seed }): ((profile: WorldProfile) => Plan | []) => {
     // As in a search, this plan depends on what the probe has found.
     if (scenario === combined || scenario === target.searchScenario) {
-      return (world) => generatePlan(scenario, { seed, random: seededRandom(String(seed)), world });
+      return (world) => generateDrill(scenario, seed, world);
     }
     const file = files.find((one) => one.scenario === scenario)?.compiled;
     const plan = file === undefined ? generateDrill(scenario, seed) : verifiedPlanOfFile(file, seed, generateDrill);
@@ -243,12 +230,6 @@ function fittedSearch(planOf: (run: number) => Plan, target: Target): (run: numb
       if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
     }
   };
-}
-
-function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: Target): string | undefined {
-  if (!worlds.includes("real")) return `runs only in the simulator${worldsWhy === undefined ? "" : `: ${worldsWhy}`}`;
-  if (ownMembersWhy === undefined || target.facilities.includes("ownMember")) return undefined;
-  return `works with --target faultline only: ${ownMembersWhy}`;
 }
 
 function readPlan(path: string, names: readonly string[]): Plan {

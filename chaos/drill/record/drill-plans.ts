@@ -19,6 +19,7 @@ import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";
@@ -47,8 +48,8 @@ export interface DrillOptions {
 }
 
 /** Generates the plan of a drill from a scenario and a seed. */
-export const generateDrill = (scenario: Scenario, seed: number): Plan =>
-  generatePlan(scenario, { seed, random: seededRandom(String(seed)), world: "real" });
+export const generateDrill = (scenario: Scenario, seed: number, world: WorldProfile | "real" = "real"): Plan =>
+  generatePlan(scenario, { seed, random: seededRandom(String(seed)), world });
 
 /**
  * Runs the plans at the same time, each on its own cluster, and reports them in order when all have ended. Several plans

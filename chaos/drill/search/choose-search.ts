@@ -5,11 +5,9 @@ import { availableParallelism } from "node:os";
 import { type Shard, shardOfFlag } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { type KnownFailures, openKnownFailures } from "../../../reports/files/known-failures.ts";
-import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
-import { loadScenarioFiles, verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
+import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { situationsMetIn } from "../../../scenarios/findings/situations.ts";
-import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -19,6 +17,7 @@ import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { seededRandom } from "../../member/random.ts";
 import { generateDrill } from "../record/drill-plans.ts";
 import type { Target } from "../targets/target.ts";
+import { chooseScenarios } from "./choose-scenarios.ts";
 
 export interface SearchFlags {
   readonly searchS?: number;
@@ -52,17 +51,12 @@ export interface Search {
 /** A search before the machine is probed. Its plans depend on what the machine and the target can do. */
 export type ChosenSearch = (profile: WorldProfile) => Search;
 
-/** @throws UsageError if neither the target nor the catalog has a scenario of that name */
-export const scenarioFor = (name: string, { searchScenario }: Target): Scenario =>
-  name === searchScenario?.name ? searchScenario : builtInScenario(name);
-
 export const shrinkSDefault = 120;
 /** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
 const jobsDefaultMax = 2;
 const jobsMax = 16;
 
 /**
- * @param whyNotDrilled why the target cannot run a scenario
  * @returns undefined without `--search-s`
  * @throws UsageError
  */
@@ -70,7 +64,6 @@ export async function chooseSearch(
   names: readonly string[],
   flags: SearchFlags & { readonly seed: number },
   target: Target,
-  whyNotDrilled: (scenario: Scenario) => string | undefined,
 ): Promise<ChosenSearch | undefined> {
   const { searchS, known, shrinkS, jobs } = flags;
   if (searchS === undefined) {
@@ -95,16 +88,7 @@ export async function chooseSearch(
   if ((jobs ?? 1) > 1 && flags.network !== "proxy") {
     throw new UsageError(`--network ${flags.network} has room for one cluster; leave --jobs out`);
   }
-  const files = await loadScenarioFiles(flags.from ?? [], names);
-  const builtIn =
-    names.length + files.length === 0
-      ? [target.searchScenario ?? combined]
-      : names.map((name) => scenarioFor(name, target));
-  const scenarios = [...builtIn, ...files.map(({ scenario }) => scenario)];
-  for (const scenario of scenarios) {
-    const why = whyNotDrilled(scenario);
-    if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
-  }
+  const { scenarios, files } = await chooseScenarios({ ...flags, names }, target, [target.searchScenario ?? combined]);
   const shard = shardOfFlag(flags.shard);
   const { index, count } = shard ?? { index: 1, count: 1 };
   const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
@@ -112,12 +96,10 @@ export async function chooseSearch(
   const planOf = (run: number, guided: PlanSearch, world: WorldProfile): Plan => {
     const seed = firstSeed + run * count;
     // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.
-    const position = (run + firstSeed) % scenarios.length;
-    const file = files[position - builtIn.length];
+    const scenario = scenarios[(run + firstSeed) % scenarios.length] as Scenario;
+    const file = files.find((one) => one.scenario === scenario);
     if (file !== undefined) return verifiedPlanOfFile(file.compiled, seed, generateDrill);
-    const scenario = scenarios[position] as Scenario;
-    if (scenario === target.searchScenario)
-      return generatePlan(scenario, { seed, random: seededRandom(String(seed)), world });
+    if (scenario === target.searchScenario) return generateDrill(scenario, seed, world);
     return scenario === combined ? guided.next() : generateDrill(scenario, seed);
   };
   return (profile) => {

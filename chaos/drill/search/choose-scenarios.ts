@@ -1,0 +1,44 @@
+/*
+ * Finds the scenarios of a drill or a search, and describes the target to them, so that they plan only what it can do.
+ */
+import { UsageError } from "../../../reports/exit-code.ts";
+import { builtInScenario } from "../../../reports/files/scenario-file/built-in.ts";
+import { loadScenarioFiles, type ScenarioFile } from "../../../reports/files/scenario-file/load.ts";
+import { abilityNames } from "../../../scenarios/plan/abilities.ts";
+import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { DrillOptions } from "../record/drill-plans.ts";
+import type { Target } from "../targets/target.ts";
+
+/**
+ * @param given.from the paths of scenario files
+ * @param defaults the scenarios if neither names nor files are given
+ * @throws UsageError if a name is unknown, or the target cannot run a scenario
+ */
+export async function chooseScenarios(
+  { names, from = [] }: { readonly names: readonly string[]; readonly from?: readonly string[] },
+  target: Target,
+  defaults: readonly Scenario[],
+): Promise<{ readonly scenarios: readonly Scenario[]; readonly files: readonly ScenarioFile[] }> {
+  const files = await loadScenarioFiles(from, names);
+  const named = names.map((name) =>
+    name === target.searchScenario?.name ? target.searchScenario : builtInScenario(name),
+  );
+  const scenarios = names.length + files.length === 0 ? defaults : [...named, ...files.map(({ scenario }) => scenario)];
+  for (const scenario of scenarios) {
+    const why = whyNotDrilled(scenario, target);
+    if (why !== undefined) throw new UsageError(`scenario ${scenario.name} ${why}`);
+  }
+  return { scenarios, files };
+}
+
+export function whyNotDrilled({ worlds, worldsWhy, ownMembersWhy }: Scenario, target: Target): string | undefined {
+  if (!worlds.includes("real")) return `runs only in the simulator${worldsWhy === undefined ? "" : `: ${worldsWhy}`}`;
+  if (ownMembersWhy === undefined || target.facilities.includes("ownMember")) return undefined;
+  return `works with --target faultline only: ${ownMembersWhy}`;
+}
+
+export const profileOf = ({ target, machine }: DrillOptions): WorldProfile => ({
+  ...profiles.real,
+  abilities: new Set([...abilityNames.filter((name) => "how" in machine.capabilities[name]), ...target.facilities]),
+});
