@@ -18,39 +18,29 @@ import { TemporaryMembers } from "./temporary-members.ts";
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const settings = settingsOf(options);
+  const { signal } = options;
   return retryTakenPorts(async () => {
     const local = new TemporaryMembers(settings);
+    let readiness: Readiness | undefined;
+    const endWaits = (): void => readiness?.close();
+    signal?.addEventListener("abort", endWaits);
     try {
       await local.open({ tls: settings.tls });
       await local.startDown();
-      return clusterOf({ settings, local, readiness: await firstReadiness(local, settings, options.signal) });
+      signal?.throwIfAborted();
+      readiness = new Readiness(local, settings);
+      await readiness.serving();
+      if (settings.users !== undefined) await readiness.createUsers(settings.users);
+      return clusterOf({ settings, local, readiness });
     } catch (error) {
+      endWaits();
       await local.close();
-      options.signal?.throwIfAborted();
+      signal?.throwIfAborted();
       throw error;
+    } finally {
+      signal?.removeEventListener("abort", endWaits);
     }
   });
-}
-
-async function firstReadiness(
-  local: TemporaryMembers,
-  settings: ClusterSettings,
-  signal?: AbortSignal,
-): Promise<Readiness> {
-  signal?.throwIfAborted();
-  const readiness = new Readiness(local, settings);
-  const close = (): void => readiness.close();
-  signal?.addEventListener("abort", close);
-  try {
-    await readiness.serving();
-    if (settings.users !== undefined) await readiness.createUsers(settings.users);
-    return readiness;
-  } catch (error) {
-    close();
-    throw error;
-  } finally {
-    signal?.removeEventListener("abort", close);
-  }
 }
 
 interface Parts {
