@@ -7,6 +7,8 @@
  * reset when its link heals. Both members then connect again, as after a real outage. Lost packets appear as a reset too:
  * `lossPpm` is the probability that the connection is reset instead of forwarding one chunk.
  */
+
+import { once } from "node:events";
 import { type AddressInfo, createServer, connect as dial, type Server, type Socket } from "node:net";
 import type { Random } from "../../../core/index.ts";
 import type { DialledConnection } from "./connection-owner.ts";
@@ -87,10 +89,7 @@ export class LinkProxy {
   async #listen(host: string, accept: (socket: Socket) => void): Promise<number> {
     const server = createServer({ noDelay: true, pauseOnConnect: true }, accept);
     this.#servers.push(server);
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen({ host, port: 0 }, resolve);
-    });
+    await once(server.listen({ host, port: 0 }), "listening");
     return (server.address() as AddressInfo).port;
   }
 

@@ -5,6 +5,7 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -119,14 +120,11 @@ export class Supervisor {
       detached: true,
     });
     for (const file of [log, ...marker]) closeSync(file);
-    const failure = new Promise<Error | undefined>((resolve) => {
-      child.once("spawn", () => resolve(undefined));
-      child.once("error", resolve);
-    });
     if (child.pid !== undefined) this.#keep(start, child, child.pid, tree);
     else this.#updateGuard();
-    const error = await failure;
-    if (error !== undefined) throw new Error(`${start.command} cannot be run: ${error.message}`);
+    await once(child, "spawn").catch((error: Error) => {
+      throw new Error(`${start.command} cannot be run: ${error.message}`);
+    });
   }
 
   /** Registers the process before its start is confirmed, so that `close` always finds it. */

@@ -18,6 +18,7 @@ import { hostname, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { messageOf } from "../../../core/text.ts";
 import { OptionError } from "../cluster-error.ts";
+import { unlessGone } from "./process-tree.ts";
 
 /** Enough for the files that precede the start of a member, which reports a full disk itself. */
 const spaceBytesMin = 64 * 1024;
@@ -70,7 +71,8 @@ function machineMark(): string {
 function abandonedDirectories(): readonly { path: string; hasMount: boolean; isOwnFuseMount: boolean }[] {
   const pattern = new RegExp(`^faultline-[a-z]+-${machineMark()}-([1-9]\\d{0,8})-\\w{6}$`);
   const parent = realpathSync(tmpdir());
-  const names = namesIn(parent).filter((name) => {
+  // A TMPDIR may allow new entries but no listing.
+  const names = (unlessGone(() => readdirSync(parent)) ?? []).filter((name) => {
     const pid = pattern.exec(name)?.[1];
     return pid !== undefined && hasEnded(Number(pid));
   });
@@ -83,16 +85,6 @@ function abandonedDirectories(): readonly { path: string; hasMount: boolean; isO
     );
     return { path, hasMount: inside.length > 0, isOwnFuseMount };
   });
-}
-
-/** A TMPDIR may allow new entries but no listing. */
-function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch (error) {
-    if (codeOf(error) === "EACCES") return [];
-    throw error;
-  }
 }
 
 function hasEnded(pid: number): boolean {

@@ -7,6 +7,7 @@
  * order.
  */
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readlinkSync } from "node:fs";
 import { programNamed } from "../../cluster/programs.ts";
 import { problemOf, runTool } from "./tools.ts";
@@ -71,10 +72,8 @@ export async function runInside(entry: NamespaceEntry): Promise<number> {
   const passOn = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const signal of passedOn) process.on(signal, passOn);
   try {
-    return await new Promise<number>((resolve, reject) => {
-      child.once("error", reject);
-      child.once("exit", (code, signal) => resolve(code ?? 128 + (signal === "SIGKILL" ? 9 : 15)));
-    });
+    const [code, signal] = await once(child, "exit");
+    return code ?? 128 + (signal === "SIGKILL" ? 9 : 15);
   } finally {
     for (const signal of passedOn) process.off(signal, passOn);
   }
