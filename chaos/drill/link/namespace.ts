@@ -46,22 +46,19 @@ export async function createNamespaces(
 ): Promise<readonly MemberNamespace[]> {
   mkdirSync(directory, { recursive: true });
   const namespaces = names.map((name, position) => namespaceOf(directory, name, position));
-  await batch(
-    ["ip", "-batch", "-"],
-    [
-      "link set lo up",
-      `link add peers address ${drillHardware} type bridge`,
-      `addr add ${drillPeerAddress}/24 dev peers`,
-      "link set peers up",
-      "link add clients type bridge",
-      "addr add 10.99.2.1/24 dev clients",
-      "link set clients up",
-    ],
-  );
+  await batch([
+    "link set lo up",
+    `link add peers address ${drillHardware} type bridge`,
+    `addr add ${drillPeerAddress}/24 dev peers`,
+    "link set peers up",
+    "link add clients type bridge",
+    "addr add 10.99.2.1/24 dev clients",
+    "link set clients up",
+  ]);
   for (const [position, namespace] of namespaces.entries()) {
     writeFileSync(namespace.file, "");
     await runTool(["unshare", `--net=${namespace.file}`, "true"]);
-    await batch(inside(namespace, ["ip", "-batch", "-"]), [
+    const lines = [
       "link set lo up",
       ...interfaceLines("eth0", namespace.peerAddress, hardwareOf(1, position), namespace.bridgePort),
       ...interfaceLines("eth1", namespace.clientAddress, hardwareOf(2, position), `c${position}`),
@@ -71,10 +68,10 @@ export async function createNamespaces(
           ? []
           : [`neigh replace ${other.peerAddress} lladdr ${hardwareOf(1, otherPosition)} nud permanent dev eth0`],
       ),
-    ]);
+    ];
+    await batch(lines, namespace);
   }
   await batch(
-    ["ip", "-batch", "-"],
     namespaces.flatMap(({ bridgePort, peerAddress }, position) => [
       `link set ${bridgePort} master peers up`,
       `link set c${position} master clients up`,
@@ -112,13 +109,12 @@ export async function deleteNamespaces(namespaces: readonly MemberNamespace[]): 
     "peers",
     "clients",
   ];
-  await batch(
-    ["ip", "-batch", "-"],
-    devices.map((device) => `link delete ${device}`),
-  );
+  await batch(devices.map((device) => `link delete ${device}`));
   await runTool(["umount", "--lazy", ...namespaces.map(({ file }) => file)]);
 }
 
-async function batch(command: readonly string[], lines: readonly string[]): Promise<void> {
-  await runTool(command, `${lines.join("\n")}\n`);
+/** Runs commands of `ip` in the member's namespace, or else in the drill's own. */
+async function batch(lines: readonly string[], namespace?: MemberNamespace): Promise<void> {
+  const command = ["ip", "-batch", "-"];
+  await runTool(namespace === undefined ? command : inside(namespace, command), `${lines.join("\n")}\n`);
 }
