@@ -4,8 +4,7 @@
  */
 
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
-import type { Ability, Capabilities } from "../machine/abilities.ts";
-import { type NetworkKind, whyNot } from "../machine/abilities.ts";
+import { type Ability, type Machine, whyNot } from "../machine/abilities.ts";
 import type { Disks } from "./disks.ts";
 import type { FaultPointFiles } from "./fault-point-files.ts";
 import { PlainDisks } from "./plain-disks.ts";
@@ -20,9 +19,7 @@ export interface DiskOptions {
   readonly directory: string;
   readonly points: FaultPointFiles;
   /** Absent: nothing was probed. */
-  readonly machine:
-    | { readonly network: NetworkKind; readonly capabilities: Capabilities; readonly needs: ReadonlySet<Ability> }
-    | undefined;
+  readonly machine: Machine | undefined;
 }
 
 /** @throws ToolError when this machine does not allow them */

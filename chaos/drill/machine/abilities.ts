@@ -13,6 +13,13 @@ export type NetworkKind = "proxy" | "netns";
 export type Answer = { readonly how: string } | { readonly whyNot: string };
 export type Capabilities = { readonly [Name in Ability]: Answer };
 
+/** The machine that a drill runs on: the faults it supports, and those that the plan needs. */
+export interface Machine {
+  readonly network: NetworkKind;
+  readonly capabilities: Capabilities;
+  readonly needs: ReadonlySet<Ability>;
+}
+
 /** Builds the answers from a function. */
 export const capabilitiesFrom = (answerOf: (ability: Ability) => Answer): Capabilities =>
   Object.fromEntries(abilityNames.map((ability) => [ability, answerOf(ability)])) as Capabilities;

@@ -6,7 +6,7 @@ import type { Random } from "../../../core/index.ts";
 import type { FlagEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
-import type { Ability, Capabilities, NetworkKind } from "../machine/abilities.ts";
+import type { Machine } from "../machine/abilities.ts";
 
 export interface ClusterOptions {
   readonly planned: readonly PlannedMember[];
@@ -26,10 +26,3 @@ export interface ClusterOptions {
 
 /** A setting of the scenario that the program lacks, or a flag that it gets in another spelling or not at all. */
 export type SettingNote = { readonly detail: string } | Omit<FlagEvent, "type" | "atMs">;
-
-/** The machine that a drill runs on: the faults it supports, and those that the plan needs. */
-export interface Machine {
-  readonly network: NetworkKind;
-  readonly capabilities: Capabilities;
-  readonly needs: ReadonlySet<Ability>;
-}

@@ -12,9 +12,9 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { FaultMaker } from "../faults/faults.ts";
-import type { Capabilities, NetworkKind } from "../machine/abilities.ts";
+import type { Capabilities, Machine, NetworkKind } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import type { ClusterOptions, Machine } from "../members/cluster-options.ts";
+import type { ClusterOptions } from "../members/cluster-options.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 
 /** The text names the error and the remedy. */

@@ -23,7 +23,7 @@ import { Faults } from "../faults/faults.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
 import { Contenders } from "../load/contenders.ts";
 import { type PlanOutcome, runPlan } from "../load/plan-runner.ts";
-import type { Ability, Capabilities, NetworkKind } from "../machine/abilities.ts";
+import type { Ability, Machine } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
 import { AlarmObserver } from "../observe/alarm-observer.ts";
@@ -45,7 +45,7 @@ export interface DrillStage {
   readonly makeFault: (fault: Fault) => Promise<void>;
 }
 
-export interface DrillOptions {
+export interface DrillOptions extends Omit<Machine, "needs"> {
   readonly plan: Plan;
   readonly target: Target;
   readonly random: Random;
@@ -56,9 +56,6 @@ export interface DrillOptions {
   readonly directory?: string;
   /** Aborted: the run ends early and in order, and returns what it has. */
   readonly signal: AbortSignal;
-  readonly network: NetworkKind;
-  /** The faults that this machine supports. */
-  readonly capabilities: Capabilities;
   /** Runs first, when the cluster serves. Returns the plan for the rest of the run. */
   readonly prologue?: (stage: DrillStage) => Promise<Plan>;
   /** The faults that the prologue may make. The disks of the members depend on them. */
