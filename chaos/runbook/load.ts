@@ -52,7 +52,6 @@ export class Load {
       nowMs,
       record: (event) => recorder.record(event),
     });
-    this.#roles.begin();
   }
 
   /** Resolves when no call is in flight. */

@@ -9,8 +9,8 @@ import { messageOf } from "../../../core/text.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
+import { hasWaited } from "../load/timers.ts";
 import { type FaultContext, nameOf } from "./fault-targets.ts";
-import { hasWaited } from "./interrupts.ts";
 
 type Failpoint = FaultOf<"failpoint">;
 

@@ -2,7 +2,6 @@
  * Finds the moments of `interrupt` faults on real processes: in a member's log, at its disk, or in a defragmentation that
  * the drill requested. At a moment of its disk the member is held in that call until a fault without delay has been made.
  */
-import { setTimeout as pause } from "node:timers/promises";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { diskTraps, Interrupts as PlannedInterrupts } from "../../../scenarios/drive/interrupts.ts";
 import type { Fault, Interrupt } from "../../../scenarios/plan/faults.ts";
@@ -99,7 +98,3 @@ export class Interrupts {
     return this.cancel();
   }
 }
-
-/** Returns false as soon as the signal aborts. */
-export const hasWaited = (ms: number, signal: AbortSignal): Promise<boolean> =>
-  pause(ms, true, { signal }).catch(() => false);

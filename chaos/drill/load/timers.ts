@@ -1,19 +1,19 @@
 /*
- * Real time for the pure code that drives a plan or a program, and for observers.
+ * Real time for the pure code that drives a plan or a program.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import type { Later } from "../../../scenarios/later.ts";
 
 /** A set of timers that can be cancelled together. */
 export class Timers {
   readonly #timers = new Set<NodeJS.Timeout>();
-  /** False after `close`. */
-  isOpen = true;
+  #isOpen = true;
 
   /** Does nothing after `close`. */
   readonly later: Later = (delayMs, work) => {
-    if (!this.isOpen) return;
+    if (!this.#isOpen) return;
     if (delayMs <= 0) {
-      setImmediate(() => this.isOpen && work());
+      setImmediate(() => this.#isOpen && work());
       return;
     }
     const timer = setTimeout(() => {
@@ -24,8 +24,12 @@ export class Timers {
   };
 
   close(): void {
-    this.isOpen = false;
+    this.#isOpen = false;
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers.clear();
   }
 }
+
+/** Returns false as soon as the signal aborts. */
+export const hasWaited = (ms: number, signal: AbortSignal): Promise<boolean> =>
+  pause(ms, true, { signal }).catch(() => false);

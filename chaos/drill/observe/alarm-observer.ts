@@ -3,45 +3,34 @@
  * five times a second, and records each change.
  */
 
-import { type Answer, type MemberId, memberIdOf } from "../../../core/index.ts";
-import { Observer } from "./observer.ts";
+import { type MemberId, memberIdOf } from "../../../core/index.ts";
+import { hasWaited } from "../load/timers.ts";
+import type { Observation } from "./roles.ts";
 
 const askEveryMs = 200;
 const answerMs = 500;
 
-export class AlarmObserver extends Observer {
-  readonly #nameOf = new Map<MemberId, string>();
-  #turn = 0;
-  #seen = "[]";
-
-  begin(): void {
-    this.repeat(askEveryMs, () => this.#ask());
-  }
-
-  async #ask(): Promise<void> {
-    const { names, clients } = this.observed.cluster;
-    const position = this.#turn % names.length;
-    this.#turn += 1;
-    const status = await this.observed.cluster.status(position, answerMs);
-    if (!this.isOpen) return;
-    if (status !== undefined) this.#nameOf.set(status.memberId, names[position] ?? "");
-    const list = { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "corrupt" } as const;
-    const answer = await clients[position]?.ask(list, { timeoutMs: answerMs });
-    if (this.isOpen && answer !== undefined) this.#note(names[position] ?? "", answer.alarms);
-  }
-
-  /**
-   * Ignores a list without alarms: a member that lags behind does not know them yet. Records a list only if the name of
-   * each member in it is known; members report their ids one by one.
-   */
-  #note(member: string, standing: Extract<Answer, { type: "alarm" }>["alarms"]): void {
+/** Ends when the signal aborts. Answers that arrive later are ignored. */
+export async function observeAlarms({ cluster, nowMs, record }: Observation, signal: AbortSignal): Promise<void> {
+  const list = { type: "alarm", action: "get", memberId: memberIdOf(0n), alarm: "corrupt" } as const;
+  const nameOf = new Map<MemberId, string>();
+  let seen = "[]";
+  for (let turn = 0; !signal.aborted; turn++, await hasWaited(askEveryMs, signal)) {
+    const position = turn % cluster.names.length;
+    const member = cluster.names[position] ?? "";
+    const status = await cluster.status(position, answerMs);
+    if (signal.aborted) return;
+    if (status !== undefined) nameOf.set(status.memberId, member);
+    const standing = (await cluster.clients[position]?.ask(list, { timeoutMs: answerMs }))?.alarms ?? [];
     const alarms = standing.flatMap(({ memberId, alarm }) => {
-      const name = this.#nameOf.get(memberId);
+      const name = nameOf.get(memberId);
       return name === undefined || alarm === "none" ? [] : [{ member: name, alarm }];
     });
-    const seen = JSON.stringify(alarms);
-    if (alarms.length < standing.length || alarms.length === 0 || seen === this.#seen) return;
-    this.#seen = seen;
-    this.observed.record({ type: "alarms", atMs: this.observed.nowMs(), member, alarms });
+    // A member that lags behind does not know the alarms yet, so an empty list is ignored. Members report their ids one
+    // by one, so a list counts only if the name of each member in it is known.
+    const isComplete = alarms.length > 0 && alarms.length === standing.length;
+    if (signal.aborted || !isComplete || JSON.stringify(alarms) === seen) continue;
+    seen = JSON.stringify(alarms);
+    record({ type: "alarms", atMs: nowMs(), member, alarms });
   }
 }

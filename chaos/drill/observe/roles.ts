@@ -5,23 +5,39 @@
  * its last role may have changed.
  */
 
-import type { RoleEvent } from "../../../scenarios/history/history.ts";
+import { setMaxListeners } from "node:events";
+import type { HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { ProcessState } from "../../cluster/process/supervisor.ts";
+import { hasWaited } from "../load/timers.ts";
+import type { Cluster } from "../members/cluster.ts";
 import { LoggedRole } from "./member-logs.ts";
-import { Observer } from "./observer.ts";
 
 const askEveryMs = 100;
 const askTimeoutMs = 300;
 
-export class RoleObserver extends Observer {
+export interface Observation {
+  readonly cluster: Pick<Cluster, "names" | "clients" | "status" | "stateOf" | "logFileOf">;
+  readonly nowMs: () => number;
+  readonly record: (event: HistoryEvent) => void;
+}
+
+export class RoleObserver {
+  readonly #observed: Observation;
   readonly #last = new Map<string, Belief>();
   readonly #logs = new Map<string, LoggedRole>();
+  readonly #closing = new AbortController();
 
-  begin(): void {
-    for (const [position, name] of this.observed.cluster.names.entries()) {
-      this.repeat(askEveryMs, () => this.#ask(position, name));
-    }
+  /** Begins to ask at once. */
+  constructor(observed: Observation) {
+    this.#observed = observed;
+    setMaxListeners(0, this.#closing.signal);
+    for (const [position, name] of observed.cluster.names.entries()) void this.#follow(position, name);
+  }
+
+  /** Answers that arrive later are ignored. */
+  close(): void {
+    this.#closing.abort();
   }
 
   /** Records the effect of a signal or of an ended process. */
@@ -30,13 +46,18 @@ export class RoleObserver extends Observer {
     this.#become(name, { role, term: this.#last.get(name)?.term ?? 0 });
   }
 
+  async #follow(position: number, name: string): Promise<void> {
+    do await this.#ask(position, name);
+    while (await hasWaited(askEveryMs, this.#closing.signal));
+  }
+
   async #ask(position: number, name: string): Promise<void> {
-    const { cluster } = this.observed;
+    const { cluster } = this.#observed;
     const stateNow = (): ProcessState => cluster.stateOf(name);
     const state = stateNow();
     if (state !== "running") return this.note(name, state);
     const status = await cluster.status(position, askTimeoutMs);
-    if (!this.isOpen || stateNow() !== "running") return;
+    if (this.#closing.signal.aborted || stateNow() !== "running") return;
     if (status === undefined) return this.#become(name, { role: "unreachable", term: this.#last.get(name)?.term ?? 0 });
     const logged = this.#logOf(name)?.read(status.memberId);
     if (logged !== undefined) return this.#become(name, logged, { isLogged: true });
@@ -44,7 +65,7 @@ export class RoleObserver extends Observer {
   }
 
   #logOf(name: string): LoggedRole | undefined {
-    const file = this.observed.cluster.logFileOf?.(name);
+    const file = this.#observed.cluster.logFileOf?.(name);
     if (file !== undefined && !this.#logs.has(name)) this.#logs.set(name, new LoggedRole(file));
     return this.#logs.get(name);
   }
@@ -53,6 +74,6 @@ export class RoleObserver extends Observer {
     const last = this.#last.get(name);
     if (last?.role === belief.role && last.term === belief.term) return;
     this.#last.set(name, belief);
-    this.observed.record({ type: "role", atMs: this.observed.nowMs(), member: name, ...belief, ...source });
+    this.#observed.record({ type: "role", atMs: this.#observed.nowMs(), member: name, ...belief, ...source });
   }
 }

@@ -26,7 +26,7 @@ import { type PlanOutcome, runPlan } from "../load/plan-runner.ts";
 import type { Ability, Machine } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
-import { AlarmObserver } from "../observe/alarm-observer.ts";
+import { observeAlarms } from "../observe/alarm-observer.ts";
 import { excuseMissedLimits, whyTooBusy } from "../observe/busy-machine.ts";
 import { checkHistory } from "../observe/check-history.ts";
 import { excuseFullDisk } from "../observe/full-machine.ts";
@@ -78,7 +78,6 @@ class DrillRun {
   #zeroMs = 0;
   readonly #unexpectedEnds: Violation[] = [];
   #roles: RoleObserver | undefined;
-  #alarms: AlarmObserver | undefined;
   readonly #lostTime = new LostTime();
   /** On the clock of `#lostTime`. */
   #healedMs: number | undefined;
@@ -93,7 +92,7 @@ class DrillRun {
   #exercises: ExerciseRun | undefined;
   /** The history is complete. Exercises stop and start members afterwards. */
   #isRecorded = false;
-  #closing = false;
+  readonly #closing = new AbortController();
   #open: OpenTarget | undefined;
 
   constructor(options: DrillOptions) {
@@ -149,11 +148,10 @@ class DrillRun {
   }
 
   async #close(open: OpenTarget): Promise<Aftermath> {
-    this.#closing = true;
+    this.#closing.abort();
     this.#lostTime.close();
     this.#logs?.endCalm();
     this.#roles?.close();
-    this.#alarms?.close();
     const endWork = async (): Promise<void> => {
       if (this.#exercises !== undefined) this.#liveChecks.push(await this.#exercises.close());
       await this.#faults?.close();
@@ -192,7 +190,7 @@ class DrillRun {
   }
 
   #handleEnd(end: ProcessEnd): void {
-    if (this.#closing || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
+    if (this.#closing.signal.aborted || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
     const { name, how, expected } = end;
     const detail = expected ? how : `${how}, by itself`;
     this.#recorder.record({
@@ -216,12 +214,9 @@ class DrillRun {
   async #drive(target: OpenTarget): Promise<PlanOutcome> {
     const { cluster } = target;
     const record = (event: HistoryEvent) => this.#recorder.record(event);
-    this.#roles = new RoleObserver({ cluster, nowMs: this.#nowMs, record });
-    this.#roles.begin();
-    if (this.#plan.checks.includes("corruption")) {
-      this.#alarms = new AlarmObserver({ cluster, nowMs: this.#nowMs, record });
-      this.#alarms.begin();
-    }
+    const observed = { cluster, nowMs: this.#nowMs, record };
+    this.#roles = new RoleObserver(observed);
+    if (this.#plan.checks.includes("corruption")) void observeAlarms(observed, this.#closing.signal);
     const makeFault = (fault: Fault) => this.#makeFault(fault, target);
     const { capabilities } = this.#options;
     this.#faults = new Faults({ target, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
@@ -269,7 +264,7 @@ class DrillRun {
   }
 
   async #makeFault(fault: Fault, { cluster, pids }: OpenTarget): Promise<void> {
-    if (this.#closing) return;
+    if (this.#closing.signal.aborted) return;
     this.#logs?.endCalm();
     if (fault.fault === "healAll" || fault.fault === "healCore") {
       if (pids !== undefined) this.#lostTime.observe(pids);
