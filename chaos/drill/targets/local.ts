@@ -21,38 +21,28 @@ export interface LocalSetup extends MemberSetup, Pick<Connections, "mayLackLeade
 /** Two large responses exhaust it, so that streams wait for their connection and not only for their own window. */
 const smallWindowBytes = 96 * 1024;
 
-/** What differs between servers. */
-interface LocalClients {
-  /** Creates the cluster when the members have their addresses, before any of them runs. */
-  readonly create: (processes: MemberProcesses) => Cluster | Promise<Cluster>;
-  /** Returns another cluster for members that serve; undefined if the first one will do. */
-  readonly replace?: (processes: MemberProcesses) => Promise<Cluster | undefined>;
-}
+/** Creates the cluster when the members have their addresses, before any of them runs. */
+type Create = (processes: MemberProcesses) => Cluster | Promise<Cluster>;
 
 /** For members with etcd's API. */
 export function openLocal(setup: LocalSetup, options: ClusterOptions): Promise<OpenTarget> {
-  return openMembers(setup, options, {
-    create(processes) {
-      const { addresses, certificates } = processes;
-      const connectAs = (user: string, windowBytes?: number) =>
-        addresses.map(
-          ({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates, windowBytes),
-        );
-      const hasSmallWindow = withProbability(options.random.fork("windows"), 50);
-      const clients = connectAs("root", hasSmallWindow ? smallWindowBytes : undefined);
-      return new Cluster(processes, { ...setup, clients, connectAs }, options);
-    },
-    async replace(processes) {
-      const clients = await setup.connect?.(processes);
-      return clients && new Cluster(processes, { ...setup, clients }, options);
-    },
+  return openMembers(setup, options, (processes) => {
+    const { addresses, certificates } = processes;
+    const connectAs = (user: string, windowBytes?: number) =>
+      addresses.map(
+        ({ clientUrl }) => new LoadClient(clientUrl, certificates?.ofUser.get(user) ?? certificates, windowBytes),
+      );
+    const hasSmallWindow = withProbability(options.random.fork("windows"), 50);
+    const clients = connectAs("root", hasSmallWindow ? smallWindowBytes : undefined);
+    return new Cluster(processes, { ...setup, clients, connectAs }, options);
   });
 }
 
-export const openMembers = (setup: MemberSetup, options: ClusterOptions, clients: LocalClients): Promise<OpenTarget> =>
-  retryTakenPorts(() => start(new MemberProcesses(setup, options), clients));
+export const openMembers = (setup: LocalSetup, options: ClusterOptions, create: Create): Promise<OpenTarget> =>
+  retryTakenPorts(() => start(setup, options, create));
 
-async function start(processes: MemberProcesses, clients: LocalClients): Promise<OpenTarget> {
+async function start(setup: LocalSetup, options: ClusterOptions, create: Create): Promise<OpenTarget> {
+  const processes = new MemberProcesses(setup, options);
   let cluster: Cluster | undefined;
   const close = async () => {
     await cluster?.close();
@@ -61,12 +51,12 @@ async function start(processes: MemberProcesses, clients: LocalClients): Promise
   };
   try {
     await processes.prepare();
-    cluster = await clients.create(processes);
+    cluster = await create(processes);
     await startAll(cluster, processes);
-    const own = await clients.replace?.(processes);
-    if (own !== undefined) {
+    const clients = await setup.connect?.(processes);
+    if (clients !== undefined) {
       await cluster.close();
-      cluster = own;
+      cluster = new Cluster(processes, { ...setup, clients }, options);
     }
     const pids = () => processes.names.flatMap((name) => processes.pidOf(name) ?? []);
     return { ...localFaults(cluster, processes), cluster, pids, processes, close };

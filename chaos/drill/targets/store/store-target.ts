@@ -153,9 +153,7 @@ async function open(
   const opened = await openMembers(
     { ...setup, launcher, hasUnknownLog: true, mayLeaveGroup: true, directPorts: shared ?? [] },
     options,
-    {
-      create,
-    },
+    create,
   );
   // A kernel would write the files of a first start within half a minute, and many servers rely on that.
   const files: string[] = [];
