@@ -62,7 +62,11 @@ export class TrialThreads<Setup> {
     const sent = chosen.thread.call("run", request).finally(() => chosen.runs--);
     // The campaign handles the previous result in the turn before this one.
     const inTurn = Promise.allSettled([sent, this.#last]).then(() => setImmediate());
-    const { promise: ended, abort } = abortable(inTurn);
+    let abort = (): void => {};
+    const ended = new Promise<void>((resolve) => {
+      abort = resolve;
+      void inTurn.then(resolve);
+    });
     this.#last = ended;
     if (signal.aborted) abort();
     signal.addEventListener("abort", abort);
@@ -85,13 +89,4 @@ export class TrialThreads<Setup> {
     this.#threads.push(fresh);
     return fresh;
   }
-}
-
-function abortable(work: Promise<unknown>): { readonly promise: Promise<void>; readonly abort: () => void } {
-  let abort = (): void => {};
-  const promise = new Promise<void>((resolve) => {
-    abort = resolve;
-    void work.then(() => resolve());
-  });
-  return { promise, abort };
 }
