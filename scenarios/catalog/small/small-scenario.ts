@@ -32,7 +32,7 @@ export interface SmallBudgets {
 
 /** A cluster with so few calls and faults that all of its interleavings can be explored. */
 export interface SmallScenario {
-  /** Kebab case; also the file's name. */
+  /** Kebab case. */
   readonly name: string;
   /** The guarantee that it verifies, in one sentence. */
   readonly why: string;
