@@ -1,6 +1,6 @@
 /*
- * Completes a user's scenario with defaults. It validates the fields, because `--from` does not check types. Faults,
- * settings and operations are validated later, as parts of each generated plan.
+ * Completes a built-in scenario, or that of a user, with defaults. It validates the fields, because `--from` does not
+ * check types. Faults, settings and operations are validated later, as parts of each generated plan.
  */
 import { coveragePoints } from "../../core/index.ts";
 import { checkNames, standardChecks } from "../plan/checks.ts";

@@ -2,7 +2,7 @@
  * The load and the faults of the search on real processes, at a pace that suits the simulator. Each seed takes one of its
  * topics.
  */
-import { scenario } from "../plan/scenario.ts";
+import { scenario } from "../authoring/define-scenario.ts";
 import { oneOf } from "../random-values.ts";
 import { unvaried, variantOf } from "./search/search-scenario.ts";
 import { searchTopics } from "./search/topics.ts";

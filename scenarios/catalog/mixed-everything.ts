@@ -8,6 +8,7 @@
  */
 
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
+import { scenario } from "../authoring/define-scenario.ts";
 import { withOneStateLoss } from "../generate/one-state-loss.ts";
 import { membershipChanges } from "../generate/random-changes.ts";
 import { repeatFault } from "../generate/sequence.ts";
@@ -28,7 +29,7 @@ import { combinedWorkload } from "../generate/workload/combined.ts";
 import { standardChecks } from "../plan/checks.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { WorldProfile } from "../plan/profile.ts";
-import { type GenerationContext, scenario, type World } from "../plan/scenario.ts";
+import type { GenerationContext, World } from "../plan/scenario.ts";
 import { oneOf, withProbability } from "../random-values.ts";
 
 /** A long run costs as much as about 20 short ones. */
@@ -83,7 +84,6 @@ export default scenario({
   name: "mixed-everything",
   why: "Faults that a cluster survives one at a time must not break it in combination.",
   reaches: ["lease/inherited", "watch/caught-up"],
-  worlds: ["sim", "real"],
   cluster: {
     voters: [3, 3, 5],
     spares: [0, 0, 1, 2],

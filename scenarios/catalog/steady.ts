@@ -2,19 +2,13 @@
  * A run without faults. If it fails, the bug is in normal operation.
  */
 
-import { standardWorkload } from "../generate/workload/mix.ts";
-import { standardChecks } from "../plan/checks.ts";
-import { inMostSeeds, scenario } from "../plan/scenario.ts";
+import { scenario } from "../authoring/define-scenario.ts";
+import { inMostSeeds } from "../plan/scenario.ts";
 
 export default scenario({
   name: "steady",
   why: "Without faults every guarantee of the API holds, and no request fails for long because there is no leader.",
   reaches: ["lease/expired", "watch/caught-up"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
-  faults: [],
   durationMs: { sim: 55_000, real: 10_000 },
   shortRun: inMostSeeds(5_000),
-  checks: standardChecks,
 });

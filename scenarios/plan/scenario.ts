@@ -131,6 +131,3 @@ export const inMostSeeds =
   (safetyMs: number, parts?: Omit<ShortRun, "safetyMs">) =>
   (random: Random): ShortRun | undefined =>
     withProbability(random, 95) ? { safetyMs, ...parts } : undefined;
-
-/** Gives a scenario literal its type. */
-export const scenario = (definition: Scenario): Scenario => definition;

@@ -12,7 +12,7 @@ import { connectionRefused } from "../history/call-errors.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { standardChecks } from "../plan/checks.ts";
 import type { Plan } from "../plan/plan.ts";
-import { scenario } from "../plan/scenario.ts";
+import type { Scenario } from "../plan/scenario.ts";
 import type { Runbook } from "./runbook.ts";
 import { standardSize } from "./site.ts";
 
@@ -26,7 +26,7 @@ const timeoutMs = 10_000;
 /** Returns a plan without faults whose members are named m1, m2, …. A healthy cluster refuses none of its calls. */
 export function loadPlan(runbook: Runbook, options: { readonly seed: number; readonly random: Random }): Plan {
   const sources = [puts(4), gets(3), compareAndSets(2), serializableGets(1), deletes(1)];
-  const load = scenario({
+  const load: Scenario = {
     name: `runbook-${runbook.name}`,
     why: runbook.purpose,
     worlds: ["real"],
@@ -37,7 +37,7 @@ export function loadPlan(runbook: Runbook, options: { readonly seed: number; rea
     durationMs: { sim: 0, real: loadMsMax },
     // The load has no leases, because a restore restarts their time.
     checks: standardChecks.filter((name) => name !== "leases"),
-  });
+  };
   const plan = generatePlan(load, { ...options, world: "real" });
   return {
     ...plan,

@@ -4,12 +4,12 @@
  */
 
 import type { MemberConfig, Random } from "../../core/raft-only.ts";
+import { scenario } from "../../scenarios/authoring/define-scenario.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { mix } from "../../scenarios/generate/workload/mix.ts";
 import { gets, puts } from "../../scenarios/generate/workload/register.ts";
 import type { Fault, PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { scenario } from "../../scenarios/plan/scenario.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import { combine32, SimRandom } from "../random.ts";
 import { slotOfName } from "./member/configuration.ts";
@@ -48,7 +48,7 @@ export function toCluster(plan: StepPlan<RaftSetup, RaftStep>, attempt: number):
     }),
     faults,
     healAllAtOnce: true,
-    durationMs: { sim: durationMs, real: durationMs },
+    durationMs,
     checks: ["linearizable", "replicas", "durable", "progress"],
   });
   return generatePlan(similar, { seed, random, world: "sim" });

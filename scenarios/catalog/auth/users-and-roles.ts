@@ -5,17 +5,17 @@
  * All members must decide alike: if one applies a request that another refuses, their data differ from then on.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { isolation, kills, partitions, pauses, powerLosses, swarmOf } from "../../generate/swarm.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 
 export default scenario({
   name: "users-and-roles",
   why: "A user can do only what was granted, at every member, and granted rights are not refused.",
   reaches: ["auth/committed-write-denied"],
-  worlds: ["sim", "real"],
   cluster: {
     voters: [3, 3, 5],
     config: (random) => ({ snapshotEntries: oneOf(random, [20, 60]), snapshotCatchUpEntries: oneOf(random, [0, 5]) }),

@@ -6,14 +6,14 @@
  * explained by the clocks: a lease that ends earlier than that, or that is alive after its expiry was seen.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes, repeatFault } from "../../generate/sequence.ts";
 import { kills } from "../../generate/swarm.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
 import { compareAndSets } from "../../generate/workload/txn.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 
@@ -21,7 +21,6 @@ export default scenario({
   name: "clock-drift-leases",
   why: "A lease never ends before its time to live has passed on the leader's clock, and an expired lease never comes back.",
   reaches: ["lease/expired", "lease/inherited"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, clockOffsetMsMax: 3_600_000 },
   workload: standardWorkload({
     operationsPerSecond: 60,
@@ -45,5 +44,4 @@ export default scenario({
   ],
   durationMs: { sim: 55_000, real: 30_000 },
   shortRun: inMostSeeds(16_000),
-  checks: standardChecks,
 });

@@ -4,19 +4,18 @@
  * holder's key, and fails when that key is gone.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { isolation, kills, pauses, swarmOf } from "../../generate/swarm.ts";
 import { locks } from "../../generate/workload/lock.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets } from "../../generate/workload/register.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "fenced-locks",
   why: "A fenced write succeeds only while the lock holder's key exists, even if the holder does not know that it lost the lock.",
   reaches: ["lease/expired", "lease/revoke-deleted-key"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
   workload: standardWorkload({
     operationsPerSecond: 40,
     swarm: false,

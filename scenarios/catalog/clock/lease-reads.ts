@@ -7,11 +7,11 @@
  * that is unreachable.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes, repeatFault } from "../../generate/sequence.ts";
 import { isolation, kills, oneWayCuts, pauses } from "../../generate/swarm.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { readersAndWriters } from "./clocks-apart.ts";
@@ -20,7 +20,6 @@ export default scenario({
   name: "lease-reads",
   why: "A read that the leader answers from its lease is as fresh as a read confirmed by a quorum.",
   reaches: ["read/served-by-lease", "read/lease-ended-by-transfer", "read/lease-ended-by-pause"],
-  worlds: ["sim", "real"],
   ownMembersWhy: "etcd has no lease reads",
   cluster: { voters: [3, 5], config: { leaseReads: true, checkQuorum: true } },
   workload: readersAndWriters,
@@ -54,5 +53,4 @@ export default scenario({
     ]),
   durationMs: { sim: 50_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

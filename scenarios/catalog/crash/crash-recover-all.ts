@@ -6,11 +6,10 @@
  * those that lost most may elect a leader among themselves.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { type Episode, episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
-import { type GenerationContext, inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { type GenerationContext, inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 
@@ -18,9 +17,6 @@ export default scenario({
   name: "crash-recover-all",
   why: "After a power loss of all members every acknowledged write still exists, because a majority had synced it.",
   reaches: ["disk/torn-write-cut", "raft/leader-inherited-uncommitted-entries"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) => {
     const random = context.random.fork("losses");
     return episodes(random.fork("times"), context, { quietMs: 6_000, lengthMs: 1_500 }).flatMap((episode, number) =>
@@ -29,7 +25,6 @@ export default scenario({
   },
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });
 
 function loss({ fromMs, untilMs }: Episode, { random, members, pace, safetyMs }: GenerationContext): PlannedFault[] {

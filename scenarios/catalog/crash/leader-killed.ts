@@ -2,10 +2,9 @@
  * Crashes the current leader repeatedly and restarts it.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { withProbability } from "../../random-values.ts";
 
@@ -14,9 +13,6 @@ export default scenario({
   why: "A write that was acknowledged survives a crash of the leader that acknowledged it.",
   reaches: ["raft/leader-inherited-uncommitted-entries"],
   meets: ["leaderChanged", "memberRestarted"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) =>
     episodes(context.random.fork("kills"), context, { quietMs: 5_000, lengthMs: 2_500 }).flatMap(
       ({ fromMs, untilMs }, number) => {
@@ -27,5 +23,4 @@ export default scenario({
     ),
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

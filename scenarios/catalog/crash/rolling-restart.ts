@@ -2,9 +2,8 @@
  * Restarts one member after another while clients work, as an operator does for every upgrade.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 
@@ -14,9 +13,6 @@ export default scenario({
   name: "rolling-restart",
   why: "Restarting members one by one interrupts service only briefly and loses nothing.",
   reaches: ["raft/follower-restarted"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) => {
     const startMs = Math.floor(context.safetyMs / 8);
     const everyMs = Math.floor((context.safetyMs - startMs) / (2 * context.members.length));
@@ -31,5 +27,4 @@ export default scenario({
   },
   durationMs: { sim: 55_000, real: 24_000 },
   shortRun: inMostSeeds(12_000),
-  checks: standardChecks,
 });

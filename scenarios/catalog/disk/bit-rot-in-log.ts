@@ -8,11 +8,10 @@
  * member that counts. The others may crash and lose power, which loses nothing acknowledged.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes, repeatFault } from "../../generate/sequence.ts";
 import { kills, powerLosses } from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, someOf } from "../../random-values.ts";
 
@@ -20,9 +19,7 @@ export default scenario({
   name: "bit-rot-in-log",
   why: "A member whose log was damaged recovers everything it acknowledged before it acknowledges anything new.",
   reaches: ["disk/durable-record-damaged", "disk/log-salvaged", "recovery/completed"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
-  workload: standardWorkload(),
   faults: (context) => {
     const { members } = context;
     const victims = someOf(context.random.fork("victims"), members, Math.floor((members.length - 1) / 2));
@@ -43,5 +40,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 24_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

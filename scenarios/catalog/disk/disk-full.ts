@@ -7,19 +7,16 @@
  * member ends. It restarts with everything it acknowledged.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { fullDisks, isolation, kills, powerLosses } from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "disk-full",
   why: "A full disk stops writes and raises an alarm; no acknowledged write is lost, and writes continue once there is space.",
   reaches: ["maintenance/no-space-alarm-raised", "maintenance/alarm-disarmed"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
-  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(fullDisks, context, { quietMs: 4_000, lengthMs: 3_000 }),
     ...repeatFault(kills, context, { quietMs: 9_000, lengthMs: 1_000 }),
@@ -28,5 +25,4 @@ export default scenario({
   ],
   durationMs: { sim: 55_000, real: 24_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

@@ -6,19 +6,16 @@
  * Recovery is always possible, because only unsynced data is lost and none of it was acknowledged.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { failedSyncs, kills, powerLosses } from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "failing-syncs",
   why: "Data that a failed sync did not make durable is never acknowledged, and the sync is never retried.",
   reaches: ["disk/torn-write-cut", "raft/follower-restarted"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
-  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(failedSyncs, context, { quietMs: 3_000, lengthMs: 2_000 }),
     ...repeatFault(powerLosses, context, { quietMs: 12_000, lengthMs: 1_000 }),
@@ -26,5 +23,4 @@ export default scenario({
   ],
   durationMs: { sim: 55_000, real: 24_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

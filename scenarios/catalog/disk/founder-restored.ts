@@ -7,9 +7,8 @@
  * others keep running: if no other member can reach it, it continues alone.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 import { catchingUp } from "../membership/catching-up.ts";
@@ -20,9 +19,7 @@ export default scenario({
   name: "founder-restored",
   why: "An initial member restored from the time when it was alone does not serve alone while the others are running.",
   reaches: ["recovery/sole-voter-lost-state", "recovery/committed-entries-requested"],
-  worlds: ["sim", "real"],
   cluster: { voters: 1, spares: 2, config: catchingUp },
-  workload: standardWorkload(),
   faults: ({ random, spares, safetyMs }) => {
     const part = (from: number, to: number): number =>
       between(random, { min: Math.floor(safetyMs * from), max: Math.floor(safetyMs * to) });
@@ -37,5 +34,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 45_000, real: 40_000 },
   shortRun: inMostSeeds(24_000),
-  checks: standardChecks,
 });

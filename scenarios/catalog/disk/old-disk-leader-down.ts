@@ -7,9 +7,8 @@
  * distrusts its disk at every start.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 import { catchingUp } from "../membership/catching-up.ts";
@@ -20,9 +19,7 @@ function withOldDisk(how: { readonly name: string; readonly why: string; readonl
     name,
     why,
     reaches: ["recovery/disk-in-doubt"],
-    worlds: ["sim", "real"],
     cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10, distrustDisk: wholeDisk } },
-    workload: standardWorkload(),
     faults: ({ random, members, safetyMs }) => {
       const first = random.below(members.length);
       const [stale = "", lagging = "", holder = ""] = [...members.slice(first), ...members.slice(0, first)];
@@ -41,7 +38,6 @@ function withOldDisk(how: { readonly name: string; readonly why: string; readonl
     },
     durationMs: { sim: 45_000, real: 24_000 },
     shortRun: inMostSeeds(22_000),
-    checks: standardChecks,
   });
 }
 

@@ -7,12 +7,12 @@
  * from then on.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { defragments, isolation, kills } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { puts } from "../../generate/workload/register.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 
 const kib = 1_024;
@@ -38,7 +38,6 @@ export default scenario({
       autoCompactionCheckMs: oneOf(random, [1_000, 3_000]),
     }),
   },
-  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(defragments, context, { quietMs: 1_500, lengthMs: 1_500 }),
     ...repeatFault(kills, context, { quietMs: 7_000, lengthMs: 1_000 }),
@@ -49,5 +48,4 @@ export default scenario({
   shortRun: inMostSeeds(8_000, {
     workload: standardWorkload({ keys: 4, sources: [puts(200, { valueBytes: 250 }), ...standardSources] }),
   }),
-  checks: standardChecks,
 });

@@ -2,19 +2,15 @@
  * Slows the syncs of one member after another. Acknowledgements must wait for them.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { kills, powerLosses, slowDisks } from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "slow-disks",
   why: "A slow sync delays acknowledgements; none is sent early, and the leader is not deposed again and again.",
   reaches: ["raft/commit-before-own-write", "read/waited-for-apply"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(slowDisks, context, { quietMs: 2_000, lengthMs: 5_000 }),
     ...repeatFault(powerLosses, context, { quietMs: 8_000, lengthMs: 1_000 }),
@@ -22,5 +18,4 @@ export default scenario({
   ],
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

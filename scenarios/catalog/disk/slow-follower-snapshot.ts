@@ -3,10 +3,9 @@
  * writes and watches continue. The log sizes are small, so that a few seconds suffice.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
 
@@ -15,12 +14,10 @@ export default scenario({
   why: "A member that caught up by a snapshot stores, serves and streams exactly what the others do.",
   reaches: ["snapshot/installed", "watch/behind-after-snapshot"],
   meets: ["snapshotInstalled"],
-  worlds: ["sim", "real"],
   cluster: {
     voters: 3,
     config: { snapshotEntries: 50, snapshotCatchUpEntries: 10, snapshotChunkBytes: 16_384 },
   },
-  workload: standardWorkload(),
   faults: (context) =>
     episodes(context.random.fork("absences"), context, { quietMs: 4_000, lengthMs: 6_000 }).flatMap(
       ({ fromMs, untilMs }, number) => {
@@ -36,5 +33,4 @@ export default scenario({
     ),
   durationMs: { sim: 55_000, real: 24_000 },
   shortRun: inMostSeeds(9_000),
-  checks: standardChecks,
 });

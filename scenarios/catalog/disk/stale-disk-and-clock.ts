@@ -7,9 +7,8 @@
  * acknowledgement of an old incarnation for entries that the new one does not hold.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 import { catchingUp } from "../membership/catching-up.ts";
@@ -18,10 +17,8 @@ export default scenario({
   name: "stale-disk-and-clock",
   why: "A member whose disk and clock are both set back is not mistaken for one of its previous incarnations.",
   reaches: ["recovery/incarnation-too-low", "recovery/reply-of-previous-incarnation"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10 } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 50_000 },
-  workload: standardWorkload(),
   faults: (context) => {
     const { random, members, safetyMs, pace } = context;
     const stale = members[random.below(members.length)] ?? "";
@@ -39,7 +36,6 @@ export default scenario({
     }
     return faults;
   },
-  durationMs: { sim: 45_000, real: 45_000 },
+  durationMs: 45_000,
   shortRun: inMostSeeds(14_000),
-  checks: standardChecks,
 });

@@ -5,9 +5,8 @@
  * member.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 import { catchingUp } from "../membership/catching-up.ts";
@@ -16,10 +15,8 @@ export default scenario({
   name: "stale-during-election",
   why: "A member that lost acknowledged state helps to elect no leader, however long the other members are away.",
   reaches: ["recovery/lost-entries-detected", "recovery/vote-granted"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10 } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 5_000 },
-  workload: standardWorkload(),
   faults: (context) => {
     const { random, members, safetyMs } = context;
     const first = random.below(members.length);
@@ -42,5 +39,4 @@ export default scenario({
   },
   durationMs: { sim: 45_000, real: 24_000 },
   shortRun: inMostSeeds(22_000),
-  checks: standardChecks,
 });

@@ -7,9 +7,8 @@
  * (core/raft/recovery/recovery.ts).
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between } from "../../random-values.ts";
 import { catchingUp } from "../membership/catching-up.ts";
@@ -18,10 +17,8 @@ export default scenario({
   name: "stale-snapshot-restored",
   why: "A member restored from an old copy of its disk recovers what it lost and never serves old state as current.",
   reaches: ["recovery/lost-entries-detected", "recovery/completed"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, config: { ...catchingUp, tickMs: 50, electionTicks: 10, preVote: true, checkQuorum: true } },
   link: { minDelayMs: 1, maxDelayMs: 8, lossPpm: 1_000, duplicatePpm: 5_000, reorderPpm: 5_000 },
-  workload: standardWorkload(),
   faults: (context) => {
     const { random, members, safetyMs } = context;
     const stale = members[random.below(members.length)] ?? "";
@@ -35,5 +32,4 @@ export default scenario({
   },
   durationMs: { sim: 45_000, real: 20_000 },
   shortRun: inMostSeeds(12_000),
-  checks: standardChecks,
 });

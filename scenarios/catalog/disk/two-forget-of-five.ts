@@ -15,6 +15,7 @@
  *   between.
  */
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
 import {
   badLinks,
@@ -27,11 +28,10 @@ import {
   transfers,
 } from "../../generate/swarm.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
-import { type GenerationContext, inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { type GenerationContext, inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
+import { between, oneOf, type Range, withProbability } from "../../random-values.ts";
 
 const linkClasses: readonly FaultClass[] = [isolation, partitions, oneWayCuts, badLinks, clogs, transfers];
 
@@ -115,36 +115,21 @@ function swarmWithin(
 function generateLosses(loss: LossContext): TimedFaults {
   const { random, context } = loss;
   // Two variants depend on who has registered what. With real processes that cannot be controlled.
-  if (!context.pace.hasExactTiming) return oneOf(random, [bothAtOnce, secondDuringRecovery, secondAfterRecovery])(loss);
-  return oneOf(random, [bothAtOnce, secondDuringRecovery, secondAfterRecovery, registrationLost, registrationHalfLost])(
-    loss,
-  );
+  const exact = context.pace.hasExactTiming ? [registrationLost, registrationHalfLost] : [];
+  return oneOf(random, [bothAtOnce, secondDuringRecovery, secondAfterRecovery, ...exact])(loss);
 }
 
 // ---- both members lose votes and entries ------------------------------------------------------------------------
 
-function bothAtOnce(loss: LossContext): TimedFaults {
-  const { random, fromMs } = loss;
-  return withOtherFaults(loss, [fromMs, fromMs + random.below(200)], fromMs + 6_000);
-}
+const bothAtOnce = (loss: LossContext) => bothLose(loss, { min: 0, max: 199 }, 6_000);
+const secondDuringRecovery = (loss: LossContext) => bothLose(loss, { min: 50, max: 2_000 }, 7_000);
+const secondAfterRecovery = (loss: LossContext) => bothLose(loss, { min: 4_000, max: 7_000 }, 11_000);
 
-function secondDuringRecovery(loss: LossContext): TimedFaults {
-  const { random, fromMs } = loss;
-  return withOtherFaults(loss, [fromMs, fromMs + between(random, { min: 50, max: 2_000 })], fromMs + 7_000);
-}
-
-function secondAfterRecovery(loss: LossContext): TimedFaults {
-  const { random, fromMs } = loss;
-  return withOtherFaults(loss, [fromMs, fromMs + between(random, { min: 4_000, max: 7_000 })], fromMs + 11_000);
-}
-
-/** In most runs links fail too, and in some a third member is down. */
-function withOtherFaults(
-  loss: LossContext,
-  [firstMs, secondMs]: readonly [number, number],
-  untilMs: number,
-): TimedFaults {
+/** In most runs links fail too, and in some a third member is down. @param gapMs time between the two losses */
+function bothLose(loss: LossContext, gapMs: Range, lengthMs: number): TimedFaults {
   const { random, context, parts, fromMs } = loss;
+  const secondMs = fromMs + between(random, gapMs);
+  const untilMs = fromMs + lengthMs;
   const links = withProbability(random, 60)
     ? swarmWithin(context, "amid", { fromMs: fromMs - 300, untilMs, classes: linkClasses })
     : [];
@@ -155,25 +140,22 @@ function withOtherFaults(
     faults: [
       ...links,
       ...down,
-      ...loseState(random.fork("first"), { victim: parts.first, label: "first", atMs: firstMs }),
+      ...loseState(random.fork("first"), { victim: parts.first, label: "first", atMs: fromMs }),
       ...loseState(random.fork("second"), { victim: parts.second, label: "second", atMs: secondMs }),
     ],
     untilMs,
   };
 }
 
-function loseState(
-  random: Random,
-  { victim, label, atMs }: { readonly victim: string; readonly label: string; readonly atMs: number },
-): readonly PlannedFault[] {
+/** `label` names the old copy of the victim's disk. */
+type StateLoss = { readonly victim: string; readonly label: string; readonly atMs: number };
+
+function loseState(random: Random, loss: StateLoss): readonly PlannedFault[] {
   const isSlow = withProbability(random, 50);
-  return [stateLoss(random, { victim, label, atMs }), at(atMs + 1 + random.below(isSlow ? 1_500 : 50)).restart(victim)];
+  return [stateLoss(random, loss), at(loss.atMs + 1 + random.below(isSlow ? 1_500 : 50)).restart(loss.victim)];
 }
 
-function stateLoss(
-  random: Random,
-  { victim, label, atMs }: { readonly victim: string; readonly label: string; readonly atMs: number },
-): PlannedFault {
+function stateLoss(random: Random, { victim, label, atMs }: StateLoss): PlannedFault {
   return oneOf(random, [at(atMs).rollBackDisk(label), at(atMs).wipeDisk(victim), at(atMs).damageLog(victim)]);
 }
 
@@ -277,7 +259,6 @@ export default scenario({
   name: "two-forget-of-five",
   why: "Two members that lose state, at once or one after the other, lose nothing that was acknowledged.",
   reaches: ["recovery/completed"],
-  worlds: ["sim", "real"],
   // A member without data must not receive a long log with one entry a round trip.
   cluster: {
     voters: [5, 5, 7],
@@ -289,5 +270,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 32_000, real: 36_000 },
   shortRun: inMostSeeds(32_000),
-  checks: standardChecks,
 });

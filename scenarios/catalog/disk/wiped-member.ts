@@ -3,9 +3,8 @@
  * acknowledged entries. It must learn that from the others and recover before it takes part in anything.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 
@@ -13,9 +12,7 @@ export default scenario({
   name: "wiped-member",
   why: "A member that lost its whole disk is not a new member: it must not vote again in a term in which it voted.",
   reaches: ["recovery/empty-disk-detected", "snapshot/installed-while-recovering", "recovery/completed"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, config: { snapshotEntries: 50, snapshotCatchUpEntries: 10, snapshotChunkBytes: 16_384 } },
-  workload: standardWorkload(),
   faults: (context) => {
     const { random, members, safetyMs } = context;
     const first = random.below(members.length);
@@ -38,5 +35,4 @@ export default scenario({
   },
   durationMs: { sim: 45_000, real: 20_000 },
   shortRun: inMostSeeds(18_000),
-  checks: standardChecks,
 });

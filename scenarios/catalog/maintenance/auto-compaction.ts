@@ -3,11 +3,12 @@
  * Slow watchers, reads of past revisions and members that catch up all meet a compact revision that moves.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 
 export default scenario({

@@ -5,13 +5,13 @@
  */
 
 import type { MemberConfig, Random } from "../../../core/index.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
-import { standardChecks } from "../../plan/checks.ts";
 import type { Pace } from "../../plan/profile.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
 
@@ -36,7 +36,6 @@ export default scenario({
   name: "lease-checkpoints",
   why: "Leader changes neither keep an unrenewed lease alive forever nor end a renewed one early.",
   reaches: ["lease/resumed-from-checkpoint", "lease/renewal-waited-for-checkpoint"],
-  worlds: ["sim", "real"],
   ownMembersWhy: "etcd writes lease checkpoints every five minutes, which is longer than a drill",
   cluster: {
     voters: 3,
@@ -72,5 +71,4 @@ export default scenario({
     ),
   durationMs: { sim: 55_000, real: 40_000 },
   shortRun: inMostSeeds(18_000),
-  checks: standardChecks,
 });

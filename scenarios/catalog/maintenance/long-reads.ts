@@ -3,13 +3,13 @@
  * received snapshots and crashes come between two slices of a read, as they do with hundreds of thousands of keys.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
 import { compactions, rangeDeletes, ranges } from "../../generate/workload/range.ts";
 import { comparisons, readOnlyTxns } from "../../generate/workload/txn.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 
 export default scenario({
@@ -32,5 +32,4 @@ export default scenario({
   ],
   durationMs: { sim: 40_000, real: 24_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

@@ -6,10 +6,11 @@
  * Logs are never compacted here, because a snapshot would copy the flipped bit to another member.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { kills, partitions } from "../../generate/swarm.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
 
@@ -17,7 +18,6 @@ export default scenario({
   name: "silent-corruption",
   why: "Silently changed data is detected, the alarm names only the affected member, and all writes stop.",
   reaches: ["maintenance/hashes-compared"],
-  worlds: ["sim", "real"],
   ownMembersWhy: "etcd locks its backend file, so a drill cannot flip a bit while the member runs",
   cluster: {
     voters: [3, 3, 5],

@@ -4,9 +4,8 @@
  * returns with an even older disk.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -15,10 +14,8 @@ export default scenario({
   name: "absent-while-replaced",
   why: "A member that missed the replacement of all others finds its cluster again, and joins no other.",
   reaches: ["membership/member-added", "membership/member-removed", "membership/leader-removed"],
-  worlds: ["sim", "real"],
   // With strict reconfiguration checks, a cluster refuses to add a member while one is down.
   cluster: { voters: 3, spares: 2, config: { ...catchingUp, strictReconfig: false } },
-  workload: standardWorkload(),
   faults: ({ random, members, spares, safetyMs, pace }) => {
     const [absent = "n1", ...others] = members;
     const stepMs = Math.floor(safetyMs / 8);
@@ -52,5 +49,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 64_000, real: 60_000 },
   shortRun: inMostSeeds(24_000),
-  checks: standardChecks,
 });

@@ -2,9 +2,8 @@
  * A cluster of three members grows to five and shrinks to three again, while leaders fail and clients work.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -13,9 +12,7 @@ export default scenario({
   name: "grow-and-shrink",
   why: "While members are added and removed, two majorities never decide differently.",
   reaches: ["membership/member-added", "membership/member-removed", "membership/change-waited"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, spares: 2, config: catchingUp },
-  workload: standardWorkload(),
   faults: ({ random, members, spares, safetyMs }) => {
     const slotMs = Math.floor(safetyMs / 6);
     const when = (slot: number): number =>
@@ -37,5 +34,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 60_000, real: 40_000 },
   shortRun: inMostSeeds(24_000),
-  checks: standardChecks,
 });

@@ -2,9 +2,8 @@
  * Removes the current leader twice. In some runs the leader also crashes or is isolated at that moment.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -13,9 +12,7 @@ export default scenario({
   name: "leader-removed",
   why: "A removed leader steps down for good; the writes it acknowledged remain, and the other members continue.",
   reaches: ["membership/leader-removed"],
-  worlds: ["sim", "real"],
   cluster: { voters: 5, spares: 1, config: catchingUp },
-  workload: standardWorkload(),
   faults: ({ random, spares, safetyMs }) => {
     const everyMs = Math.floor(safetyMs / 4);
     const removals = [1, 2].flatMap((number) => {
@@ -37,5 +34,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
   shortRun: inMostSeeds(24_000),
-  checks: standardChecks,
 });

@@ -2,10 +2,9 @@
  * Transfers leadership repeatedly, sometimes to a member that cannot take it.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf } from "../../random-values.ts";
 
@@ -13,9 +12,7 @@ export default scenario({
   name: "leader-transfer",
   why: "A leadership transfer loses no write and never creates two leaders in one term.",
   reaches: ["raft/transfer-to-lagging-member", "raft/transfer-given-up", "proposal/forwarded-while-held"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 5] },
-  workload: standardWorkload(),
   faults: (context) =>
     episodes(context.random.fork("transfers"), context, { quietMs: 2_500, lengthMs: 1_500 }).flatMap(
       ({ fromMs, untilMs }, number) => {
@@ -34,5 +31,4 @@ export default scenario({
     ),
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

@@ -2,9 +2,8 @@
  * A learner joins, catches up under faults, and becomes a voter that is needed soon after.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -13,9 +12,7 @@ export default scenario({
   name: "learner-promoted",
   why: "A learner counts in no majority before its promotion, and in every majority after it.",
   reaches: ["membership/learner-promoted"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 2, 1], spares: 1, config: catchingUp },
-  workload: standardWorkload(),
   faults: ({ random, spares, safetyMs }) => {
     // The cluster refuses an addition until its members have been connected for 5 s.
     const addedMs = Math.max(5_000, Math.floor(safetyMs / 8)) + between(random.fork("added"), { min: 0, max: 3_000 });
@@ -34,5 +31,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
   shortRun: inMostSeeds(24_000),
-  checks: standardChecks,
 });

@@ -3,9 +3,8 @@
  * another.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -14,10 +13,8 @@ export default scenario({
   name: "learners-grow-up",
   why: "A learner that is promoted automatically counts in no majority before it has caught up, and in every majority after it.",
   reaches: ["membership/learner-promoted-by-leader"],
-  worlds: ["sim", "real"],
   ownMembersWhy: "etcd never promotes learners automatically",
   cluster: { voters: [3, 1], spares: 2, config: { ...catchingUp, promoteLearners: true, learnersMax: 2 } },
-  workload: standardWorkload(),
   faults: ({ random, members, spares, safetyMs }) => {
     const addedMs = Math.floor(safetyMs / 8);
     const troubles = [0, 1, 2, 3].flatMap((number) => {
@@ -32,5 +29,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
   shortRun: inMostSeeds(18_000),
-  checks: standardChecks,
 });

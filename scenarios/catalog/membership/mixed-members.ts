@@ -4,11 +4,11 @@
  * entry of the log must have the same effect on each member, whatever its own settings are.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
 import { leases } from "../../generate/workload/lease.ts";
 import { standardSources, standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 
@@ -49,7 +49,6 @@ export default scenario({
           [at(fromMs).transferLeader("follower")],
         ]),
     ),
-  durationMs: { sim: 30_000, real: 30_000 },
+  durationMs: 30_000,
   shortRun: inMostSeeds(10_000),
-  checks: standardChecks,
 });

@@ -2,9 +2,8 @@
  * A machine fails for good. The operator removes its member first, then adds a new one on another machine.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, someOf, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -13,9 +12,7 @@ export default scenario({
   name: "replace-member",
   why: "A failed member is replaced by a new one that ends with the data of the others.",
   reaches: ["membership/member-removed", "membership/member-added"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, spares: 1, config: catchingUp },
-  workload: standardWorkload(),
   faults: ({ random, members, spares, safetyMs }) => {
     const [dead = "follower"] = someOf(random.fork("who"), members, 1);
     const diesMs = Math.floor(safetyMs / 6) + between(random.fork("when"), { min: 0, max: 3_000 });
@@ -35,5 +32,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 55_000, real: 40_000 },
   shortRun: inMostSeeds(20_000),
-  checks: standardChecks,
 });

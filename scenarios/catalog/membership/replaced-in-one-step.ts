@@ -3,9 +3,8 @@
  * At that moment the cluster is partitioned, or the leader crashes before it leaves the joint configuration.
  */
 
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { scenario } from "../../authoring/define-scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
 import { catchingUp } from "./catching-up.ts";
@@ -14,9 +13,7 @@ export default scenario({
   name: "replaced-in-one-step",
   why: "While members are replaced in one step, every decision needs both the old and the new majority.",
   reaches: ["membership/joint-configuration-left", "membership/leader-removed"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 4], spares: 3, config: { ...catchingUp, learnersMax: 3 } },
-  workload: standardWorkload(),
   faults: ({ random, members, spares, safetyMs }) => {
     const [first = "n1", second = "n2"] = members;
     const [early = "", late = "", learner = ""] = spares;
@@ -51,5 +48,4 @@ export default scenario({
   healAllAtOnce: true,
   durationMs: { sim: 60_000, real: 40_000 },
   shortRun: inMostSeeds(30_000),
-  checks: standardChecks,
 });

@@ -3,24 +3,20 @@
  * terms arrive in order, after the others have continued without the member.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { clogs, isolation } from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "clogged-links",
   why: "Messages that arrive very late, and all at once, change nothing that was decided in the meantime.",
   reaches: ["raft/append-of-deposed-leader", "raft/conflicting-tail-replaced"],
-  worlds: ["sim", "real"],
   cluster: { voters: [3, 3, 5] },
-  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(clogs, context, { quietMs: 2_500, lengthMs: 3_000 }),
     ...repeatFault(isolation, context, { quietMs: 15_000, lengthMs: 1_500 }),
   ],
   durationMs: { sim: 55_000, real: 24_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

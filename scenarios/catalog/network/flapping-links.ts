@@ -2,19 +2,15 @@
  * Links fail and recover faster than an election takes, at changing places, and also lose and reorder messages.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { repeatFault } from "../../generate/sequence.ts";
 import { badLinks, isolation, oneWayCuts, partitions } from "../../generate/swarm.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 
 export default scenario({
   name: "flapping-links",
   why: "Links that fail and recover faster than elections cost time, but never an acknowledged write or a stale read.",
   reaches: ["raft/replication-fell-back-to-probe", "read/request-repeated"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) => [
     ...repeatFault(isolation, context, { quietMs: 1_500, lengthMs: 600 }),
     ...repeatFault(partitions, context, { quietMs: 2_500, lengthMs: 900 }),
@@ -23,5 +19,4 @@ export default scenario({
   ],
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

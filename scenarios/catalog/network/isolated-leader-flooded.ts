@@ -3,11 +3,11 @@
  * refuses the rest. A refusal guarantees that the write never happens.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
 import { standardWorkload } from "../../generate/workload/mix.ts";
 import { gets, puts } from "../../generate/workload/register.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 
 export default scenario({
@@ -24,5 +24,4 @@ export default scenario({
     ),
   durationMs: { sim: 40_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

@@ -3,10 +3,9 @@
  * a read with data that the majority has since changed.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 
 export default scenario({
@@ -14,14 +13,10 @@ export default scenario({
   why: "A leader in a minority acknowledges no write and serves no stale read.",
   reaches: ["raft/leader-deposed-with-uncommitted-entries", "raft/conflicting-tail-replaced", "read/aborted-at-leader"],
   meets: ["leaderChanged"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) =>
     episodes(context.random.fork("cuts"), context, { quietMs: 4_000, lengthMs: 4_000 }).flatMap(
       ({ fromMs, untilMs }) => [at(fromMs).isolate("leader"), at(untilMs).healNetwork()],
     ),
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

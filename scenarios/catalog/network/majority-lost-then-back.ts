@@ -3,10 +3,9 @@
  * returns; then service must continue.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { someOf, withProbability } from "../../random-values.ts";
 
@@ -14,9 +13,6 @@ export default scenario({
   name: "majority-lost-then-back",
   why: "Without a majority nothing is acknowledged; when it returns, service continues and no acknowledged write is lost.",
   reaches: ["raft/leader-deposed-with-uncommitted-entries", "watch/stream-ended-without-leader"],
-  worlds: ["sim", "real"],
-  cluster: { voters: 3 },
-  workload: standardWorkload(),
   faults: (context) =>
     episodes(context.random.fork("losses"), context, { quietMs: 6_000, lengthMs: 4_000 }).flatMap(
       ({ fromMs, untilMs }, number) => {
@@ -31,5 +27,4 @@ export default scenario({
     ),
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });

@@ -3,10 +3,9 @@
  * answer.
  */
 
+import { scenario } from "../../authoring/define-scenario.ts";
 import { episodes } from "../../generate/sequence.ts";
-import { standardWorkload } from "../../generate/workload/mix.ts";
-import { standardChecks } from "../../plan/checks.ts";
-import { inMostSeeds, scenario } from "../../plan/scenario.ts";
+import { inMostSeeds } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
 
@@ -14,9 +13,7 @@ export default scenario({
   name: "one-way-links",
   why: "A link that works in one direction only neither keeps an unreachable leader in office nor allows two leaders at once.",
   reaches: ["raft/leader-lost-quorum"],
-  worlds: ["sim", "real"],
   cluster: { voters: 3, config: { checkQuorum: true } },
-  workload: standardWorkload(),
   faults: (context) =>
     episodes(context.random.fork("cuts"), context, { quietMs: 3_000, lengthMs: 5_000 }).flatMap(
       ({ fromMs, untilMs }, number) => {
@@ -31,5 +28,4 @@ export default scenario({
     ),
   durationMs: { sim: 55_000, real: 20_000 },
   shortRun: inMostSeeds(8_000),
-  checks: standardChecks,
 });
