@@ -172,15 +172,3 @@ export function renamings(count: number): readonly Renaming[] {
   extend([]);
   return all;
 }
-
-/** Half of a 64-bit hash of a text; use a different seed for each half. */
-export function hashText(text: string, seed: number): number {
-  let hash = Math.imul(seed, 0x9e3779b1) | 0;
-  for (let position = 0; position < text.length; position++) {
-    hash = Math.imul(hash ^ text.charCodeAt(position), 0x5bd1e995);
-    hash ^= hash >>> 15;
-  }
-  hash = Math.imul(hash ^ text.length ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) | 0;
-}

@@ -2,7 +2,7 @@
  * Encodes choices as integers. A path stores one integer for each step, and a state stores the used part of all budgets
  * in one. A code contains the member and the kind of choice; for a delivery, it contains the number of the message.
  */
-import { memberIdOf, unreachable } from "../../../core/index.ts";
+import { memberIdOf } from "../../../core/index.ts";
 import type { SmallBudgets } from "../../../scenarios/catalog/small/small-scenario.ts";
 import type { Messages } from "./messages.ts";
 import type { Choice } from "./small-member.ts";
@@ -87,31 +87,14 @@ export class Codebook {
 
 function atMember(code: Code): Move {
   const kind = kinds[code >> 8] ?? "timeout";
-  const slot = (code >> 4) & 15;
-  const argument = code & 15;
-  const step = { kind, slot, message: undefined, effect: code };
-  switch (kind) {
-    case "timeout":
-      return { ...step, choice: { type: kind }, cost: costOf("timeouts") };
-    case "heartbeat":
-      return { ...step, choice: { type: kind }, cost: costOf("heartbeats") };
-    case "persist":
-      return { ...step, choice: { type: kind }, cost: 0 };
-    case "crash":
-      return { ...step, choice: { type: kind }, cost: costOf("crashes") };
-    case "wipe":
-      return { ...step, choice: { type: kind }, cost: costOf("wipes") };
-    case "write":
-      return { ...step, choice: { type: kind, write: argument }, cost: costOf("writes") };
-    case "read":
-      return { ...step, choice: { type: kind, read: argument }, cost: costOf("reads") };
-    case "transfer": {
-      const to = memberIdOf(BigInt(argument + 1));
-      return { ...step, choice: { type: kind, to }, cost: costOf("transfers") };
-    }
-    default:
-      return unreachable(kind);
-  }
+  const cost = kind === "persist" ? 0 : costOf(kind === "crash" ? "crashes" : `${kind}s`);
+  return { kind, slot: (code >> 4) & 15, message: undefined, effect: code, choice: choiceOf(kind, code & 15), cost };
+}
+
+function choiceOf(type: LocalKind, argument: number): Choice {
+  if (type === "write") return { type, write: argument };
+  if (type === "read") return { type, read: argument };
+  return type === "transfer" ? { type, to: memberIdOf(BigInt(argument + 1)) } : { type };
 }
 
 const costOf = (name: keyof SmallBudgets): number => 1 << (4 * budgetNames.indexOf(name));

@@ -58,16 +58,16 @@ export class SmallCluster {
     const folded = scenario.asksOthers ? all.slice(0, 1) : all;
     this.renamingCount = folded.length;
     const canonicalForm = new CanonicalForm(scenario);
-    this.messages = new Messages({ canonicalForm, renamings: folded });
+    this.messages = new Messages(canonicalForm, folded);
     this.memberStates = new SmallMemberStates({ scenario, canonicalForm, renamings: folded, messages: this.messages });
-    this.histories = new PathHistories({ memberStates: this.memberStates, renamings: folded });
+    this.histories = new PathHistories(this.memberStates, folded);
     this.#codebook = new Codebook(this.messages);
     this.#inFlight = new InFlightMessages(this.messages, scenario.links);
     this.#rules = new Rules({ memberStates: this.memberStates, histories: this.histories, members: scenario.members });
     this.fingerprint = new Fingerprint({
       memberStates: this.memberStates,
-      histories: this.histories.hashes,
-      messages: this.messages.hashes,
+      histories: this.histories.numbering,
+      messages: this.messages.numbering,
       inFlight: this.#inFlight,
       members: scenario.members,
       renamings: folded,

@@ -10,8 +10,8 @@ import type { SmallScenario } from "../../../scenarios/catalog/small/small-scena
 import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
 import type { Code } from "./choices.ts";
 import { SmallCluster } from "./cluster.ts";
-import { doubled } from "./hash64-list.ts";
 import type { Row } from "./in-flight-messages.ts";
+import { doubled } from "./numbering.ts";
 import { collisionProbability, Visited } from "./visited.ts";
 
 export interface Bounds {
@@ -41,10 +41,12 @@ export class Explorer {
   /** Number of the first state of the current depth. */
   #firstOfLevel = 0;
   #expandedOfLevel = 0;
-  #depth = 0;
-  #transitions = 0;
-  #ending: Ending | undefined;
-  #violation: Violation | undefined;
+  /** All paths of this length were tried. */
+  depth = 0;
+  /** Number of steps that led to a state, including known states. */
+  transitions = 0;
+  ending: Ending | undefined;
+  violation: Violation | undefined;
 
   constructor(scenario: SmallScenario, bounds: Bounds) {
     this.cluster = new SmallCluster(scenario);
@@ -60,32 +62,18 @@ export class Explorer {
   get states(): number {
     return this.#visited.count;
   }
-  /** Number of steps that led to a state, including known states. */
-  get transitions(): number {
-    return this.#transitions;
-  }
-  /** All paths of this length were tried. */
-  get depth(): number {
-    return this.#depth;
-  }
   /** Number of states found but not expanded. */
   get waiting(): number {
     return this.#level.count - this.#expandedOfLevel + this.#nextLevel.count;
   }
-  get ending(): Ending | undefined {
-    return this.#ending;
-  }
-  get violation(): Violation | undefined {
-    return this.#violation;
-  }
-  /** See {@link collisionChance}. */
+  /** See {@link collisionProbability}. */
   get collisionProbability(): number {
     return collisionProbability(this.states, this.cluster.renamingCount);
   }
 
   /** Expands at most `count` states. */
   advance(count: number): void {
-    for (let done = 0; done < count && this.#ending === undefined; done++) {
+    for (let done = 0; done < count && this.ending === undefined; done++) {
       const state = this.#level.take();
       if (state === undefined) this.#descend();
       else this.#expand(state);
@@ -99,11 +87,11 @@ export class Explorer {
     for (const code of cluster.choices(state)) {
       const stepped = cluster.step(state, code);
       if (stepped === "idle") continue;
-      this.#transitions += 1;
+      this.transitions += 1;
       if (stepped === "broken") {
         const { rule, text } = cluster.broken ?? { rule: "unknown", text: "" };
-        this.#violation = { rule, text, path: [...this.#pathTo(number), code] };
-        this.#ending = "violated";
+        this.violation = { rule, text, path: [...this.#pathTo(number), code] };
+        this.ending = "violated";
         return;
       }
       cluster.fingerprint.compute(cluster.next);
@@ -112,7 +100,7 @@ export class Explorer {
       this.#note(found, number, code);
       this.#nextLevel.push(cluster.next);
       if (this.#visited.count >= this.#bounds.statesMax) {
-        this.#ending = "states";
+        this.ending = "states";
         return;
       }
     }
@@ -120,12 +108,12 @@ export class Explorer {
 
   #descend(): void {
     if (this.#nextLevel.count === 0) {
-      this.#ending = "exhausted";
+      this.ending = "exhausted";
       return;
     }
-    this.#depth += 1;
-    if (this.#depth === this.#bounds.depthMax) {
-      this.#ending = "depth";
+    this.depth += 1;
+    if (this.depth === this.#bounds.depthMax) {
+      this.ending = "depth";
       return;
     }
     this.#firstOfLevel += this.#expandedOfLevel;

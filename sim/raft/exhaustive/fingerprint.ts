@@ -7,17 +7,22 @@
  * sort the members in this way. Only members with equal ranks need to be tried in every order.
  */
 import type { Renaming } from "./canonical-form.ts";
-import type { Hash64List } from "./hash64-list.ts";
 import type { InFlightMessages, Row } from "./in-flight-messages.ts";
 import type { SmallMemberStates } from "./member-states.ts";
+import type { Numbering } from "./numbering.ts";
+
+/** The parts of a cluster that a fingerprint reads. */
+interface Parts {
+  readonly memberStates: SmallMemberStates;
+  readonly histories: Numbering<unknown>;
+  readonly messages: Numbering<unknown>;
+  readonly inFlight: InFlightMessages;
+  readonly members: number;
+  readonly renamings: readonly Renaming[];
+}
 
 export class Fingerprint {
-  readonly #memberStates: SmallMemberStates;
-  readonly #histories: Hash64List;
-  readonly #messages: Hash64List;
-  readonly #inFlight: InFlightMessages;
-  readonly #members: number;
-  readonly #renamings: readonly Renaming[];
+  readonly #parts: Parts;
   /** By the relative order of the ranks in a state: positions of the renamings that sort them. */
   readonly #sorting = new Map<number, readonly number[]>();
   /** The last result. */
@@ -26,20 +31,8 @@ export class Fingerprint {
   #sumLow = 0;
   #sumHigh = 0;
 
-  constructor(options: {
-    readonly memberStates: SmallMemberStates;
-    readonly histories: Hash64List;
-    readonly messages: Hash64List;
-    readonly inFlight: InFlightMessages;
-    readonly members: number;
-    readonly renamings: readonly Renaming[];
-  }) {
-    this.#memberStates = options.memberStates;
-    this.#histories = options.histories;
-    this.#messages = options.messages;
-    this.#inFlight = options.inFlight;
-    this.#members = options.members;
-    this.#renamings = options.renamings;
+  constructor(parts: Parts) {
+    this.#parts = parts;
   }
 
   /** Cells of a state: its members, the used budgets, the path's history, the messages in flight. */
@@ -56,16 +49,16 @@ export class Fingerprint {
 
   #sum(state: Row, renaming: number): void {
     const { cells } = state;
-    const members = this.#members;
+    const { members, memberStates, histories } = this.#parts;
     const spent = cells[members] as number;
     this.#sumLow = Math.imul(spent + 1, 0x9e3779b1);
     this.#sumHigh = Math.imul(spent + 1, 0x85ebca6b);
-    for (let slot = 0; slot < members; slot++) this.#add(this.#memberStates.hashes, cells[slot] as number, renaming);
-    this.#add(this.#histories, cells[members + 1] as number, renaming);
+    for (let slot = 0; slot < members; slot++) this.#add(memberStates.numbering, cells[slot] as number, renaming);
+    this.#add(histories, cells[members + 1] as number, renaming);
     this.#addMessages(state, members + 2, renaming);
   }
 
-  #add(hashes: Hash64List, number: number, renaming: number): void {
+  #add(hashes: Numbering<unknown>, number: number, renaming: number): void {
     const at = number * hashes.width + renaming;
     this.#sumLow = (this.#sumLow + (hashes.low[at] as number)) | 0;
     this.#sumHigh = (this.#sumHigh + (hashes.high[at] as number)) | 0;
@@ -73,13 +66,13 @@ export class Fingerprint {
 
   /** Adds the messages link by link; an empty link adds nothing. */
   #addMessages(state: Row, start: number, renaming: number): void {
-    const { low: hashesLow, high: hashesHigh, width } = this.#messages;
+    const { low: hashesLow, high: hashesHigh, width } = this.#parts.messages;
     let low = 0;
     let high = 0;
     for (let at = start; at <= state.length; at++) {
       const message = state.cells[at] as number;
       const isChained =
-        at > start && at < state.length && this.#inFlight.follows(message, state.cells[at - 1] as number);
+        at > start && at < state.length && this.#parts.inFlight.follows(message, state.cells[at - 1] as number);
       if (!isChained) {
         this.#sumLow = (this.#sumLow + Math.imul(low ^ (low >>> 16), 0x85ebca6b)) | 0;
         this.#sumHigh = (this.#sumHigh + Math.imul(high ^ (high >>> 16), 0xc2b2ae35)) | 0;
@@ -96,7 +89,7 @@ export class Fingerprint {
 
   #sortingOf(state: Row): readonly number[] {
     let order = 0;
-    for (let slot = 1; slot < this.#members; slot++) {
+    for (let slot = 1; slot < this.#parts.members; slot++) {
       const rank = this.#rankAt(state, slot);
       for (let other = 0; other < slot; other++) {
         const difference = rank - this.#rankAt(state, other);
@@ -105,16 +98,16 @@ export class Fingerprint {
     }
     const known = this.#sorting.get(order);
     if (known !== undefined) return known;
-    const ranks = Array.from({ length: this.#members }, (_none, slot) => this.#rankAt(state, slot));
-    const sorting = this.#renamings.flatMap((renaming, position) => (sorts(renaming, ranks) ? [position] : []));
+    const ranks = Array.from({ length: this.#parts.members }, (_none, slot) => this.#rankAt(state, slot));
+    const sorting = this.#parts.renamings.flatMap((renaming, position) => (sorts(renaming, ranks) ? [position] : []));
     // When members are not interchangeable, the only renaming is the one that changes nothing.
-    const all = this.#renamings.length === 1 ? [0] : sorting;
+    const all = this.#parts.renamings.length === 1 ? [0] : sorting;
     this.#sorting.set(order, all);
     return all;
   }
 
   #rankAt(state: Row, slot: number): number {
-    return this.#memberStates.at(state.cells[slot] as number).rank;
+    return this.#parts.memberStates.at(state.cells[slot] as number).rank;
   }
 }
 

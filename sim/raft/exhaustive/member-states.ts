@@ -17,10 +17,10 @@ import {
   type Role,
 } from "../../../core/index.ts";
 import type { SmallScenario } from "../../../scenarios/catalog/small/small-scenario.ts";
-import { type CanonicalForm, hashText, type Renaming } from "./canonical-form.ts";
+import type { CanonicalForm, Renaming } from "./canonical-form.ts";
 import type { Move } from "./choices.ts";
-import { Hash64List } from "./hash64-list.ts";
 import type { Messages } from "./messages.ts";
+import { Numbering } from "./numbering.ts";
 import { type Choice, type ChoiceEffects, endsIncarnation, SmallMember } from "./small-member.ts";
 
 /** Properties of a member's state. */
@@ -69,18 +69,12 @@ interface Known {
 export class SmallMemberStates {
   readonly #scenario: SmallScenario;
   readonly #canonicalForm: CanonicalForm;
-  readonly #renamings: readonly Renaming[];
   readonly #messages: Messages;
-  readonly #numbers = new Map<string, number>();
-  readonly #all: Known[] = [];
   readonly #remembering = new Map<number, boolean>();
   readonly #ranks = new Map<string, number>();
   readonly #logNumbers = new Map<string, number>();
   readonly #logs: (readonly string[])[] = [];
-  /** By state and renaming. */
-  readonly hashes: Hash64List;
-  /** Number of choices that were computed and not looked up. */
-  computed = 0;
+  readonly numbering: Numbering<Known>;
 
   constructor(options: {
     readonly scenario: SmallScenario;
@@ -90,17 +84,12 @@ export class SmallMemberStates {
   }) {
     this.#scenario = options.scenario;
     this.#canonicalForm = options.canonicalForm;
-    this.#renamings = options.renamings;
     this.#messages = options.messages;
-    this.hashes = new Hash64List(options.renamings.length);
-  }
-
-  get count(): number {
-    return this.#all.length;
+    this.numbering = new Numbering("member", options.renamings);
   }
 
   at(number: number): SmallMemberState {
-    return this.#known(number).local;
+    return this.numbering.at(number).local;
   }
 
   /** Entries as texts, from index 1. */
@@ -112,12 +101,11 @@ export class SmallMemberStates {
 
   /** The first state of a member. */
   start(slot: number): SmallMemberState {
-    const member = this.#newMember(slot);
-    return this.#intern(slot, member, undefined, undefined).local;
+    return this.#intern(this.#newMember(slot), undefined, undefined);
   }
 
   step(from: SmallMemberState, step: Move): Transition {
-    const known = this.#known(from.number);
+    const known = this.numbering.at(from.number);
     const before = known.transitions.get(step.effect);
     if (before !== undefined) return before;
     const transition = this.#compute(known, step.choice);
@@ -130,7 +118,7 @@ export class SmallMemberStates {
     const key = local.number * 16 + slot;
     const known = this.#remembering.get(key);
     if (known !== undefined) return known;
-    const member = this.#rebuild(this.#known(local.number));
+    const member = this.#rebuild(this.numbering.at(local.number));
     const from = memberIdOf(BigInt(slot + 1));
     const hello: RaftMessage = {
       type: "hello",
@@ -145,14 +133,7 @@ export class SmallMemberStates {
     return remembers;
   }
 
-  #known(number: number): Known {
-    const known = this.#all[number];
-    if (known === undefined) throw new Error(`no state of a member has the number ${number}`);
-    return known;
-  }
-
   #compute(from: Known, choice: Choice): Transition {
-    this.computed += 1;
     const { local } = from;
     const member = this.#rebuild(from);
     let outcome: ChoiceEffects;
@@ -163,7 +144,7 @@ export class SmallMemberStates {
       const broken = { rule: "assertion", text: error.message, message: error.text };
       return { to: local, sent: [], heard: undefined, changesHistory: false, broken };
     }
-    const { local: to } = this.#intern(local.slot, member, from, choice);
+    const to = this.#intern(member, from, choice);
     const sent = outcome.sent.map((message) => this.#messages.numberOf(message));
     const isHeard = outcome.acknowledged.length + outcome.served.length + outcome.abandoned.length > 0;
     const broken = brokenByItself(to) ?? (endsIncarnation(choice) ? undefined : brokenInOneIncarnation(local, to));
@@ -188,44 +169,39 @@ export class SmallMemberStates {
     return new SmallMember(memberIdOf(BigInt(slot + 1)), this.#scenario);
   }
 
-  #intern(slot: number, member: SmallMember, from: Known | undefined, choice: Choice | undefined): Known {
+  #intern(member: SmallMember, from: Known | undefined, choice: Choice | undefined): SmallMemberState {
     const { contents } = member;
-    const text = this.#canonicalForm.textOf(contents, this.#renamings[0] ?? []);
-    const number = this.#numbers.get(text);
-    if (number !== undefined) return this.#known(number);
-    const { raft, disk } = member;
+    const create = (number: number): Known => ({
+      local: this.#stateOf(member, number),
+      from,
+      choice,
+      transitions: new Map(),
+    });
+    return this.at(this.numbering.numberOf((renaming) => this.#canonicalForm.textOf(contents, renaming), create));
+  }
+
+  #stateOf(member: SmallMember, number: number): SmallMemberState {
+    const { id, raft, disk } = member;
     const entries: Entry[] = [];
     for (let index = 1; index <= raft.lastIndex; index++) {
       const entry = raft.entryAt(indexOf(index));
       if (entry !== undefined) entries.push(entry);
     }
-    const known: Known = {
-      local: {
-        number: this.#all.length,
-        slot,
-        role: raft.role,
-        term: raft.term,
-        votedFor: raft.votedFor,
-        commitIndex: raft.commitIndex,
-        appliedIndex: raft.appliedIndex,
-        log: this.#logNumberOf(entries),
-        diskLog: this.#logNumberOf(disk.entries),
-        diskTerm: disk.hardState.term,
-        diskCommitIndex: disk.hardState.commitIndex,
-        hasPendingWrites: member.hasPendingWrites,
-        rank: this.#rankOf(member),
-      },
-      from,
-      choice,
-      transitions: new Map(),
+    return {
+      number,
+      slot: Number(id) - 1,
+      role: raft.role,
+      term: raft.term,
+      votedFor: raft.votedFor,
+      commitIndex: raft.commitIndex,
+      appliedIndex: raft.appliedIndex,
+      log: this.#logNumberOf(entries),
+      diskLog: this.#logNumberOf(disk.entries),
+      diskTerm: disk.hardState.term,
+      diskCommitIndex: disk.hardState.commitIndex,
+      hasPendingWrites: member.hasPendingWrites,
+      rank: this.#rankOf(member),
     };
-    this.#numbers.set(text, known.local.number);
-    this.#all.push(known);
-    for (const [position, renaming] of this.#renamings.entries()) {
-      const renamed = `member ${position === 0 ? text : this.#canonicalForm.textOf(contents, renaming)}`;
-      this.hashes.push(hashText(renamed, 1), hashText(renamed, 2));
-    }
-    return known;
   }
 
   #rankOf({ id, raft, disk, hasPendingWrites }: SmallMember): number {

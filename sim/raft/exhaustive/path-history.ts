@@ -5,9 +5,9 @@
  * everything that a client had observed before the read was requested.
  */
 import type { BrokenRule } from "../../../scenarios/check/verdict.ts";
-import { hashText, type Renaming } from "./canonical-form.ts";
-import { Hash64List } from "./hash64-list.ts";
+import type { Renaming } from "./canonical-form.ts";
 import type { SmallMemberState, SmallMemberStates, Transition } from "./member-states.ts";
+import { Numbering } from "./numbering.ts";
 import { type Choice, endsIncarnation } from "./small-member.ts";
 
 interface CommittedEntry {
@@ -39,20 +39,12 @@ interface After {
 
 export class PathHistories {
   readonly #memberStates: SmallMemberStates;
-  readonly #renamings: readonly Renaming[];
-  readonly #numbers = new Map<string, number>();
-  readonly #all: PathHistory[] = [];
   readonly #after = new Map<Transition, Map<number, After>>();
-  readonly hashes: Hash64List;
+  readonly numbering: Numbering<PathHistory>;
 
-  constructor(options: { readonly memberStates: SmallMemberStates; readonly renamings: readonly Renaming[] }) {
-    this.#memberStates = options.memberStates;
-    this.#renamings = options.renamings;
-    this.hashes = new Hash64List(options.renamings.length);
-  }
-
-  get count(): number {
-    return this.#all.length;
+  constructor(memberStates: SmallMemberStates, renamings: readonly Renaming[]) {
+    this.#memberStates = memberStates;
+    this.numbering = new Numbering("history", renamings);
   }
 
   /** The history of an empty path. */
@@ -62,12 +54,12 @@ export class PathHistories {
 
   /** Highest committed index. */
   committedIndex(number: number): number {
-    return this.#at(number).committed.length;
+    return this.numbering.at(number).committed.length;
   }
 
   /** The entry that was committed at that index, as text; the index is in 1..committedIndex. */
   entryAt(number: number, index: number): string {
-    return this.#at(number).committed[index - 1]?.entry ?? "";
+    return this.numbering.at(number).committed[index - 1]?.entry ?? "";
   }
 
   /** Returns the history after a step of one member. Each combination is computed once. */
@@ -86,7 +78,7 @@ export class PathHistories {
   }
 
   #compute(number: number, from: SmallMemberState, transition: Transition, choice: Choice): After {
-    const history = this.#at(number);
+    const history = this.numbering.at(number);
     const { to, heard } = transition;
     const leaders = history.leaders.slice();
     if (to.role === "leader") {
@@ -136,7 +128,7 @@ export class PathHistories {
   incomplete(number: number, local: SmallMemberState): BrokenRule | undefined {
     if (local.role !== "leader") return undefined;
     const log = this.#memberStates.logAt(local.log);
-    const { committed } = this.#at(number);
+    const { committed } = this.numbering.at(number);
     for (let position = 0; position < committed.length; position++) {
       const { entry, term } = committed[position] as CommittedEntry;
       if (term >= local.term || log[position] === entry) continue;
@@ -148,23 +140,11 @@ export class PathHistories {
     return undefined;
   }
 
-  #at(number: number): PathHistory {
-    const history = this.#all[number];
-    if (history === undefined) throw new Error(`no annals have the number ${number}`);
-    return history;
-  }
-
   #intern(history: PathHistory): number {
-    const text = textOf(history, this.#renamings[0] ?? []);
-    const known = this.#numbers.get(text);
-    if (known !== undefined) return known;
-    this.#numbers.set(text, this.#all.length);
-    this.#all.push(history);
-    for (const renaming of this.#renamings) {
-      const renamed = `annals ${textOf(history, renaming)}`;
-      this.hashes.push(hashText(renamed, 1), hashText(renamed, 2));
-    }
-    return this.#all.length - 1;
+    return this.numbering.numberOf(
+      (renaming) => textOf(history, renaming),
+      () => history,
+    );
   }
 }
 

@@ -27,11 +27,7 @@ import type { SmallScenario } from "../../../scenarios/catalog/small/small-scena
 
 /** The possible steps of a member. Writes and reads are numbered from 0 over the whole path. */
 export type Choice =
-  | { readonly type: "timeout" }
-  | { readonly type: "heartbeat" }
-  | { readonly type: "crash" }
-  | { readonly type: "wipe" }
-  | { readonly type: "persist" }
+  | { readonly type: "timeout" | "heartbeat" | "crash" | "wipe" | "persist" }
   | { readonly type: "write"; readonly write: number }
   | { readonly type: "read"; readonly read: number }
   | { readonly type: "transfer"; readonly to: MemberId }
