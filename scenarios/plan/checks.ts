@@ -2,19 +2,8 @@
  * The names of the checks that a plan can request. check/all.ts describes each one.
  */
 
-const names = [
-  "linearizable",
-  "watch",
-  "leases",
-  "serializable",
-  "replicas",
-  "durable",
-  "progress",
-  "locks",
-  "rights",
-  "retention",
-  "corruption",
-] as const;
+const standard = ["linearizable", "watch", "leases", "serializable", "replicas", "durable", "progress"] as const;
+const names = [...standard, "locks", "rights", "retention", "corruption"] as const;
 
 export type CheckName = (typeof names)[number];
 
@@ -24,12 +13,4 @@ export const checkNames: readonly string[] = names;
 export const isCheckName = (name: string): name is CheckName => checkNames.includes(name);
 
 /** The checks of every scenario, unless it explains why one does not apply. */
-export const standardChecks: readonly string[] = [
-  "linearizable",
-  "watch",
-  "leases",
-  "serializable",
-  "replicas",
-  "durable",
-  "progress",
-];
+export const standardChecks: readonly string[] = standard;

@@ -42,21 +42,9 @@ export const lease: Shape = (value, place) =>
 
 // ---- operations ------------------------------------------------------------------------------------------------
 
-const op = oneOfTexts([
-  "range",
-  "put",
-  "deleteRange",
-  "txn",
-  "compact",
-  "leaseGrant",
-  "leaseRevoke",
-  "leaseKeepAlive",
-  "leaseTimeToLive",
-  "hashKv",
-  "look",
-  "auth",
-  "login",
-]);
+/** `byTag` has checked these two fields before it selects a shape. */
+const op = name;
+const change = name;
 
 const rangeOptions: Fields = {
   rangeEnd: bytes,
@@ -75,30 +63,20 @@ const range = either(
   (value) => isRecord(value) && Object.hasOwn(value, "revisionBack"),
 );
 
-const operand: { readonly [target: string]: Shape } = {
-  version: revision,
-  create: revision,
-  mod: revision,
-  value: bytes,
-  lease: (value, place) => (value === "0" ? undefined : lease(value, place)),
-};
 const lastSeen = objectOf({ lastSeen: oneOfTexts(["mod", "value", "version"]) });
-const compareOf = (target: string, own: Shape): Shape => {
-  const filledIn = either({ yes: lastSeen, no: own }, isRecord);
-  return objectOf(
-    {
-      target: oneOfTexts([target]),
-      result: oneOfTexts(["equal", "greater", "less", "notEqual"]),
-      key: bytes,
-      operand: filledIn,
-    },
+const result = oneOfTexts(["equal", "greater", "less", "notEqual"]);
+const compareOf = (own: Shape): Shape =>
+  objectOf(
+    { target: name, result, key: bytes, operand: either({ yes: lastSeen, no: own }, isRecord) },
     { rangeEnd: bytes },
   );
-};
-const compare = byTag(
-  "target",
-  Object.fromEntries(Object.entries(operand).map(([target, own]) => [target, compareOf(target, own)])),
-);
+const compare = byTag("target", {
+  version: compareOf(revision),
+  create: compareOf(revision),
+  mod: compareOf(revision),
+  value: compareOf(bytes),
+  lease: compareOf((value, place) => (value === "0" ? undefined : lease(value, place))),
+});
 
 const branch = listOf(later(() => kvOperation));
 const kvShapes: { readonly [op: string]: Shape } = {
@@ -112,16 +90,6 @@ const kvShapes: { readonly [op: string]: Shape } = {
 };
 const kvOperation: Shape = byTag("op", kvShapes);
 
-const change = oneOfTexts([
-  "enable",
-  "addUser",
-  "changePassword",
-  "addRole",
-  "grantRole",
-  "revokeRole",
-  "grantRange",
-  "revokeRange",
-]);
 const withPassword = objectOf({ op, change, user: name, password: name });
 const withRole = objectOf({ op, change, user: name, role: name });
 const right = oneOfTexts(["read", "write", "readWrite"]);

@@ -2,7 +2,7 @@
  * The faults of a program under test, as plain data: those of members, and those of the program's own clients and
  * processes. A fault and its repair are one item, so that shrinking removes both.
  */
-import { type Fault, type FaultOf, repairOf } from "../plan/faults.ts";
+import { type Fault, type FaultName, type FaultOf, repairOf } from "../plan/faults.ts";
 
 /**
  * A client or a process: its name, or a position among them, modulo their number. In a fault with `when`, "self" is the
@@ -115,6 +115,21 @@ export interface ProgramFault {
 }
 
 type AnyFault = ProgramFault["fault"];
+
+/** For `faultline list faults`. */
+export const programFaultMeanings: { readonly [Name in Exclude<AnyFault["fault"], FaultName>]: string } = {
+  cutOff: "The messages of a client are held without an error, and arrive after the repair.",
+  disconnect: "The connections of a client break, and new ones are refused.",
+  loseReply: "The next call of a client takes effect, but its connection breaks before the reply.",
+  slowClient: "Each message of a client takes longer, in both directions.",
+  killProcess: "A process of the program is killed (SIGKILL).",
+  restartProcess: "A process of the program runs again from its beginning.",
+  pauseProcess: "A process of the program stops running while time goes on (SIGSTOP).",
+  resumeProcess: "A paused process of the program continues.",
+  moveClock: "The wall clock of a process of the program jumps.",
+  stallProcess: "Goroutines of a Go package sleep before the locks, sends and selects of some functions.",
+  compact: "An operator compacts at the current revision.",
+};
 
 export const isMemberFault = (fault: AnyFault): fault is Fault =>
   !("client" in fault || "process" in fault) && fault.fault !== "compact";

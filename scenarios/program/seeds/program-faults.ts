@@ -17,18 +17,25 @@ import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 
 /** The kinds whose faults are numbered first. `FAULTLINE_SEED=25:4` keeps its meaning when further kinds are added. */
 export const basicFaultKinds = ["partitions", "crashes", "pauses", "lostReplies", "compactions"] as const;
-export const programFaultKinds = [
-  ...basicFaultKinds,
-  "criticalMoments",
-  "processCrashes",
-  "processPauses",
-  "clockJumps",
-  "slowClients",
-  "slowDisks",
-  "stalls",
-] as const;
+/** All kinds, the basic ones first. */
+export const faultKindMeanings = {
+  partitions: "Members are cut off from each other, or a client from all members.",
+  crashes: "One member or all crash or lose power, and restart.",
+  pauses: "A member stops running for a while.",
+  lostReplies: "Calls take effect, but their replies are lost.",
+  compactions: "An operator compacts again and again.",
+  criticalMoments: "A client is disconnected or cut off just before or after a request, a reply or an event.",
+  processCrashes: "A process of the program is killed and restarted.",
+  processPauses: "A process of the program is paused for a while.",
+  clockJumps:
+    "The wall clock of a process of the program is ahead or behind for a while; in faultline run only for a Go package.",
+  slowClients: "The messages of a client take longer for a while.",
+  slowDisks: "The syncs of a member take longer for a while.",
+  stalls: "Goroutines of a Go package in virtual time sleep at locks, sends and selects.",
+};
 /** A class of faults that `simulate` and `faultline run` generate from the seed. */
-export type ProgramFaultKind = (typeof programFaultKinds)[number];
+export type ProgramFaultKind = keyof typeof faultKindMeanings;
+export const programFaultKinds = Object.keys(faultKindMeanings) as readonly ProgramFaultKind[];
 
 /** A sequence of faults that do not overlap. Faults of different tracks do. */
 interface Track {

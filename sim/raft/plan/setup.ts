@@ -3,7 +3,7 @@
  */
 
 import type { MemberConfig } from "../../../core/raft-only.ts";
-import { objectOf, oneOfTexts, type Shape, trueOrFalse, wholeNumber } from "../../../scenarios/shape.ts";
+import { objectOf, oneOfTexts, type Shape, trueOrFalse, type ValueOf, wholeNumber } from "../../../scenarios/shape.ts";
 
 export const memberNames = ["n1", "n2", "n3", "n4", "n5", "n6"];
 export const finalChecks = [
@@ -18,24 +18,7 @@ export const finalChecks = [
 ] as const;
 export type FinalCheck = (typeof finalChecks)[number];
 
-export interface RaftSetup {
-  /** Members are numbered from n1: first voters, then learners, then spares, which start when a change adds them. */
-  readonly voters: number;
-  readonly learners: number;
-  readonly spares: number;
-  /** Writes finish in `sync` steps; false: at once. */
-  readonly slowDisks: boolean;
-  /** Members tick in turn, at nearly the same speed; false: any member may tick at any time. */
-  readonly clocks: boolean;
-  /** A starting member asks the others whether it lost state; false: it trusts its disk, and loses nothing. */
-  readonly recovery: boolean;
-  /** Core's log store writes and reads bytes; false: only a model of the log exists, which is faster. */
-  readonly logFormat: boolean;
-  readonly finalCheck: FinalCheck;
-  readonly config: Pick<MemberConfig, keyof typeof configFields> & { readonly distrustDisk?: boolean };
-}
-
-const atLeast = (min: number): Shape => wholeNumber({ min, max: 1_000_000 });
+const atLeast = (min: number): Shape<number> => wholeNumber({ min, max: 1_000_000 });
 
 /** Some sizes may be smaller than a real member allows, so that a short run reaches them. */
 const configFields = {
@@ -53,19 +36,25 @@ const configFields = {
   snapshotCatchUpEntries: atLeast(0),
   snapshotChunkBytes: atLeast(8),
   segmentBytesMax: atLeast(200),
-};
+} satisfies { readonly [Field in keyof MemberConfig]?: Shape<MemberConfig[Field]> };
 
 const fieldsShape = objectOf({
+  /** Members are numbered from n1: first voters, then learners, then spares, which start when a change adds them. */
   voters: wholeNumber({ min: 1, max: 5 }),
   learners: wholeNumber({ min: 0, max: 5 }),
   spares: wholeNumber({ min: 0, max: 5 }),
+  /** Writes finish in `sync` steps; false: at once. */
   slowDisks: trueOrFalse,
+  /** Members tick in turn, at nearly the same speed; false: any member may tick at any time. */
   clocks: trueOrFalse,
+  /** A starting member asks the others whether it lost state; false: it trusts its disk, and loses nothing. */
   recovery: trueOrFalse,
+  /** Core's log store writes and reads bytes; false: only a model of the log exists, which is faster. */
   logFormat: trueOrFalse,
   finalCheck: oneOfTexts(finalChecks),
   config: objectOf(configFields, { distrustDisk: trueOrFalse }),
 });
+export type RaftSetup = ValueOf<typeof fieldsShape>;
 const hasValidFields = (value: unknown): value is RaftSetup => fieldsShape(value, "") === undefined;
 
 export const setupShape: Shape = (setup, place) => {

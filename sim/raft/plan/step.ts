@@ -4,7 +4,15 @@
  */
 
 import type { RaftMessage } from "../../../core/raft-only.ts";
-import { byTag, type Fields, listOf, objectOf, oneOfTexts, type Shape, wholeNumber } from "../../../scenarios/shape.ts";
+import {
+  byTag,
+  listOf,
+  objectOf,
+  oneOfTexts,
+  type Shape,
+  type ValuesOf,
+  wholeNumber,
+} from "../../../scenarios/shape.ts";
 import { memberNames } from "./setup.ts";
 
 export const changeKinds = ["addLearner", "addVoter", "remove", "promote", "demote"] as const;
@@ -22,26 +30,12 @@ export interface MessageStep {
   readonly skip: number;
 }
 
-export type MemberStep = { readonly member: string } & (
-  | { readonly step: "start" | "read" | "compact" | "copyDisk" | "wipeDisk" | "setClockBack" }
-  | { readonly step: "tick" | "pause"; readonly ticks: number }
-  | { readonly step: "sync"; readonly writes: number }
-  | { readonly step: "batch"; readonly inputs: number }
-  | { readonly step: "write"; readonly commands: number; readonly sizeBytes: number }
-  | { readonly step: "change"; readonly changes: readonly MemberChange[] }
-  | { readonly step: "transfer" | "connect" | "cut" | "sendSnapshot"; readonly to: string }
-  | { readonly step: "sendEntries"; readonly to: string; readonly back: number; readonly entries: number }
-  | { readonly step: "crash" | "damageLog" | "probeCrash" | "probeDamage"; readonly seed: number }
-  | { readonly step: "crashAfter"; readonly outputs: number; readonly seed: number }
-  | { readonly step: "restoreDisk" | "restoreFiles"; readonly back: number }
-);
-
-export type RaftStep =
-  | MessageStep
-  | MemberStep
-  | { readonly step: "partition"; readonly members: readonly string[] }
-  | { readonly step: "run"; readonly ticks: number }
-  | { readonly step: "heal" | "settle" };
+type Name = keyof typeof stepFields;
+type StepOf<Names extends Name> = {
+  [Each in Names]: ValuesOf<{ step: Shape<Each> } & (typeof stepFields)[Each]>;
+}[Names];
+export type RaftStep = MessageStep | StepOf<Exclude<Name, MessageStep["step"]>>;
+export type MemberStep = Extract<RaftStep, { readonly member: string }>;
 
 const messageTypes: { readonly [Type in RaftMessage["type"]]: true } = {
   preVote: true,
@@ -71,7 +65,7 @@ const count = wholeNumber({ min: 1, max: 100 });
 const position = wholeNumber({ min: 0, max: 1_000_000 });
 const message = { type: oneOfTexts(Object.keys(messageTypes)), from: member, to: member, skip: position };
 
-const stepFields: { readonly [Name in RaftStep["step"]]: Fields } = {
+const stepFields = {
   deliver: message,
   drop: message,
   duplicate: message,
