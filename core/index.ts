@@ -5,6 +5,7 @@ export { releaseOf } from "./apply/cluster-version.ts";
 export { decodeCommand } from "./apply/command.ts";
 export { keyEntryCheck, type LoggedRequest, logPlaceKeys, restoredLog, restoreState } from "./apply/restore.ts";
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
+export type { AuthChange } from "./auth/change.ts";
 export type { Credential } from "./auth/identity.ts";
 export { ByteWriter, bytesOfId } from "./bytes/byte-io.ts";
 export { ByteSlab } from "./bytes/byte-slab.ts";

@@ -4,6 +4,7 @@
  */
 import {
   type Answer,
+  type AuthChange,
   bytesOfText,
   type Compare,
   type CompareOperand,
@@ -29,7 +30,6 @@ import {
 import type {
   AuthOperation,
   CompareOperation,
-  DeleteRangeOperation,
   HistoryWatchEvent,
   KvOperation,
   Operation,
@@ -94,7 +94,10 @@ const statusRequests: { readonly [At in StatusTopic]: Request } = {
   roles: { type: "roleList" },
 };
 
-function authRequestOf(operation: AuthOperation): Request {
+/** A request that changes users, roles or authentication. */
+export type AuthChangeRequest = Extract<Request, { type: Exclude<AuthChange["type"], "authenticate"> }>;
+
+export function authRequestOf(operation: AuthOperation): AuthChangeRequest {
   switch (operation.change) {
     case "enable":
       return { type: "authEnable" };
@@ -125,10 +128,17 @@ function kvRequestOf(operation: KvOperation): KvRequest {
       return rangeRequestOf(operation);
     case "put":
       return putRequestOf(operation);
-    case "deleteRange":
-      return deleteRequestOf(operation);
+    case "deleteRange": {
+      const { key, rangeEnd } = keyRangeOf(operation);
+      return { type: "deleteRange", key, rangeEnd, prevKv: operation.prevKv === true };
+    }
     case "txn":
-      return txnRequestOf(operation);
+      return {
+        type: "txn",
+        compares: operation.compares.map(compareOf),
+        success: operation.success.map(kvRequestOf),
+        failure: operation.failure.map(kvRequestOf),
+      };
     default:
       return unreachable(operation);
   }
@@ -171,20 +181,6 @@ function putRequestOf(operation: PutOperation): PutRequest {
     prevKv: operation.prevKv === true,
     ignoreValue: operation.ignoreValue === true,
     ignoreLease: operation.ignoreLease === true,
-  };
-}
-
-function deleteRequestOf(operation: DeleteRangeOperation): DeleteRangeRequest {
-  const { key, rangeEnd } = keyRangeOf(operation);
-  return { type: "deleteRange", key, rangeEnd, prevKv: operation.prevKv === true };
-}
-
-function txnRequestOf(operation: TxnOperation): TxnRequest {
-  return {
-    type: "txn",
-    compares: operation.compares.map(compareOf),
-    success: operation.success.map(kvRequestOf),
-    failure: operation.failure.map(kvRequestOf),
   };
 }
 

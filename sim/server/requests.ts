@@ -5,8 +5,8 @@ import { assert, type MemberConfig, noLease, type Request, type TxnOperation } f
 import type { CommandRequest } from "../../core/store-only.ts";
 import type { LoginOperation } from "../../scenarios/history/history.ts";
 import { requestOf } from "../../scenarios/session/convert.ts";
-import type { Command, KeyRead, Query, UserChange } from "../store/operations.ts";
-import { commandRequestOf, idOfMember, readRequestOf, releaseOfMinor } from "../store/requests.ts";
+import type { Command, KeyRead, Query } from "../store/operations.ts";
+import { commandRequestOf, idOfMember, readRequestOf, releaseOfMinor, userRequestOf } from "../store/requests.ts";
 import type { MemberOperation, unsentOperations } from "./plan.ts";
 
 /** An operation without placeholders. */
@@ -67,22 +67,6 @@ const isOfOperator = (
   request: CommandRequest,
 ): request is Extract<CommandRequest, { type: (typeof operatorTypes)[number] }> =>
   operatorTypes.some((type) => type === request.type);
-
-function userRequestOf(change: UserChange): Request {
-  switch (change.change) {
-    case "disable":
-      return { type: "authDisable" };
-    case "deleteUser":
-      return { type: "userDelete", name: change.user };
-    case "addUserWithoutPassword":
-      return { type: "userAdd", name: change.user, password: "", noPassword: true };
-    case "deleteRole":
-      return { type: "roleDelete", role: change.role };
-    default:
-      // A history records all other changes.
-      return requestOf(change);
-  }
-}
 
 /** What the model executes for a write, and what its entry contains. A lease id of 0 stands for any id. */
 export interface Write {

@@ -12,7 +12,7 @@ import {
   unreachable,
 } from "../../core/index.ts";
 import type { AuthChange, CommandRequest } from "../../core/store-only.ts";
-import { keyRangeOf, requestOf } from "../../scenarios/session/convert.ts";
+import { type AuthChangeRequest, authRequestOf, requestOf } from "../../scenarios/session/convert.ts";
 import { initialCluster, type ListedMember, learnersMax } from "./model/cluster.ts";
 import type { Command, KeyRead, Query, UserChange } from "./operations.ts";
 
@@ -90,38 +90,28 @@ export function commandRequestOf(command: Command): CommandRequest {
   }
 }
 
-/** A password serves as its own hash. */
-function authChangeOf(operation: UserChange): AuthChange {
-  switch (operation.change) {
-    case "enable":
-      return { type: "authEnable" };
+export function userRequestOf(change: UserChange): AuthChangeRequest {
+  switch (change.change) {
     case "disable":
       return { type: "authDisable" };
-    case "addUser":
-      return { type: "userAdd", name: operation.user, passwordHash: operation.password, noPassword: false };
-    case "addUserWithoutPassword":
-      return { type: "userAdd", name: operation.user, passwordHash: "", noPassword: true };
-    case "changePassword":
-      return { type: "userChangePassword", name: operation.user, passwordHash: operation.password };
     case "deleteUser":
-      return { type: "userDelete", name: operation.user };
-    case "grantRole":
-      return { type: "userGrantRole", name: operation.user, role: operation.role };
-    case "revokeRole":
-      return { type: "userRevokeRole", name: operation.user, role: operation.role };
-    case "addRole":
-      return { type: "roleAdd", role: operation.role };
+      return { type: "userDelete", name: change.user };
+    case "addUserWithoutPassword":
+      return { type: "userAdd", name: change.user, password: "", noPassword: true };
     case "deleteRole":
-      return { type: "roleDelete", role: operation.role };
-    case "grantRange": {
-      const permission = { type: operation.right, ...keyRangeOf(operation) };
-      return { type: "roleGrantPermission", role: operation.role, permission };
-    }
-    case "revokeRange":
-      return { type: "roleRevokePermission", role: operation.role, ...keyRangeOf(operation) };
+      return { type: "roleDelete", role: change.role };
     default:
-      return unreachable(operation);
+      // A history records all other changes.
+      return authRequestOf(change);
   }
+}
+
+/** A password serves as its own hash. */
+function authChangeOf(operation: UserChange): AuthChange {
+  const request = userRequestOf(operation);
+  if (!("password" in request)) return request;
+  const { password: passwordHash, ...rest } = request;
+  return { ...rest, passwordHash };
 }
 
 function memberRequestOf({ changes }: Extract<Command, { op: "changeMembers" }>): CommandRequest {
