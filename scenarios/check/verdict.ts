@@ -140,9 +140,17 @@ export function resultOf(
   };
 }
 
+/** The result of a check that looks into the members instead of the history, and ends at the first broken rule. */
+export const resultOfRule = (name: string, broken: BrokenRule | undefined, judged: number, holdsDetail: string) =>
+  resultOf(name, broken === undefined ? [] : [{ ...broken, calls: [], watches: [] }], judged, holdsDetail);
+
 export function unknownResult(name: string, judged: number, detail: string): CheckResult {
   return { name, verdict: "unknown", detail, violations: [], judged };
 }
+
+/** The result of a check that has found nothing, but needs the order of writes to judge its `subjects`. */
+export const unorderedResult = (name: string, judged: number, subjects: string): CheckResult =>
+  unknownResult(name, judged, `there is no verified order of writes to compare the ${subjects} with`);
 
 /** The detail of a history in which nothing was tested. */
 export const noAnswerText = (calls: number): string =>

@@ -2,7 +2,7 @@
  * Makes an ordinary scope of a small one. Its results have the same form as those of a cluster.
  */
 
-import { type BrokenRule, type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { type BrokenRule, resultOfRule, worstVerdict } from "../../scenarios/check/verdict.ts";
 import { shrinkSteps } from "../../scenarios/findings/shrink-steps.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
@@ -66,8 +66,8 @@ function resultOf(
       ? runSteps(small, given, { onStep })
       : runSeed(small, given.seed, { variations: given.variations, onStep });
   const { plan, events, digest, limit, lossUndone, broken } = first;
-  const checks = [checkOf("rules", events, broken, "no rule was broken")];
-  if (verify) checks.push(checkOf("repeatable", events, differenceOf(small, first), "two runs of the plan agree"));
+  const checks = [resultOfRule("rules", broken, events, "no rule was broken")];
+  if (verify) checks.push(resultOfRule("repeatable", differenceOf(small, first), events, "two runs of the plan agree"));
   return {
     scope: plan.scope,
     scenario: plan.scope,
@@ -84,17 +84,6 @@ function resultOf(
     operations: plan.steps.length,
     ...(limit === undefined ? {} : { limit }),
     ...(lossUndone ? { lossUndone } : {}),
-  };
-}
-
-function checkOf(name: string, judged: number, broken: BrokenRule | undefined, success: string): CheckResult {
-  if (broken === undefined) return { name, judged, verdict: "holds", detail: success, violations: [] };
-  return {
-    name,
-    judged,
-    verdict: "violated",
-    detail: broken.text,
-    violations: [{ ...broken, calls: [], watches: [] }],
   };
 }
 

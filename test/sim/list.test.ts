@@ -33,7 +33,7 @@ const scenarioNames = () => [
 /** Worlds create their results in place, so only the sources show their names. */
 const namesOfResults = () =>
   namesInSources([
-    /\b(?:resultOf|unknownResult|checkOf)\(\s*"([a-z-]+)"/g,
+    /\b(?:resultOf|resultOfRule|unknownResult)\(\s*"([a-z-]+)"/g,
     /\bname: "([a-z-]+)",\s+(?:verdict: "\w+",\s+detail|violations)\b/g,
     /\bconst \w+Check = "([a-z-]+)"/g,
   ]);

@@ -9,7 +9,7 @@ import { firstIndex } from "../../binary-search.ts";
 import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
 import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unorderedResult, type Violation } from "../verdict.ts";
 import {
   clockFaultOf,
   guaranteesAt,
@@ -27,19 +27,10 @@ export function checkLeases(context: CheckContext): CheckResult {
   const { history, log } = context;
   const leases = operationsByLease(history.ops);
   if (leases.length === 0) return resultOf("leases", [], 0, "no leases were used");
-  const violations: Violation[] = [];
   const check = new LeaseCheck(context, leases.length === 1);
-  for (const operations of leases) {
-    for (const violation of check.check(operations)) violations.push(violation);
-  }
-  const result = resultOf(
-    "leases",
-    violations,
-    leases.length,
-    `${leases.length} leases ended neither too early nor too late`,
-  );
-  if (log.exact || result.verdict === "violated") return result;
-  return { ...result, verdict: "unknown", detail: "there is no verified order of writes to compare the leases with" };
+  const violations = leases.flatMap((operations) => [...check.check(operations)]);
+  if (violations.length === 0 && !log.exact) return unorderedResult("leases", leases.length, "leases");
+  return resultOf("leases", violations, leases.length, `${leases.length} leases ended neither too early nor too late`);
 }
 
 class LeaseCheck {

@@ -5,7 +5,7 @@
 
 import { answerWrote, mayWrite } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 
 export function checkProgress(context: CheckContext): CheckResult {
   const name = "progress";
@@ -30,13 +30,7 @@ export function checkProgress(context: CheckContext): CheckResult {
   }
   const last = context.events.at(-1);
   const endMs = last === undefined || last.type === "meta" ? 0 : last.atMs;
-  const unknown = (detail: string): CheckResult => ({
-    name,
-    verdict: "unknown",
-    detail,
-    violations: [],
-    judged: tried,
-  });
+  const unknown = (detail: string): CheckResult => unknownResult(name, tried, detail);
   if (tried === 0) return unknown("no client tried to write in the liveness phase");
   if (endMs < beganMs + boundMs)
     return unknown(`the run ended ${Math.round(endMs - beganMs)} ms after healing, before the time limit`);

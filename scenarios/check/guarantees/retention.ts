@@ -6,7 +6,7 @@
 import type { AutoCompactionEvent } from "../../history/history.ts";
 import type { Op } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unorderedResult, type Violation } from "../verdict.ts";
 
 export function checkRetention(context: CheckContext): CheckResult {
   const violations: Violation[] = [];
@@ -21,18 +21,8 @@ export function checkRetention(context: CheckContext): CheckResult {
     if (violation !== undefined) violations.push(violation);
   }
   if (judged === 0) return resultOf("retention", [], 0, "there was no automatic compaction");
-  const result = resultOf(
-    "retention",
-    violations,
-    judged,
-    `${judged} automatic compactions kept the protected revisions`,
-  );
-  if (context.log.exact || result.verdict === "violated") return result;
-  return {
-    ...result,
-    verdict: "unknown",
-    detail: "there is no verified order of writes to compare the compactions with",
-  };
+  if (violations.length === 0 && !context.log.exact) return unorderedResult("retention", judged, "compactions");
+  return resultOf("retention", violations, judged, `${judged} automatic compactions kept the protected revisions`);
 }
 
 function violationOf(context: CheckContext, event: AutoCompactionEvent, at: number): Violation | undefined {

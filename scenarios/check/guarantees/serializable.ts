@@ -7,7 +7,7 @@ import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
 import { staleReadsOf } from "../stale-reads.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type CheckResult, resultOf, unknownResult, unorderedResult, type Violation } from "../verdict.ts";
 
 export function checkSerializable(context: CheckContext): CheckResult {
   const { history, log } = context;
@@ -16,21 +16,13 @@ export function checkSerializable(context: CheckContext): CheckResult {
   const violations = readsThatGoBack(context);
   if (log.past === undefined) {
     if (violations.length > 0) return resultOf("serializable", violations, reads.length, "");
-    const detail = "there is no verified order of writes to compare the reads with";
-    return { name: "serializable", verdict: "unknown", detail, violations: [], judged: reads.length };
+    return unorderedResult("serializable", reads.length, "reads");
   }
   violations.push(...context.fit.wrongReads);
   if (violations.length === 0 && context.fit.readsUnsettled) {
     const detail =
       "the reads contradict the order that was found, and the search for another one reached its limit; a watch on all keys would settle it";
-    return {
-      name: "serializable",
-      verdict: "unknown",
-      detail,
-      violations: [],
-      judged: reads.length,
-      isOutOfSteps: true,
-    };
+    return { ...unknownResult("serializable", reads.length, detail), isOutOfSteps: true };
   }
   return resultOf(
     "serializable",

@@ -3,14 +3,14 @@
  * legal.
  */
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf } from "../verdict.ts";
+import { type CheckResult, resultOf, unknownResult } from "../verdict.ts";
 
 export function checkWatches(context: CheckContext): CheckResult {
   const { history, log, fit } = context;
   const { violations, events } = fit.watches;
   if (violations.length === 0 && fit.watchesUnsettled) {
     const detail = "the events contradict the order that was found, and the search for another one reached its limit";
-    return { name: "watch", verdict: "unknown", detail, violations: [], judged: events, isOutOfSteps: true };
+    return { ...unknownResult("watch", events, detail), isOutOfSteps: true };
   }
   const against = log.exact ? "the complete log" : "what answered writes report (there is no verified order)";
   return resultOf(
