@@ -87,11 +87,6 @@ export function allChecks(options: CheckOptions = {}): readonly Check[] {
   return checksByNames(checkNames, options) ?? [];
 }
 
-/** @returns undefined if the name is unknown */
-export function checkByName(name: string, options: CheckOptions = {}): Check | undefined {
-  return checksByNames([name], options)?.[0];
-}
-
 /** Returns checks that share derived data, or undefined if a name is unknown. */
 export function checksByNames(names: readonly string[], options: CheckOptions = {}): readonly Check[] | undefined {
   const complete = { ...defaultCheckOptions, ...options };

@@ -9,11 +9,11 @@
  */
 import { readFileSync } from "node:fs";
 import { allChecks } from "../../scenarios/check/all.ts";
-import { parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { checkJepsen } from "../../scenarios/check/jepsen/jepsen.ts";
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
 import { checkIndependentKeys } from "../../scenarios/check/order/search/independent-keys.ts";
 import { compileHistory } from "../../scenarios/history/compile-history.ts";
+import { parseHistory } from "../check/history-kit.ts";
 import { history, independentKeys, type KeyWorkload, type Workload } from "./history-load.ts";
 
 function time<Result>(work: () => Result): { readonly ms: number; readonly result: Result } {

@@ -2,8 +2,7 @@
  * The text of a violation must show the field in which the expected and the actual answer differ.
  */
 import { describe, expect, test } from "vitest";
-import { checkByName } from "../../scenarios/check/all.ts";
-import { kv, putEvent, Recorder } from "./history-kit.ts";
+import { checkByName, kv, putEvent, Recorder } from "./history-kit.ts";
 
 const textOf = (check: string, { events }: Recorder): string | undefined =>
   checkByName(check, {})?.check(events, { steps: 100_000 }).violations[0]?.text;

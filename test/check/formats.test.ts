@@ -4,10 +4,10 @@ import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { FormatName } from "../../scenarios/check/formats/format.ts";
-import { parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { FormatError } from "../../scenarios/history/text/records.ts";
 import { planOf, runPlan } from "../../sim/cluster/runner.ts";
 import { generate } from "./generate.ts";
+import { parseHistory } from "./history-kit.ts";
 
 const folder = new URL("./histories/", import.meta.url);
 const read = (name: string): string => readFileSync(new URL(name, folder), "utf8");

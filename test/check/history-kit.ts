@@ -2,6 +2,9 @@
  * Builds histories by hand with short function names for events. The order of the calls gives the positions. Times are
  * given, or advance by 10 ms.
  */
+import { type CheckOptions, checksByNames } from "../../scenarios/check/all.ts";
+import type { FormatName, ParsedHistory } from "../../scenarios/check/formats/format.ts";
+import { HistoryParser } from "../../scenarios/check/formats/parse.ts";
 import {
   closedByClient,
   type HistoryEvent,
@@ -171,3 +174,12 @@ export const deleteEvent = (key: string, modRevision: number, prevKv?: HistoryKe
   kv: { key, value: "", createRevision: 0, modRevision, version: 0, lease: "0" },
   ...(prevKv === undefined ? {} : { prevKv }),
 });
+
+export const checkByName = (name: string, options?: CheckOptions) => checksByNames([name], options)?.[0];
+
+/** Parses a whole text. */
+export function parseHistory(text: string, format?: FormatName): ParsedHistory {
+  const parser = new HistoryParser({ format });
+  parser.push(text);
+  return parser.end();
+}

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
-import { parseHistory } from "../../scenarios/check/formats/parse.ts";
 import { FormatError } from "../../scenarios/history/text/records.ts";
+import { parseHistory } from "./history-kit.ts";
 
 const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 

@@ -1,12 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { checkByName } from "../../scenarios/check/all.ts";
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { isLinearizable } from "./brute-force.ts";
 import { faultNames, type GenerateOptions, generate, HistoryRandom } from "./generate.ts";
-import { found, kv, Recorder } from "./history-kit.ts";
+import { checkByName, found, kv, Recorder } from "./history-kit.ts";
 
 const check = (recorder: Recorder, steps = 100_000): CheckResult | undefined =>
   checkByName("linearizable")?.check(recorder.events, { steps });

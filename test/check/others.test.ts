@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { allChecks, checkByName, checksByNames } from "../../scenarios/check/all.ts";
+import { allChecks, checksByNames } from "../../scenarios/check/all.ts";
 import type { CheckOptions } from "../../scenarios/check/context.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { generate, HistoryRandom } from "./generate.ts";
-import { deleteEvent, found, kv, putEvent, Recorder } from "./history-kit.ts";
+import { checkByName, deleteEvent, found, kv, putEvent, Recorder } from "./history-kit.ts";
 
 function check(name: string, recorder: Recorder, options: CheckOptions = {}): CheckResult | undefined {
   return checkByName(name, options)?.check(recorder.events, { steps: 100_000 });

@@ -4,7 +4,6 @@
 import { expect, test } from "vitest";
 import { bytesOfText, type Reply } from "../../core/index.ts";
 import { divergenceOf } from "../../reports/explain/divergence.ts";
-import { checkByName } from "../../scenarios/check/all.ts";
 import {
   compareAndSet,
   compareAndSetAnswer,
@@ -19,6 +18,7 @@ import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/h
 import { unreported } from "../../scenarios/history/operations.ts";
 import { type FinalOutput, FinalSession } from "../../scenarios/session/final.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import { checkByName } from "./history-kit.ts";
 
 let lastId = 1_000;
 

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { checkByName } from "../../scenarios/check/all.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { Recorder } from "./history-kit.ts";
+import { checkByName, Recorder } from "./history-kit.ts";
 
 type Retention = Extract<HistoryEvent, { type: "autoCompaction" }>["retention"];
 

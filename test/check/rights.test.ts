@@ -2,10 +2,9 @@
  * Histories of users and roles that the check of rights must accept, or must reject.
  */
 import { describe, expect, test } from "vitest";
-import { checkByName } from "../../scenarios/check/all.ts";
 import type { AuthOperation, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { isCovered } from "../../scenarios/model/rights.ts";
-import { Recorder } from "./history-kit.ts";
+import { checkByName, Recorder } from "./history-kit.ts";
 
 const denied = "etcdserver: permission denied";
 const put = (key: string, more: object = {}): Operation => ({ op: "put", key, value: "v", ...more });

@@ -1,8 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { checkByName } from "../../scenarios/check/all.ts";
 import type { CheckOptions } from "../../scenarios/check/context.ts";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import { deleteEvent, kv, putEvent, Recorder } from "./history-kit.ts";
+import { checkByName, deleteEvent, kv, putEvent, Recorder } from "./history-kit.ts";
 
 const check = (recorder: Recorder, options: CheckOptions = {}): CheckResult | undefined =>
   checkByName("watch", options)?.check(recorder.events, { steps: 100_000 });

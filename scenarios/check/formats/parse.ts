@@ -126,10 +126,3 @@ function formatOf(first: Fields): FormatName {
   if (isRobustnessObject(first)) return "etcd-robustness";
   return first["type"] === "meta" && !("scenario" in first) ? "kv-jsonl" : "faultline";
 }
-
-/** Parses a whole text. @throws as {@link HistoryParser} */
-export function parseHistory(text: string, format?: FormatName): ParsedHistory {
-  const parser = new HistoryParser({ format });
-  parser.push(text);
-  return parser.end();
-}
