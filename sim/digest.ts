@@ -144,10 +144,6 @@ export class Digest implements FieldVisitor {
     }
   }
 
-  equals(other: Digest): boolean {
-    return this.#low === other.#low && this.#high === other.#high;
-  }
-
   /** 32 bits of the state, for comparing two runs event by event. */
   get word(): number {
     return this.#low ^ this.#high;

@@ -12,18 +12,13 @@ export interface Watched {
   readonly raft: RaftView;
   readonly appliedIndex: number;
   readonly currentRevision: number;
-  readonly compactRevision: number;
   /** True while the member cannot hash its keys. */
   readonly isLoading?: boolean;
-  hashKv(
-    revision: number,
-  ):
-    | { readonly ok: true; readonly hash: number; readonly compactRevision: number; readonly hashRevision: number }
-    | { readonly ok: false };
+  hashKv(revision: number): ({ readonly ok: true } & Hashed) | { readonly ok: false };
   /** Hash of users, roles and whether authentication is enabled. */
   authHash(): number;
   /** The hash of the current revision. It reads only what is new since the last call. */
-  runningHash(): { readonly hash: number; readonly compactRevision: number; readonly hashRevision: number };
+  runningHash(): Hashed;
 }
 
 /** The last observed state of a member's current process. */
@@ -202,7 +197,7 @@ export class Invariants {
         while (committed.length < index) committed.push(undefined);
         committed[index] = entry;
         this.#committedIn[index] = raft.term;
-      } else if (known !== entry && !sameEntry(known, entry)) {
+      } else if (!isSameEntry(known, entry)) {
         this.#break("committed-differs", slot, known.term, entry.term, `the entries at index ${index} differ`);
         return;
       }
@@ -217,7 +212,7 @@ export class Invariants {
       const left = entryOf(a, index);
       const right = entryOf(b, index);
       this.#checked += 1;
-      if (left === right || left === undefined || right === undefined || sameEntry(left, right)) continue;
+      if (left === undefined || right === undefined || isSameEntry(left, right)) continue;
       this.#break("logs-differ", slot, left.term, right.term, `entry ${index} against ${this.#names[other]}`);
       return;
     }
@@ -323,5 +318,5 @@ const ruleTexts = {
   "voted-twice": (first, then) => `voted for member ${first} and then for member ${then}`,
 } satisfies { readonly [rule: string]: (expected: number, found: number) => string };
 
-const sameEntry = (a: Entry, b: Entry): boolean =>
-  a.term === b.term && a.kind === b.kind && (a.data === b.data || equalBytes(a.data, b.data));
+export const isSameEntry = (a: Entry, b: Entry): boolean =>
+  a === b || (a.term === b.term && a.kind === b.kind && (a.data === b.data || equalBytes(a.data, b.data)));

@@ -190,14 +190,7 @@ export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
 /** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */
 export function readShrunk(path: string): RunResult<AnyPlan> | undefined {
   const file = join(path, "shrunk-run.json");
-  return existsSync(file) ? readJson(file) : undefined;
-}
-
-export const readJson = <Shape>(path: string): Shape => readJsonFile(existing(path)) as Shape;
-
-function existing(path: string): string {
-  if (!existsSync(path)) throw new UsageError(`${path} does not exist; give the directory of a run`);
-  return path;
+  return existsSync(file) ? (readJsonFile(file) as RunResult<AnyPlan>) : undefined;
 }
 
 /** The name of a member or run as a file name: characters other than letters, digits, dot and dash become a dash. */

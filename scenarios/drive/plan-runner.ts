@@ -188,7 +188,7 @@ export class PlanRunner {
     });
     if (isCatchingUp && nowMs < sinceMs + catchUpMsMax) {
       this.#later(drainCheckMs, () => this.#endAfterWatches(revision, sinceMs));
-    } else this.#carryOut(this.#schedule.finalDone(nowMs));
+    } else this.#carryOut(this.#schedule.finalDone());
   }
 
   #end({ interrupted }: Pick<PlanOutcome, "interrupted">): void {

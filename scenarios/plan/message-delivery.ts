@@ -5,19 +5,14 @@
  */
 import type { LinkParameters } from "./faults.ts";
 
-export interface MessageDelivery {
-  readonly lost: boolean;
-  /** One delay in whole milliseconds for each copy that arrives: one or two; empty if the message is lost. */
-  readonly delaysMs: readonly number[];
-}
-
 /** A reordered message is delayed by up to this many times the longest normal delay. */
 const reorderFactor = 10;
 const ppm = 1_000_000;
-const lostDelivery: MessageDelivery = { lost: true, delaysMs: [] };
+const lost: readonly number[] = [];
 
 /**
- * Returns the delivery of one message. If the link neither loses nor repeats messages, this computes a single hash.
+ * Returns one delay in whole milliseconds for each copy that arrives: one or two, or none if the message is lost. If the
+ * link neither loses nor repeats messages, this computes a single hash.
  *
  * @param message.from, message.to positions in the plan's members
  * @param message.count number of earlier messages on this link in this direction; below 2^32
@@ -28,17 +23,17 @@ export function deliveryOf(message: {
   readonly to: number;
   readonly count: number;
   readonly parameters: LinkParameters;
-}): MessageDelivery {
+}): readonly number[] {
   const { seed, parameters } = message;
   const link = Math.imul(message.from + 1, 0x9e3779b1) ^ Math.imul(message.to + 1, 0x85ebca77);
   const high = (seed / 0x1_0000_0000) | 0;
   const base = mix(mix((seed | 0) ^ Math.imul(high, 0xc2b2ae3d) ^ link) ^ Math.imul(message.count, 0x27d4eb2f));
-  if (parameters.lossPpm > 0 && below(mix(base ^ 0x165667b1), ppm) < parameters.lossPpm) return lostDelivery;
+  if (parameters.lossPpm > 0 && below(mix(base ^ 0x165667b1), ppm) < parameters.lossPpm) return lost;
   const first = delayOf(base, parameters);
   if (parameters.duplicatePpm > 0 && below(mix(base ^ 0x2545f491), ppm) < parameters.duplicatePpm) {
-    return { lost: false, delaysMs: [first, delayOf(mix(base ^ 0x6a09e667), parameters)] };
+    return [first, delayOf(mix(base ^ 0x6a09e667), parameters)];
   }
-  return { lost: false, delaysMs: [first] };
+  return [first];
 }
 
 function delayOf(base: number, parameters: LinkParameters): number {

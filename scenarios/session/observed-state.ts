@@ -18,13 +18,9 @@ const absentAt = (atRevision: number): Seen => ({ atRevision, modRevision: 0, ve
 const neverSeen = absentAt(0);
 
 export class ObservedState {
+  /** Highest header revision of all replies so far; 0 before the first. */
   #newestRevision = 0;
   readonly #keys = new Map<string, Seen>();
-
-  /** Highest header revision of all replies so far; 0 before the first. */
-  get newestRevision(): number {
-    return this.#newestRevision;
-  }
 
   // ---- filling in ----------------------------------------------------------------------------------------------
 
@@ -84,16 +80,7 @@ export class ObservedState {
 
   #lastSeen(key: string, what: LastSeen): number | string {
     const seen = this.#keys.get(key) ?? neverSeen;
-    switch (what.lastSeen) {
-      case "mod":
-        return seen.modRevision;
-      case "version":
-        return seen.version;
-      case "value":
-        return seen.value;
-      default:
-        return unreachable(what.lastSeen);
-    }
+    return what.lastSeen === "mod" ? seen.modRevision : seen[what.lastSeen];
   }
 
   #back(revisions: number): number {

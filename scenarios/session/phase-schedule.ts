@@ -67,10 +67,6 @@ export class PhaseSchedule {
     return this.#progressAfterMs;
   }
 
-  get phase(): Phase {
-    return this.#phase;
-  }
-
   wake(nowMs: number): readonly PhaseOutput[] {
     const outputs: PhaseOutput[] = [];
     this.#wakeTimer.woke(nowMs);
@@ -94,8 +90,7 @@ export class PhaseSchedule {
   }
 
   /** Call this when the FinalSession has finished. */
-  finalDone(nowMs: number): readonly PhaseOutput[] {
-    void nowMs;
+  finalDone(): readonly PhaseOutput[] {
     if (this.#phase !== "final") return [];
     this.#phase = "over";
     return [{ type: "endRun" }];

@@ -6,7 +6,7 @@ import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
-import { readJson } from "../../reports/files/run-directory.ts";
+import { readJsonFile } from "../../reports/files/text-file.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
@@ -37,5 +37,5 @@ export function withRecordedCause(run: RunResult<AnyPlan>, path: string): RunRes
 
 function verdictIn(directory: string): Partial<RunSummary> {
   const file = join(directory, "verdict.json");
-  return (existsSync(file) ? readJson<Partial<RunSummary> | null>(file) : undefined) ?? {};
+  return (existsSync(file) ? (readJsonFile(file) as Partial<RunSummary> | null) : undefined) ?? {};
 }

@@ -10,6 +10,7 @@ import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/driv
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
 import type { Fault, FaultName, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import {
   isMembershipFault,
   type MembershipFault,
@@ -31,6 +32,8 @@ interface FaultWorld {
   /** Calls the action in an event of its own, after that simulated time. */
   later(afterMs: number, action: () => void): void;
   makeFault(fault: Fault): void;
+  readonly plan: Plan;
+  readonly recorder: Recorder;
   readonly operator: Operator;
   readonly timeUs: number;
   readonly hosts: readonly MemberHost[];
@@ -57,23 +60,11 @@ const outputsMax = 6;
 export class Faults {
   readonly #interrupts: Interrupts;
   readonly #world: FaultWorld;
-  readonly #recorder: Recorder;
-  readonly #seed: number;
-  readonly #drifts: readonly number[];
   readonly #copies = new Map<string, { readonly host: MemberHost; readonly copy: DiskCopy }>();
   #salt = 0;
 
-  constructor(options: {
-    readonly world: FaultWorld;
-    readonly recorder: Recorder;
-    readonly seed: number;
-    /** Planned drift of each member's clock, which healing restores. */
-    readonly driftsPpm: readonly number[];
-  }) {
-    this.#world = options.world;
-    this.#recorder = options.recorder;
-    this.#seed = options.seed;
-    this.#drifts = options.driftsPpm;
+  constructor(world: FaultWorld) {
+    this.#world = world;
     this.#interrupts = new Interrupts({
       later: (afterMs, action) => this.#world.later(afterMs, action),
       nowMs: () => Math.floor(this.#world.timeUs / 1_000),
@@ -107,7 +98,7 @@ export class Faults {
   }
 
   #record(fault: FaultName, result: FaultResult): void {
-    this.#recorder.record(faultEventOf(fault, result, Math.floor(this.#world.timeUs / 1_000)));
+    this.#world.recorder.record(faultEventOf(fault, result, Math.floor(this.#world.timeUs / 1_000)));
   }
 
   #make(fault: Fault): FaultResult {
@@ -117,7 +108,7 @@ export class Faults {
       case "kill":
         return this.#each(fault.target, (host) => {
           if (!host.isUp) return "it is already stopped";
-          const randomValue = combine32(this.#seed, this.#salt);
+          const randomValue = combine32(this.#world.plan.seed, this.#salt);
           if ((randomValue & 1) === 0) host.kill(fault, "killed");
           else host.killWithinStep({ afterOutputs: (randomValue >>> 1) % outputsMax, powerLoss: fault.powerLoss });
           return undefined;
@@ -249,7 +240,7 @@ export class Faults {
   }
 
   #heal(healed: readonly MemberHost[], what: "core" | "all"): FaultResult {
-    const { hosts, network, timeUs } = this.#world;
+    const { plan, hosts, network, timeUs } = this.#world;
     this.#interrupts.cancel();
     if (what === "all") network.heal();
     else network.healAmong(healed.map((host) => host.slot));
@@ -258,7 +249,7 @@ export class Faults {
     for (const host of healed) {
       this.#resume(host);
       host.disk.repair();
-      host.clock.setDrift(timeUs, this.#drifts[host.slot] ?? 0);
+      host.clock.setDrift(timeUs, plan.members[host.slot]?.clockDriftPpm ?? 0);
       host.start();
     }
     return made(healed);
@@ -275,7 +266,7 @@ export class Faults {
     if (raft === undefined) return;
     const atMs = Math.floor(this.#world.timeUs / 1_000);
     const role = host.paused ? "paused" : raft.role;
-    this.#recorder.record({ type: "role", atMs, member: host.name, role, term: raft.term });
+    this.#world.recorder.record({ type: "role", atMs, member: host.name, role, term: raft.term });
   }
 
   #startAll(hosts: readonly MemberHost[]): FaultResult {
@@ -293,7 +284,7 @@ export class Faults {
   }
 
   #flipValue(host: MemberHost): string | undefined {
-    const place = host.disk.backend.flipValue(combine32(this.#seed, this.#salt));
+    const place = host.disk.backend.flipValue(combine32(this.#world.plan.seed, this.#salt));
     if (place !== undefined) this.#world.invariants.dataChanged(host.slot);
     return place;
   }
@@ -318,7 +309,7 @@ export class Faults {
       names: hosts.map(({ name }) => name),
       leader: () => leaderAmong(hosts, ({ member }) => member?.raft),
       isRunning: (name) => hostOf(name)?.isUp === true,
-      choose: (count) => combine32(this.#seed ^ 0xf0110, this.#salt) % count,
+      choose: (count) => combine32(this.#world.plan.seed ^ 0xf0110, this.#salt) % count,
     });
     return hostOf(found);
   }

@@ -53,7 +53,7 @@ export class SimNetwork {
     const count = this.#carried[link] as number;
     this.#carried[link] = count + 1;
     if (this.#cut[link] === 1) return nothing;
-    return deliveryOf({ seed: this.#seed, from, to, count, parameters: this.#parameters }).delaysMs;
+    return deliveryOf({ seed: this.#seed, from, to, count, parameters: this.#parameters });
   }
 
   isClogged(from: number, to: number): boolean {
@@ -73,11 +73,6 @@ export class SimNetwork {
     const released = this.#released;
     if (released.length > 0) this.#released = [];
     return released;
-  }
-
-  /** Number of messages sent on this link. */
-  carried(from: number, to: number): number {
-    return this.#carried[from * this.#size + to] as number;
   }
 
   isCut(from: number, to: number): boolean {

@@ -19,6 +19,7 @@ import type { SimNetwork } from "./network.ts";
 
 interface OperatorWorld {
   readonly plan: Plan;
+  readonly recorder: Recorder;
   readonly timeUs: number;
   readonly hosts: readonly MemberHost[];
   readonly network: SimNetwork;
@@ -38,7 +39,6 @@ const unconfirmedMsMax = 5_000;
 
 export class Operator {
   readonly #world: OperatorWorld;
-  readonly #recorder: Recorder;
   readonly #alarms: AlarmDisarmer;
   /** Bounded by the faults of the plan. */
   #changes: { readonly change: MemberChange; readonly session: OperatorSession }[] = [];
@@ -51,10 +51,9 @@ export class Operator {
   /** By from · hosts + to: the incarnation of `from` that knows of the connection; 0: none. */
   readonly #connected: number[] = [];
 
-  constructor(options: { readonly world: OperatorWorld; readonly recorder: Recorder }) {
-    this.#world = options.world;
-    this.#recorder = options.recorder;
-    this.#alarms = new AlarmDisarmer({ members: options.world.hosts.length, canAnswer: this.#canAnswer });
+  constructor(world: OperatorWorld) {
+    this.#world = world;
+    this.#alarms = new AlarmDisarmer({ members: world.hosts.length, canAnswer: this.#canAnswer });
   }
 
   begin(change: MemberChange): void {
@@ -149,14 +148,7 @@ export class Operator {
     if (host === undefined) return;
     host.lastRequestId += 1;
     this.#calls.push({ session, callId, host, incarnation: host.processNumber, requestId: host.lastRequestId });
-    host.step({
-      type: "clientRequest",
-      nowMs: host.nowMs,
-      requestId: requestIdOf(host.lastRequestId),
-      request: output.request,
-      requireLeader: false,
-      credential: { type: "member" },
-    });
+    host.request(host.lastRequestId, output.request);
   }
 
   #finish(
@@ -165,7 +157,7 @@ export class Operator {
     { detail, problem }: Extract<OperatorOutput, { type: "finished" }>,
   ): void {
     this.#changes = this.#changes.filter((other) => other.session !== session);
-    this.#recorder.record({
+    this.#world.recorder.record({
       type: "fault",
       atMs: Math.floor(this.#nowMs()),
       fault: change.fault,

@@ -10,9 +10,9 @@ import { commandText, keysOf, logOf, raftFacts, storedLogFacts } from "../record
 import type { Recording, RunMode } from "../scope.ts";
 import { kinds } from "./event-kinds.ts";
 import type { MemberHost } from "./machine/member-host.ts";
-import { type RunOptions, resultOf, worldOf } from "./runner.ts";
+import { resultOf } from "./runner.ts";
 import { lastStepOf, memberOf, untimedLine } from "./trace.ts";
-import type { MessageObserver, World } from "./world.ts";
+import { type MessageObserver, World, type WorldOptions } from "./world.ts";
 
 /** What a diagram says for an event that is no message between members. */
 const eventLabels: { readonly [kind: number]: string } = {
@@ -32,7 +32,7 @@ const eventLabels: { readonly [kind: number]: string } = {
 };
 
 export function recordCluster(plan: Plan, { verify, invariants }: RunMode): Recording<Plan> {
-  const options: RunOptions = verify ? { recodeEvery: 1, invariants } : { invariants };
+  const options: WorldOptions = verify ? { recodeEvery: 1, invariants } : { invariants };
   const startedMs = performance.now();
   const recorder = new TraceRecorder(commandText);
   const world = runObserved(plan, options, recorder);
@@ -43,20 +43,20 @@ export function recordCluster(plan: Plan, { verify, invariants }: RunMode): Reco
     result: world.broken === undefined ? result : { ...result, lastStep: lastStepOf(world) },
     trace: recorder.events,
     snapshotsAt: (position) => {
-      if (cursor === undefined || cursor.events > position) cursor = worldOf(plan, options);
+      if (cursor === undefined || cursor.events > position) cursor = new World(plan, options);
       while (cursor.events < position && !cursor.isOver) cursor.stepEvent();
       return cursor.hosts.filter(({ hasJoined }) => hasJoined).map(snapshotOf);
     },
   };
 }
 
-function runObserved(plan: Plan, options: RunOptions, recorder: TraceRecorder): World {
+function runObserved(plan: Plan, options: WorldOptions, recorder: TraceRecorder): World {
   const messages: Observation[] = [];
   const nameOf = (slot: number): string => plan.members[slot]?.name ?? "";
   const onMessage: MessageObserver = (kind, from, to, message) => {
     messages.push({ kind, lane: nameOf(from), to: nameOf(to), message });
   };
-  const world = worldOf(plan, { ...options, onMessage });
+  const world = new World(plan, { ...options, onMessage });
   for (let historyLength = world.recorder.history.length; ; world.stepEvent()) {
     const { lastEvent: event, hosts } = world;
     const place = { position: world.events, atMs: world.timeUs / 1_000, historyLength };
@@ -78,7 +78,7 @@ function runObserved(plan: Plan, options: RunOptions, recorder: TraceRecorder): 
 }
 
 export function snapshotOf({ name, member, paused, disk }: MemberHost): MemberSnapshot {
-  const stored = disk.durableCopy();
+  const stored = disk.copy(0);
   const keys = keysOf(stored.backend).map(([key, value]): Fact => [`key ${key}`, value]);
   const durable = [...durableLogFacts(stored.disk.read()), ...keys];
   if (member === undefined) return { name, role: "down", facts: [], log: [], durable };

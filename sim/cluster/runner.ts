@@ -2,41 +2,25 @@
  * Runs a plan and returns its result: the simulated world produces a history, and the checks verify it. The check
  * `invariants`, which covers the internal state of members, comes first.
  */
-import { startMember, withFields } from "../../core/index.ts";
+import { withFields } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
-import { type CheckResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOfRule, worstVerdict } from "../../scenarios/check/verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
-import { roundTrip } from "./codec-round-trip.ts";
 import type { Verification } from "./replay.ts";
 import { World, type WorldOptions } from "./world.ts";
-
-export interface RunOptions {
-  /** See {@link WorldOptions.recodeEvery}. */
-  readonly recodeEvery?: number;
-  /** False: check only what clients observe and whether members crash. Default: true. */
-  readonly invariants?: boolean;
-  readonly onMessage?: WorldOptions["onMessage"];
-}
 
 /** The plan that a seed generates for the simulator. */
 export const planOf = (scenario: Scenario, seed: number): Plan =>
   generatePlan(scenario, { seed, random: new SimRandom(seed), world: "sim" });
 
-/** A world with core's members, ready to run the plan. */
-export function worldOf(plan: Plan, options: RunOptions = {}): World {
-  const { recodeEvery, invariants = true, onMessage } = options;
-  const world: WorldOptions = { startMember, recode: roundTrip, invariants, onMessage };
-  return new World(plan, recodeEvery === undefined ? world : { ...world, recodeEvery });
-}
-
 /** Simulates a whole cluster to the end of the plan, and checks its history. */
-export function runPlan(plan: Plan, options: RunOptions = {}): RunResult {
+export function runPlan(plan: Plan, options: WorldOptions = {}): RunResult {
   const startedMs = performance.now();
-  const world = worldOf(plan, options);
+  const world = new World(plan, options);
   world.run();
   return resultOf(world, { startedMs });
 }
@@ -93,35 +77,24 @@ export function resultOfBoth(verification: Verification, how: { readonly started
   const name = "repeatable";
   if (verification.same) {
     const detail = `two runs of the plan agree in all ${events} events`;
-    return {
-      ...result,
-      checks: [...result.checks, { name, verdict: "holds", detail, violations: [], judged: events }],
-    };
+    return { ...result, checks: [...result.checks, resultOfRule(name, undefined, events, detail)] };
   }
   // The other checks need a complete history, and the runs ended at the difference.
   const detail = `two runs of the plan differ at event ${verification.event}`;
   const text = [`${detail}:`, ...verification.lines].join("\n      ");
-  const violations = [{ rule: "runs-differ", text, calls: [], watches: [] }];
-  return {
-    ...result,
-    verdict: "violated",
-    checks: [{ name, verdict: "violated", detail, violations, judged: events }],
-  };
+  const check = { ...resultOfRule(name, { rule: "runs-differ", text }, events, ""), detail };
+  return { ...result, verdict: "violated", checks: [check] };
 }
 
 function invariantsOf(world: World): CheckResult {
   const { broken, invariants } = world;
   const name = world.checksInvariants ? "invariants" : "crashes";
   const judged = world.checksInvariants ? invariants.checked : world.hosts.length;
-  if (broken === undefined) {
-    const detail = world.checksInvariants
-      ? `${judged} states and entries of the members satisfy Raft's invariants`
-      : "no member crashed; internal state was not checked";
-    return { name, verdict: "holds", detail, violations: [], judged };
-  }
+  const holdsDetail = world.checksInvariants
+    ? `${judged} states and entries of the members satisfy Raft's invariants`
+    : "no member crashed; internal state was not checked";
   const at = `${(world.timeUs / 1_000).toFixed(3)} ms, event ${world.events}`;
-  const violation = { ...broken, text: `${broken.text} (at ${at})`, calls: [], watches: [] };
-  return { name, verdict: "violated", detail: violation.text, violations: [violation], judged };
+  return resultOfRule(name, broken && { ...broken, text: `${broken.text} (at ${at})` }, judged, holdsDetail);
 }
 
 /** After healing and a quiet time, every member must answer a read. */

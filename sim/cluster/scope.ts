@@ -13,9 +13,9 @@ import { essentialsOf } from "../recording/recorder.ts";
 import { defaultMode, type RunMode, type Scope, type SimulatedRun } from "../scope.ts";
 import { recordCluster } from "./recording.ts";
 import { verifyPlan } from "./replay.ts";
-import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth, worldOf } from "./runner.ts";
+import { checkHistory, type EndedRun, endedRunOf, planOf, resultOfBoth } from "./runner.ts";
 import { traceOf } from "./trace.ts";
-import type { World } from "./world.ts";
+import { World } from "./world.ts";
 
 export const clusterScope: Scope<Plan, Plan> = {
   name: "cluster",
@@ -33,7 +33,7 @@ export const clusterScope: Scope<Plan, Plan> = {
   shrink: shrinkPlan,
   explain,
   record: recordCluster,
-  trace: (plan, options) => traceOf(worldOf(plan, options), options),
+  trace: (plan, options) => traceOf(new World(plan, options), options),
 };
 
 function explain(plan: Plan, mode = defaultMode): RunResult {
@@ -45,7 +45,7 @@ function explain(plan: Plan, mode = defaultMode): RunResult {
 function simulate(plan: Plan, { verify, invariants }: RunMode, onClock?: (now: () => number) => void) {
   const startedMs = performance.now();
   const newWorld = (): World => {
-    const world = worldOf(plan, verify ? { recodeEvery: 1, invariants } : { invariants });
+    const world = new World(plan, verify ? { recodeEvery: 1, invariants } : { invariants });
     onClock?.(() => {
       const nextMs = Math.floor(world.timeUs / 1_000) + 1;
       return nextMs < plan.phases.safetyMs ? nextMs : 0;

@@ -19,6 +19,7 @@ import {
   type Retention,
   type Role,
   type StreamReply,
+  startMember,
   unreachable,
 } from "../../core/index.ts";
 import type { BrokenRule, Violation } from "../../scenarios/check/verdict.ts";
@@ -34,7 +35,7 @@ import { Digest } from "../digest.ts";
 import { Invariants } from "../invariants.ts";
 import { SimRandom } from "../random.ts";
 import { ClientLinks } from "./clients/client-links.ts";
-import { changedField, MessageSample } from "./codec-round-trip.ts";
+import { changedField, MessageSample, roundTrip } from "./codec-round-trip.ts";
 import { kindOrders, kinds } from "./event-kinds.ts";
 import { Faults } from "./faults.ts";
 import type { HostWorld, PasswordWork, StartMember } from "./machine/host-world.ts";
@@ -46,14 +47,15 @@ import { ClusterRules } from "./rules/cluster-rules.ts";
 import { Schedule, type ScheduledEvent } from "./schedule.ts";
 
 export interface WorldOptions {
-  readonly startMember: StartMember;
-  /** Encodes and decodes a message. */
-  readonly recode?: ((message: PeerMessage) => PeerMessage | { readonly malformed: string }) | undefined;
+  /** Default: that of core. */
+  readonly startMember?: StartMember;
+  /** Encodes and decodes a message. Default: as real members do. */
+  readonly recode?: typeof roundTrip;
   /** Every n-th message of a frequent type is encoded and decoded; 1: all. Rare types are sampled more often. */
   readonly recodeEvery?: number;
   /** False: check only what clients observe and whether members crash. Default: true. */
   readonly invariants?: boolean;
-  readonly onMessage?: MessageObserver | undefined;
+  readonly onMessage?: MessageObserver;
 }
 
 /** Learns what happens to each message between members. `from` and `to` are slots. */
@@ -103,7 +105,7 @@ export class World implements HostWorld<MemberHost> {
   #checkedTimeUs = -1;
   #lastEvent: ScheduledEvent | undefined;
 
-  constructor(plan: Plan, options: WorldOptions) {
+  constructor(plan: Plan, options: WorldOptions = {}) {
     this.plan = plan;
     this.#options = options;
     this.#passwords = new SimPasswords(plan.seed);
@@ -123,10 +125,9 @@ export class World implements HostWorld<MemberHost> {
       links: this.links,
       world: this.#sessionsWorld(),
     });
-    this.operator = new Operator({ world: this, recorder: this.recorder });
+    this.operator = new Operator(this);
     this.#phases = new PhaseSchedule({ plan, recorder: this.recorder });
-    const driftsPpm = plan.members.map((member) => member.clockDriftPpm);
-    this.#faults = new Faults({ world: this, recorder: this.recorder, seed: plan.seed, driftsPpm });
+    this.#faults = new Faults(this);
     this.#begin();
   }
 
@@ -144,11 +145,6 @@ export class World implements HostWorld<MemberHost> {
   get isOver(): boolean {
     return this.#over;
   }
-  /** Time from healing to the first acknowledged write; undefined: none within the bound. */
-  get progressAfterMs(): number | undefined {
-    return this.#phases.progressAfterMs;
-  }
-
   /** Runs to the end, to the first broken invariant, or to that simulated time. */
   run(untilMs = Number.POSITIVE_INFINITY): void {
     const untilUs = untilMs * 1_000;
@@ -301,7 +297,7 @@ export class World implements HostWorld<MemberHost> {
 
   finalFinished(missing: readonly Violation[]): void {
     this.missing = missing;
-    this.#carryOut(this.#phases.finalDone(this.#nowMs()));
+    this.#carryOut(this.#phases.finalDone());
   }
 
   // ---- events --------------------------------------------------------------------------------------------------
@@ -344,9 +340,8 @@ export class World implements HostWorld<MemberHost> {
     if (host.hold(event)) return;
     this.#options.onMessage?.("receive", event.number, event.slot, message);
     this.digest.addMessage(message);
-    const { recode } = this.#options;
-    if (recode !== undefined && this.#recoded.selects(message)) {
-      const recoded = this.#recode(recode, message);
+    if (this.#recoded.selects(message)) {
+      const recoded = this.#recode(message);
       if (recoded === undefined) return;
       message = recoded;
     }
@@ -354,8 +349,8 @@ export class World implements HostWorld<MemberHost> {
   }
 
   /** Encodes and decodes the message, and ends the run when the result differs. */
-  #recode(recode: NonNullable<WorldOptions["recode"]>, message: PeerMessage): PeerMessage | undefined {
-    const recoded = recode(message);
+  #recode(message: PeerMessage): PeerMessage | undefined {
+    const recoded = (this.#options.recode ?? roundTrip)(message);
     let why: string;
     if ("malformed" in recoded) why = recoded.malformed;
     else {
@@ -463,7 +458,7 @@ export class World implements HostWorld<MemberHost> {
         syncMs: plan.syncMs,
         seed: plan.seed,
         random: random.fork(`member/${member.name}`),
-        startMember: this.#options.startMember,
+        startMember: this.#options.startMember ?? startMember,
         world: this,
       });
     });

@@ -13,6 +13,7 @@ import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import { fileNameOf, toolVersion } from "../../reports/files/run-directory.ts";
+import { countText } from "../../reports/html.ts";
 import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { ownMember, type Tested, testedText } from "../../scenarios/history/tested.ts";
@@ -63,27 +64,23 @@ interface ExhaustiveReport {
  */
 export async function exhaust(names: readonly string[], flags: ExhaustiveFlags): Promise<number> {
   const chosen = chosenBy(names);
-  let isInterrupted = false;
-  const interrupt = (): void => {
-    isInterrupted = true;
-  };
-  process.once("SIGINT", interrupt);
-  process.once("SIGTERM", interrupt);
+  const stop = new AbortController();
+  const interrupt = (): void => stop.abort();
+  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   const ends: ExhaustiveReport[] = [];
   try {
     for (const scenario of chosen) {
-      if (isInterrupted) break;
-      const report = await explore(scenario, flags, () => isInterrupted);
+      if (stop.signal.aborted) break;
+      const report = await explore(scenario, flags, stop.signal);
       ends.push(report);
       if (flags.json) process.stdout.write(`${JSON.stringify(report)}\n`);
       process.stderr.write(`${linesOf(report, flags).join("\n")}\n`);
     }
   } finally {
-    process.removeListener("SIGINT", interrupt);
-    process.removeListener("SIGTERM", interrupt);
+    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
   }
   if (ends.some(({ verdict }) => verdict === "violated")) return exitCodes.failed;
-  if (isInterrupted) return exitCodes.interrupted;
+  if (stop.signal.aborted) return exitCodes.interrupted;
   return ends.every(({ end }) => end === "exhausted" || isAskedFor(end, flags)) ? exitCodes.passed : exitCodes.failed;
 }
 
@@ -111,11 +108,7 @@ function isAskedFor(end: End, flags: ExhaustiveFlags): boolean {
   return end === "time";
 }
 
-async function explore(
-  scenario: SmallScenario,
-  flags: ExhaustiveFlags,
-  isInterrupted: () => boolean,
-): Promise<ExhaustiveReport> {
+async function explore(scenario: SmallScenario, flags: ExhaustiveFlags, stop: AbortSignal): Promise<ExhaustiveReport> {
   const progress = new Progress();
   const startedMs = performance.now();
   const explorer = new Explorer(scenario, {
@@ -128,13 +121,13 @@ async function explore(
     const seconds = (performance.now() - startedMs) / 1_000;
     const { states, depth, waiting } = explorer;
     progress.show(
-      `${scenario.name}: depth ${depth}, ${countOf(states)} states, ${countOf(waiting)} waiting, ${countOf(Math.round(states / Math.max(seconds, 0.001)))}/s`,
+      `${scenario.name}: depth ${depth}, ${countText(states)} states, ${countText(waiting)} waiting, ${countText(states / Math.max(seconds, 0.001))}/s`,
     );
     end = explorer.ending;
     if (end !== undefined) break;
     if (flags.budgetS !== undefined && seconds >= flags.budgetS) end = "time";
     await nextTurn();
-    if (isInterrupted()) end = "interrupted";
+    if (stop.aborted) end = "interrupted";
   }
   progress.clear();
   const wallMs = performance.now() - startedMs;
@@ -174,7 +167,7 @@ function keep(report: ExhaustiveReport, path: string, scenario: SmallScenario): 
 function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly string[] {
   const { scenario, verdict, states, transitions, depth, wallMs, statesPerSecond, collisionChance } = report;
   const lines = [
-    `${verdict.padEnd(8)} ${scenario}: ${endText(report, flags)}; ${countOf(states)} states, ${countOf(transitions)} transitions, depth ${depth}, ${(wallMs / 1_000).toFixed(1)} s (${countOf(statesPerSecond)} states/s; probability that two states were confused: below ${collisionChance.toExponential(0)})`,
+    `${verdict.padEnd(8)} ${scenario}: ${endText(report, flags)}; ${countText(states)} states, ${countText(transitions)} transitions, depth ${depth}, ${(wallMs / 1_000).toFixed(1)} s (${countText(statesPerSecond)} states/s; probability that two states were confused: below ${collisionChance.toExponential(0)})`,
   ];
   lines.push(`  tested   ${testedText(report.tested)}`);
   if (report.rule === null) return lines;
@@ -186,7 +179,7 @@ function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly str
 }
 
 function endText({ end, waiting }: ExhaustiveReport, flags: ExhaustiveFlags): string {
-  const open = `not exhausted: ${countOf(waiting)} states not expanded`;
+  const open = `not exhausted: ${countText(waiting)} states not expanded`;
   switch (end) {
     case "exhausted":
       return "exhausted";
@@ -194,7 +187,7 @@ function endText({ end, waiting }: ExhaustiveReport, flags: ExhaustiveFlags): st
       return "a rule was broken";
     case "states":
       return flags.statesMax === undefined
-        ? `stopped at ${countOf(statesMaxDefault)} states, to limit memory (--states-max raises the limit), ${open}`
+        ? `stopped at ${countText(statesMaxDefault)} states, to limit memory (--states-max raises the limit), ${open}`
         : `stopped at --states-max, ${open}`;
     case "depth":
       return `stopped at --depth, ${open}`;
@@ -206,5 +199,3 @@ function endText({ end, waiting }: ExhaustiveReport, flags: ExhaustiveFlags): st
       return unreachable(end);
   }
 }
-
-const countOf = (count: number): string => count.toLocaleString("en-US");

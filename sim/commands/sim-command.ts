@@ -138,14 +138,7 @@ function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
     randomFlags,
     (flag) => `${flag} applies to random seeds and cannot be combined with --exhaustive: leave one of them out`,
   );
-  const { depth, statesMax, budgetS, json } = flags;
-  return exhaust(names, {
-    out: flags.out ?? defaultOut,
-    ...(depth === undefined ? {} : { depth }),
-    ...(statesMax === undefined ? {} : { statesMax }),
-    ...(budgetS === undefined ? {} : { budgetS }),
-    ...(json === undefined ? {} : { json }),
-  });
+  return exhaust(names, { ...flags, out: flags.out ?? defaultOut });
 }
 
 async function campaign(names: readonly string[], flags: Flags): Promise<number> {

@@ -78,14 +78,8 @@ export class Clients {
     const open = { id: host.lastRequestId, call, record: { sender, sent, isDecided: false } };
     this.#open.push(open);
     this.calls.push(open.record);
-    host.step({
-      type: "clientRequest",
-      nowMs: host.nowMs,
-      requestId: requestIdOf(open.id),
-      request: clientRequestOf(sent),
-      requireLeader: sender.requireLeader === true,
-      credential: exchange.presented.credential,
-    });
+    const { credential } = exchange.presented;
+    host.request(open.id, clientRequestOf(sent), { requireLeader: sender.requireLeader === true, credential });
     return () => exchange.isConnected && this.#open.includes(open);
   }
 

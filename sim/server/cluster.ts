@@ -3,7 +3,6 @@
  */
 import { defaultMemberConfig, type Input, type Member, type Output, startMember } from "../../core/index.ts";
 import { type Plan, planFormat, planVersion } from "../../scenarios/plan/plan.ts";
-import { roundTrip } from "../cluster/codec-round-trip.ts";
 import type { StartMember } from "../cluster/machine/host-world.ts";
 import type { MemberHost } from "../cluster/machine/member-host.ts";
 import { World } from "../cluster/world.ts";
@@ -51,7 +50,7 @@ export class ServerCluster extends World {
       if (started.ok) starts.members.set(options.identity.name, started.member);
       return started;
     };
-    super(planOf(setup, seed), { startMember: start, recode: roundTrip, recodeEvery: 16 });
+    super(planOf(setup, seed), { startMember: start, recodeEvery: 16 });
     this.#starts = starts;
     this.startOperator();
   }

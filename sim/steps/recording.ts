@@ -19,7 +19,7 @@ export const snapshotsOfSteps = (small: SmallScope, plan: StepPlan, position: nu
  */
 function record(small: SmallScope, plan: StepPlan, wanted?: number) {
   const recorder = new TraceRecorder(small.entryText);
-  let world: StepWorld<unknown> | undefined;
+  let world: Pick<StepWorld<never>, "snapshots"> | undefined;
   let snapshots: readonly MemberSnapshot[] | undefined;
   let planStep: number | undefined;
   const trace = (line: string, observed?: Observation): void => {
@@ -28,15 +28,14 @@ function record(small: SmallScope, plan: StepPlan, wanted?: number) {
     if (snapshots === undefined)
       recorder.add(planStep === undefined ? { position } : { position, planStep }, line, observed);
   };
-  const start: SmallScope["start"] = (options) => {
-    world = small.start(options);
-    return world;
+  const onWorld = (started: typeof world): void => {
+    world = started;
   };
   const onStep = (number: number | undefined): void => {
     planStep = number;
     const observed = number === undefined ? undefined : small.observationOf?.(plan.steps[number - 1]);
     if (observed !== undefined) trace(observed.label ?? "", observed);
   };
-  runSteps({ ...small, start }, plan, { trace, onStep });
+  runSteps(small, plan, { trace, onStep, onWorld });
   return { trace: recorder.events, snapshots: snapshots ?? (wanted === undefined ? [] : (world?.snapshots() ?? [])) };
 }

@@ -28,7 +28,7 @@ export interface StepObserver {
   /** Called before each step with its number, from 1, and with undefined before the final checks. */
   readonly onStep?: (number: number | undefined) => void;
   /** Receives the world before its first step. */
-  readonly onWorld?: (world: Pick<StepWorld<never>, "beliefs">) => void;
+  readonly onWorld?: (world: Pick<StepWorld<never>, "beliefs" | "snapshots">) => void;
 }
 
 /** A variation explores the steps right after its moment. Later steps find no more bugs than a new seed does. */

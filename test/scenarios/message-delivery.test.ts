@@ -24,19 +24,18 @@ const message = fc.record({
 forAll([message], { numRuns: 300 })(
   "a message is delivered at most twice, with whole milliseconds of delay within the link parameters",
   (of) => {
-    const fate = deliveryOf(of);
-    expect(deliveryOf(of)).toEqual(fate);
-    expect(fate.lost).toBe(fate.delaysMs.length === 0);
-    expect(fate.delaysMs.length).toBeLessThanOrEqual(2);
+    const delaysMs = deliveryOf(of);
+    expect(deliveryOf(of)).toEqual(delaysMs);
+    expect(delaysMs.length).toBeLessThanOrEqual(2);
     const { minDelayMs, maxDelayMs, reorderPpm, lossPpm, duplicatePpm } = of.parameters;
-    for (const delayMs of fate.delaysMs) {
+    for (const delayMs of delaysMs) {
       expect(Number.isInteger(delayMs)).toBe(true);
       expect(delayMs).toBeGreaterThanOrEqual(minDelayMs);
       expect(delayMs).toBeLessThanOrEqual(reorderPpm === 0 ? maxDelayMs : 10 * maxDelayMs);
     }
-    if (lossPpm === 0) expect(fate.lost).toBe(false);
-    if (lossPpm === 1_000_000) expect(fate.lost).toBe(true);
-    if (duplicatePpm === 0) expect(fate.delaysMs.length).toBeLessThan(2);
+    if (lossPpm === 0) expect(delaysMs.length === 0).toBe(false);
+    if (lossPpm === 1_000_000) expect(delaysMs.length === 0).toBe(true);
+    if (duplicatePpm === 0) expect(delaysMs.length).toBeLessThan(2);
   },
 );
 
@@ -60,10 +59,10 @@ test("over many messages the frequencies match the link parameters, on any link"
     let late = 0;
     const delays = new Map<number, number>();
     for (let count = 0; count < messages; count++) {
-      const fate = deliveryOf({ seed: 5, ...link, count, parameters: parameters });
-      if (fate.lost) lost += 1;
-      if (fate.delaysMs.length === 2) twice += 1;
-      const first = fate.delaysMs[0];
+      const delaysMs = deliveryOf({ seed: 5, ...link, count, parameters: parameters });
+      if (delaysMs.length === 0) lost += 1;
+      if (delaysMs.length === 2) twice += 1;
+      const first = delaysMs[0];
       if (first === undefined) continue;
       if (first > parameters.maxDelayMs) late += 1;
       else delays.set(first, (delays.get(first) ?? 0) + 1);
@@ -78,24 +77,21 @@ test("over many messages the frequencies match the link parameters, on any link"
 });
 
 test("each direction, seed and message has a delivery of its own", () => {
-  const fates = (of: { seed: number; from: number; to: number }): string =>
-    Array.from({ length: 200 }, (_, count) =>
-      deliveryOf({ ...of, count, parameters: parameters }).delaysMs.join("+"),
-    ).join(" ");
+  const delaysMss = (of: { seed: number; from: number; to: number }): string =>
+    Array.from({ length: 200 }, (_, count) => deliveryOf({ ...of, count, parameters: parameters }).join("+")).join(" ");
   const all = [
     { seed: 1, from: 0, to: 1 },
     { seed: 1, from: 1, to: 0 },
     { seed: 1, from: 0, to: 2 },
     { seed: 2, from: 0, to: 1 },
     { seed: 1 + 2 ** 40, from: 0, to: 1 },
-  ].map(fates);
+  ].map(delaysMss);
   expect(new Set(all).size).toBe(all.length);
 });
 
 test("deliveries never change, because saved plans depend on them", () => {
-  const first = Array.from(
-    { length: 8 },
-    (_, count) => deliveryOf({ seed: 42, from: 0, to: 1, count, parameters: parameters }).delaysMs,
+  const first = Array.from({ length: 8 }, (_, count) =>
+    deliveryOf({ seed: 42, from: 0, to: 1, count, parameters: parameters }),
   );
   expect(first).toMatchInlineSnapshot(`
     [

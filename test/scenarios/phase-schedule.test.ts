@@ -37,8 +37,8 @@ function conduct(of: Plan, during?: (recorder: Recorder, nowMs: number) => void)
       else done.push([nowMs, output]);
     }
   }
-  expect(conductor.finalDone(99_999)).toEqual([{ type: "endRun" }]);
-  expect(conductor.finalDone(99_999)).toEqual([]);
+  expect(conductor.finalDone()).toEqual([{ type: "endRun" }]);
+  expect(conductor.finalDone()).toEqual([]);
   done.push([-1, { type: "wakeAt", atMs: conductor.progressAfterMs ?? -1 }]);
   return done;
 }

@@ -9,7 +9,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { needsOperator } from "../../scenarios/session/operator.ts";
-import { planOf, worldOf } from "../../sim/cluster/runner.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
+import { World } from "../../sim/cluster/world.ts";
 import { SimRandom } from "../../sim/random.ts";
 
 const varied = (plan: Plan, atMs: number, seed: number): Plan =>
@@ -17,7 +18,7 @@ const varied = (plan: Plan, atMs: number, seed: number): Plan =>
 
 /** The digest of all events up to that time. */
 function digestAt(plan: Plan, atMs: number): string {
-  const world = worldOf(plan);
+  const world = new World(plan);
   let digest = "";
   for (; world.timeUs <= atMs * 1_000 && !world.isOver; world.stepEvent()) digest = `${world.digest}`;
   return digest;

@@ -5,8 +5,8 @@
 import { expect, test } from "vitest";
 import { type Credential, type Reply, type Request, requestIdOf } from "../../core/index.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
-import { planOf, worldOf } from "../../sim/cluster/runner.ts";
-import type { World } from "../../sim/cluster/world.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
+import { World } from "../../sim/cluster/world.ts";
 import { putOf } from "../kit/requests.ts";
 
 /** A world whose operator may be asked things; replies to its requests by number. */
@@ -18,7 +18,7 @@ class Asking {
     const scenario = scenarioNamed("steady");
     if (scenario === undefined) throw new Error("no scenario");
     const plan = planOf(scenario, seed);
-    this.world = worldOf({
+    this.world = new World({
       ...plan,
       clients: [],
       watches: [],

@@ -5,13 +5,12 @@ import { expect, test } from "vitest";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import { parsePlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
-import { worldOf } from "../../sim/cluster/runner.ts";
 import { traceLine } from "../../sim/cluster/trace.ts";
-import type { World } from "../../sim/cluster/world.ts";
+import { World } from "../../sim/cluster/world.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 function ran(...faults: PlannedFault[]): World {
-  const world = worldOf(quietPlan(faults));
+  const world = new World(quietPlan(faults));
   world.run();
   expect([world.broken, world.missing]).toEqual([undefined, []]);
   return world;
@@ -79,7 +78,7 @@ test.each([
 });
 
 test("a trace describes every event, including the delayed parts of an interrupt", () => {
-  const world = worldOf(quietPlan([at(0).interrupt({ after: "leaderElected", by: "isolate", forMs: 300 })]));
+  const world = new World(quietPlan([at(0).interrupt({ after: "leaderElected", by: "isolate", forMs: 300 })]));
   const lines: string[] = [];
   while (!world.isOver) {
     world.stepEvent();

@@ -33,7 +33,6 @@ function memberOf(options: {
     raft: raft as RaftView,
     appliedIndex: 0,
     currentRevision: 1,
-    compactRevision: 0,
     hashKv: () => ({ ok: false }),
     authHash: () => 0,
     runningHash: () => ({ hash: 0, compactRevision: 0, hashRevision: 0 }),

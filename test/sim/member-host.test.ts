@@ -34,7 +34,7 @@ function machine(outputs: readonly Output[], onStreamEnd: (host: MemberHost) => 
       throw new Error(`${rule}: ${reason}`);
     },
   };
-  const member = { step: () => outputs, stepAll: () => outputs } as unknown as SimMember;
+  const member = { stepAll: () => outputs } as unknown as SimMember;
   const host = new MemberHost({
     slot: 0,
     name: "n1",

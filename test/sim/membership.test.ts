@@ -6,8 +6,8 @@ import { memberIdOf, requestIdOf } from "../../core/index.ts";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type MemberChange, type MembershipFault, memberChangeOf } from "../../scenarios/session/operator.ts";
-import { planOf, worldOf } from "../../sim/cluster/runner.ts";
-import type { World } from "../../sim/cluster/world.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
+import { World } from "../../sim/cluster/world.ts";
 
 function plannedBy(name: string, seed: number): Plan {
   const scenario = scenarioNamed(name);
@@ -16,7 +16,7 @@ function plannedBy(name: string, seed: number): Plan {
 }
 
 function ran(plan: Plan): World {
-  const world = worldOf(plan);
+  const world = new World(plan);
   world.run();
   expect(world.broken).toBeUndefined();
   return world;
@@ -50,7 +50,7 @@ test("a learner that is removed during a partition learns of it afterwards", () 
   const plan = plannedBy("steady", 1);
   const config = plan.members[0]?.config ?? {};
   const learner = { name: "n4", config, clockOffsetMs: 0, clockDriftPpm: 0, joins: true as const };
-  const world = worldOf({
+  const world = new World({
     ...plan,
     members: [...plan.members, learner],
     faults: [
@@ -79,7 +79,7 @@ test("a member starts even if the reply to its addition was lost", () => {
     clockDriftPpm: 0,
     joins: true as const,
   }));
-  const world = worldOf({
+  const world = new World({
     ...plan,
     members: [...plan.members, ...spares],
     faults: [{ atMs: 0, fault: { fault: "disarmAlarms" } }],
@@ -103,7 +103,7 @@ describe("a member that stops because it was removed", () => {
   /** Some seconds into a quiet run, with an operator about. */
   function begun(): World {
     const plan = plannedBy("steady", 1);
-    const world = worldOf({
+    const world = new World({
       ...plan,
       faults: [{ atMs: 0, fault: { fault: "disarmAlarms" } }],
       phases: { ...plan.phases, safetyMs: 8_000 },

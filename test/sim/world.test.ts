@@ -1,10 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { runBudget } from "../../scenarios/check/check-run.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { verifyPlan } from "../../sim/cluster/replay.ts";
-import { planOf, worldOf } from "../../sim/cluster/runner.ts";
-import type { World } from "../../sim/cluster/world.ts";
+import { planOf } from "../../sim/cluster/runner.ts";
+import { World } from "../../sim/cluster/world.ts";
+import { checkByName } from "../check/history-kit.ts";
 
 function planFor(name: string, seed: number): Plan {
   const scenario = scenarioNamed(name);
@@ -19,7 +21,7 @@ function shortPlan(seed: number, safetyMs: number, faults: readonly PlannedFault
 }
 
 function ran(plan: Plan): World {
-  const world = worldOf(plan, { recodeEvery: 1 });
+  const world = new World(plan, { recodeEvery: 1 });
   world.run();
   expect(world.broken).toBeUndefined();
   expect(world.missing).toEqual([]);
@@ -38,7 +40,7 @@ const faultsOf = (world: World): string[] =>
 describe("the simulated world", () => {
   test("runs a plan to its end while it encodes and decodes every message", () => {
     const world = ran(shortPlan(11, 5_000, []));
-    expect(world.progressAfterMs).toBeDefined();
+    expect(checkByName("progress")?.check(world.recorder.history, runBudget).verdict).toBe("holds");
     expect(world.operations).toBeGreaterThan(200);
     const phases = world.recorder.history.flatMap((event) => (event.type === "phase" ? [event.phase] : []));
     expect(phases).toEqual(["safety", "liveness", "final"]);
@@ -69,7 +71,7 @@ describe("the simulated world", () => {
     for (const name of ["mixed-everything", "crash-recover-all", "slow-follower-snapshot"]) {
       const plan = planFor(name, 7);
       const short = { ...plan, phases: { ...plan.phases, safetyMs: 15_000 } };
-      const verification = verifyPlan(short, (same) => worldOf(same));
+      const verification = verifyPlan(short, (same) => new World(same));
       expect(verification.same ? "same" : verification.lines.join("\n")).toBe("same");
     }
     const digests = [1, 2, 3].map((seed) => `${ran(shortPlan(seed, 2_000, [])).digest}`);
@@ -81,7 +83,7 @@ describe("the simulated world", () => {
     let made = 0;
     const verification = verifyPlan(plan, (same) => {
       made += 1;
-      const world = worldOf(same);
+      const world = new World(same);
       if (made === 2) world.hosts[1]?.disk.slow(1);
       return world;
     });

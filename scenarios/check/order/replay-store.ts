@@ -154,10 +154,6 @@ export class ReplayStore {
     return this.#leases.get(lease)?.alive === true;
   }
 
-  leaseKeys(lease: string): ReadonlySet<number> {
-    return this.#leases.get(lease)?.keys ?? noKeys;
-  }
-
   /** Returns the leases that exist, sorted by id. */
   aliveLeases(): string[] {
     return [...this.#leases.keys()].filter((lease) => this.leaseAlive(lease)).sort(compareText);
@@ -463,8 +459,6 @@ export class ReplayStore {
     return this.#wrong(kvText(expected, actual), kvText(actual, expected));
   }
 }
-
-const noKeys: ReadonlySet<number> = new Set();
 
 const tombstone = (key: string, modRevision: number): HistoryKeyValue => ({
   key,

@@ -5,6 +5,7 @@
  */
 import {
   defaultMemberConfig,
+  type KeepAliveReply,
   type LeaseId,
   type MemberConfig,
   type RefusalName,
@@ -216,13 +217,7 @@ export class ClientLinks implements SessionLinks {
     const call = this.#requests[host.slot]?.get(requestId);
     if (call === undefined) return;
     this.#requests[host.slot]?.delete(requestId);
-    this.#toCaller(call.caller, {
-      type: "reply",
-      callId: call.callId,
-      reply,
-      slot: host.slot,
-      processNumber: host.processNumber,
-    });
+    this.#reply(host, call.caller, call.callId, reply);
   }
 
   streamReplied(host: MemberHost, streamId: number, reply: StreamReply): void {
@@ -234,13 +229,7 @@ export class ClientLinks implements SessionLinks {
       stream.toCallerUs = this.#toCaller(caller, { type: "watchReply", watch: number, reply }, stream.toCallerUs);
       return;
     }
-    this.#toCaller(caller, {
-      type: "reply",
-      callId: number,
-      reply,
-      slot: host.slot,
-      processNumber: host.processNumber,
-    });
+    this.#reply(host, caller, number, reply);
     this.#toMember(host.slot, { type: "close", stream });
   }
 
@@ -257,16 +246,7 @@ export class ClientLinks implements SessionLinks {
           : { type: "ended", watch: number, reason: refusals[refusal].text, refusal };
       this.#toCaller(caller, ended, stream.toCallerUs);
     } else if (refusal === undefined) this.#toCaller(caller, { type: "connectionLost", callId: number });
-    else {
-      const reply: Reply = { ok: false, refusal };
-      this.#toCaller(caller, {
-        type: "reply",
-        callId: number,
-        reply,
-        slot: host.slot,
-        processNumber: host.processNumber,
-      });
-    }
+    else this.#reply(host, caller, number, { ok: false, refusal });
   }
 
   /** The process of that member ended: all its connections break. */
@@ -296,10 +276,7 @@ export class ClientLinks implements SessionLinks {
     call.processNumber = host.processNumber;
     call.requestId = host.lastRequestId;
     this.#requests[host.slot]?.set(call.requestId, call);
-    const { request, requireLeader, credential } = call;
-    const requestId = requestIdOf(call.requestId);
-    const { nowMs } = host;
-    host.step({ type: "clientRequest", nowMs, requestId, request, requireLeader, credential });
+    host.request(call.requestId, call.request, call);
   }
 
   #open(host: MemberHost, stream: Stream, request: StreamRequest): void {
@@ -331,6 +308,10 @@ export class ClientLinks implements SessionLinks {
       owner.toMemberUs = atUs;
     }
     this.#world.schedule.add(atUs, kindOrders[kinds.arrival] ?? 0, kinds.arrival, slot, 0, 0, arrival);
+  }
+
+  #reply({ slot, processNumber }: MemberHost, caller: CallerId, callId: number, reply: Reply | KeepAliveReply): void {
+    this.#toCaller(caller, { type: "reply", callId, reply, slot, processNumber });
   }
 
   /** @returns the arrival time, before which nothing later of the same stream may arrive */

@@ -156,23 +156,10 @@ export class HostDisk {
     return this.#disk.damage(random);
   }
 
-  copy(): DiskCopy {
-    return {
-      disk: this.#disk.copy(),
-      backend: this.#backend.copy(),
-      incarnation: this.incarnation,
-      evidence: this.evidence,
-    };
-  }
-
-  /** What is certain to survive a power loss. */
-  durableCopy(): DiskCopy {
-    return {
-      disk: this.#disk.copy(0),
-      backend: this.#backend.copy(0),
-      incarnation: this.incarnation,
-      evidence: this.evidence,
-    };
+  /** @param unsynced 0: only what is certain to survive a power loss. Default: everything */
+  copy(unsynced?: 0): DiskCopy {
+    const { incarnation, evidence } = this;
+    return { disk: this.#disk.copy(unsynced), backend: this.#backend.copy(unsynced), incarnation, evidence };
   }
 
   /**

@@ -30,7 +30,6 @@ export interface SimMember
   isRemoved(memberId: MemberId): boolean;
   /** Whether a step without inputs would continue reads. */
   readonly hasPostponed: boolean;
-  step(input: Input): readonly Output[];
   stepAll(inputs: readonly Input[]): readonly Output[];
 }
 export type StartMember = (

@@ -5,6 +5,7 @@
 
 import {
   assert,
+  type Credential,
   type Input,
   InvariantViolation,
   isDiskConfirmed,
@@ -15,6 +16,8 @@ import {
   type MemberStart,
   nextIncarnation,
   type Output,
+  type Request,
+  requestIdOf,
   unreachable,
   type WriteId,
   withFields,
@@ -34,6 +37,9 @@ interface ArmedCrash {
   readonly powerLoss: boolean;
 }
 
+type Sender = { readonly requireLeader: boolean; readonly credential: Credential | undefined };
+const operator: Sender = { requireLeader: false, credential: { type: "member" } };
+
 /** Events that a paused machine keeps. Further ones are lost, as from a full socket buffer. */
 const heldEventsMax = 100_000;
 const crashDeadlineUs = 200_000;
@@ -50,6 +56,8 @@ export class MemberHost {
   readonly name: string;
   readonly memberId: MemberId;
   readonly clock: SimClock;
+  /** Copies, old contents and wiping are allowed only while the member is stopped. */
+  readonly disk: HostDisk;
   /** Number of the current or last process, from 1; 0 before the first start. */
   processNumber = 0;
   member: SimMember | undefined;
@@ -65,7 +73,6 @@ export class MemberHost {
   lastStreamId = 0;
   readonly #options: HostOptions<MemberHost>;
   readonly #world: HostWorld<MemberHost>;
-  readonly #disk: HostDisk;
   #crash: ArmedCrash | undefined;
   /** Events for the paused member, in order. */
   #held: ScheduledEvent[] = [];
@@ -90,7 +97,7 @@ export class MemberHost {
     this.#gatherUs =
       gathering % gatheringSeedEvery === 0 ? remainder(combine32(gathering, options.slot), gatherUsMax) : undefined;
     this.clock = new SimClock({ timeUs: 0, offsetMs: options.clockOffsetMs, driftPpm: options.clockDriftPpm });
-    this.#disk = new HostDisk({
+    this.disk = new HostDisk({
       slot: options.slot,
       seed: options.seed,
       syncMs: options.syncMs,
@@ -141,8 +148,8 @@ export class MemberHost {
     this.lastRequestId = 0;
     this.lastStreamId = 0;
     this.clock.beginProcess(this.#world.timeUs);
-    this.#disk.incarnation = nextIncarnation({
-      previous: this.#disk.incarnation,
+    this.disk.incarnation = nextIncarnation({
+      previous: this.disk.incarnation,
       wallClockMs: this.clock.wallMs(this.#world.timeUs),
       random: options.random.fork(`incarnation/${this.processNumber}`),
     });
@@ -150,12 +157,12 @@ export class MemberHost {
       options.startMember({
         identity: this.#identity(),
         config: options.config,
-        segments: this.#disk.open(),
-        backend: this.#disk.backend,
+        segments: this.disk.open(),
+        backend: this.disk.backend,
         members: options.members,
         random: options.random.fork(`life/${this.processNumber}`),
-        incarnation: this.#disk.incarnation,
-        disk: this.#disk.evidence,
+        incarnation: this.disk.incarnation,
+        disk: this.disk.evidence,
         nowMs: this.nowMs,
       }),
     );
@@ -188,7 +195,7 @@ export class MemberHost {
     this.#gathered = [];
     this.#isContinuing = false;
     const random = () => this.#options.random.fork(`power/${this.processNumber}`);
-    const lost = this.#disk.processEnded({ powerLoss: how.powerLoss, failed: how.failed, random });
+    const lost = this.disk.processEnded({ powerLoss: how.powerLoss, failed: how.failed, random });
     this.#world.processEnded(this, `${detail}${lost}`);
     // Requests that arrived while the process was paused get "connection refused". Otherwise a watcher whose stream was
     // never opened would wait for ever.
@@ -248,12 +255,7 @@ export class MemberHost {
    */
   damageLog(): string | undefined {
     this.kill({ powerLoss: false }, "killed to damage its log");
-    return this.#disk.damageLog(this.#options.random.fork(`damage/${this.processNumber}`));
-  }
-
-  /** Copies, old contents and wiping are allowed only while the member is stopped. */
-  get disk(): HostDisk {
-    return this.#disk;
+    return this.disk.damageLog(this.#options.random.fork(`damage/${this.processNumber}`));
   }
 
   // ---- inputs --------------------------------------------------------------------------------------------------
@@ -269,6 +271,12 @@ export class MemberHost {
     }
     this.#gathered.push(input);
     if (this.#gathered.length === 1) this.#schedule(this.#gatherUs, kinds.gathered, 0, undefined);
+  }
+
+  /** Passes a unary call to the member. @param id the caller takes the next `lastRequestId` */
+  request(id: number, request: Request, { requireLeader, credential }: Sender = operator): void {
+    const requestId = requestIdOf(id);
+    this.step({ type: "clientRequest", nowMs: this.nowMs, requestId, request, requireLeader, credential });
   }
 
   #stepGathered(): void {
@@ -288,8 +296,8 @@ export class MemberHost {
     }
     this.#world.stepped(this, inputs, outputs);
     if (outputs.length > 0) this.#carryOut(outputs);
-    this.#disk.stepped();
-    const isFull = this.#disk.takeSpaceChange();
+    this.disk.stepped();
+    const isFull = this.disk.takeSpaceChange();
     if (isFull !== undefined) this.step({ type: "diskSpace", nowMs: this.nowMs, isFull });
     if (this.member?.hasPostponed !== true || this.#isContinuing) return;
     this.#isContinuing = true;
@@ -332,14 +340,14 @@ export class MemberHost {
 
   #tick(): void {
     this.#schedule(this.clock.durationUs(this.#options.config.tickMs), kinds.tick, 0, undefined);
-    this.#disk.ticked();
-    if (this.member !== undefined && isDiskConfirmed(this.member.raft)) this.#disk.evidence = "unchanged";
+    this.disk.ticked();
+    if (this.member !== undefined && isDiskConfirmed(this.member.raft)) this.disk.evidence = "unchanged";
     this.step({ type: "tick", nowMs: this.nowMs });
   }
 
   /** The disk finished a sync, whether or not the member is paused. */
   #logSynced(operations: number, writeId: WriteId): void {
-    if (this.#disk.logSynced(operations)) this.#hear(kinds.writeDone, writeId);
+    if (this.disk.logSynced(operations)) this.#hear(kinds.writeDone, writeId);
     else this.#syncFailed("log");
   }
 
@@ -349,7 +357,7 @@ export class MemberHost {
   }
 
   #backendSynced(commit: number, writeId: WriteId | undefined): void {
-    if (!this.#disk.backendSynced(commit, writeId !== undefined)) this.#syncFailed("backend");
+    if (!this.disk.backendSynced(commit, writeId !== undefined)) this.#syncFailed("backend");
     else if (writeId !== undefined) this.#hear(kinds.backendDone, writeId);
   }
 
@@ -397,10 +405,10 @@ export class MemberHost {
         world.send(this.slot, output.message);
         return;
       case "writeLog":
-        if (this.#write(output.operations) && output.sync) this.#disk.sync(output.writeId);
+        if (this.#write(output.operations) && output.sync) this.disk.sync(output.writeId);
         return;
       case "syncBackend":
-        this.#disk.syncBackend(output.writeId);
+        this.disk.syncBackend(output.writeId);
         return;
       case "reply":
         world.replied(this, output.requestId, output.reply);
@@ -420,7 +428,7 @@ export class MemberHost {
         return;
       case "staleIncarnation":
         this.kill({ powerLoss: false }, "stopped: a later incarnation of it exists");
-        this.#disk.incarnation = output.incarnation;
+        this.disk.incarnation = output.incarnation;
         this.start();
         return;
       case "stop":
@@ -444,7 +452,7 @@ export class MemberHost {
   /** @returns false when the member has stopped, because its write contradicts the disk or does not fit on it */
   #write(operations: readonly LogOperation[]): boolean {
     try {
-      if (this.#disk.write(operations)) return true;
+      if (this.disk.write(operations)) return true;
       this.kill({ powerLoss: false }, "stopped: no space left for its log");
       return false;
     } catch (error) {

@@ -2,7 +2,7 @@
  * The steps of an operator in an upgrade or a downgrade. Each returns the reason if it was skipped. All releases run the
  * same code; they differ in the version that the member reports and accepts.
  */
-import { requestIdOf, versionOf } from "../../../core/index.ts";
+import { versionOf } from "../../../core/index.ts";
 import type { MemberHost } from "./member-host.ts";
 import { downgradeTarget, isLowerRelease, storedClusterVersion, withoutPatch } from "./stored-versions.ts";
 
@@ -23,13 +23,6 @@ export function changeRelease(host: MemberHost, version: string): string | undef
 export function enableDowngrade(host: MemberHost, version: string): string | undefined {
   if (host.paused) return "it is paused";
   host.lastRequestId += 1;
-  host.step({
-    type: "clientRequest",
-    nowMs: host.nowMs,
-    requestId: requestIdOf(host.lastRequestId),
-    request: { type: "downgrade", action: "enable", version },
-    requireLeader: false,
-    credential: { type: "member" },
-  });
+  host.request(host.lastRequestId, { type: "downgrade", action: "enable", version });
   return undefined;
 }

@@ -5,8 +5,8 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { type Release, SimulatedTransport } from "../../cluster/clients/simulated-transport.ts";
-import { resultOf, worldOf } from "../../cluster/runner.ts";
-import type { World } from "../../cluster/world.ts";
+import { resultOf } from "../../cluster/runner.ts";
+import { World } from "../../cluster/world.ts";
 import type { VirtualMembers } from "./members.ts";
 
 /** Links of the program's clients are numbered from here; planned clients have small numbers. */
@@ -26,7 +26,7 @@ export class OwnMembers implements VirtualMembers {
 
   /** Returns when all members serve. */
   constructor(plan: Plan, release: Release) {
-    const world = worldOf({ ...plan, faults: [] });
+    const world = new World({ ...plan, faults: [] });
     while (!world.isOver && !world.hosts.every(({ hasPublished }) => hasPublished)) world.stepEvent();
     world.startOperator();
     this.#plan = plan;

@@ -35,7 +35,6 @@ export class EarlierState {
 /** Presents a process to the invariants of whole clusters. The hash of its state takes the place of the revision. */
 export class WatchedProcess implements Watched {
   readonly raft: Raft;
-  readonly compactRevision = 0;
   readonly #backend: StateBackend;
 
   constructor({ raft, backend }: Subject) {
