@@ -14,7 +14,7 @@ import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
-import { currentTest } from "../explain/program/current-test.ts";
+import { currentTest, type TestName } from "../explain/program/current-test.ts";
 import { eventSteps } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
@@ -27,11 +27,7 @@ const operationsMin = 3;
 /** The directories that this process has written. Two programs of one test can have the same repeat command. */
 const written = new Set<string>();
 
-/** What a report is about: its name, and the command that `FAULTLINE_SEED` precedes. */
-export interface TestName {
-  readonly name: string;
-  readonly command: string;
-}
+export type { TestName };
 
 /** Writes the directory of the run below `out`. If that fails, the message gives the reason in place of the path. */
 export function explain(

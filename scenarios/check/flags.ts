@@ -1,7 +1,7 @@
 /*
  * A run whose members lacked a flag of the user has not tested the cluster that the user asked for.
  */
-import { flagText } from "../history/fault-text.ts";
+import { flagText } from "../history/figures.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { type CheckResult, unknownResult } from "./verdict.ts";
 

@@ -1,8 +1,7 @@
 /*
  * The figures of a history that an overview shows. They stay in the summary of a run whose history is not kept.
  */
-import { flagText } from "./fault-text.ts";
-import type { HistoryEvent } from "./history.ts";
+import type { FlagEvent, HistoryEvent } from "./history.ts";
 
 /** How often each fault was made, by its name. Skipped faults do not count. */
 export type FaultCounts = { readonly [fault: string]: number };
@@ -25,6 +24,10 @@ export function sumSkipped(all: readonly Skipped[]): Skipped[] {
   for (const { text, count } of all) counts.set(text, (counts.get(text) ?? 0) + count);
   return [...counts].map(([text, count]) => ({ text, count }));
 }
+
+/** Describes a flag that a drill had to drop or rename. */
+export const flagText = ({ given, passed, program }: FlagEvent): string =>
+  passed === undefined ? `${program} runs without ${given}` : `${program} gets ${passed} instead of ${given}`;
 
 export const skippedOf = (history: readonly HistoryEvent[]): Skipped[] =>
   sumSkipped(

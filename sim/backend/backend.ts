@@ -18,6 +18,7 @@ import { type BucketSummary, SortedBucket } from "./sorted-bucket.ts";
 
 const pageBytes = 4_096;
 
+type ScanRange = Parameters<Backend["scan"]>[1];
 type Contents = { readonly [Name in Bucket]: SortedBucket };
 
 const emptyContents = (): Contents => ({
@@ -60,15 +61,11 @@ export class SimBackend implements Backend {
     return this.#contents[bucket].get(key);
   }
 
-  scan(bucket: Bucket, range: { readonly from: Uint8Array; readonly to: Uint8Array | undefined }, visit: Visit): void {
+  scan(bucket: Bucket, range: ScanRange, visit: Visit): void {
     this.#contents[bucket].scan(range.from, range.to, visit);
   }
 
-  scanLent(
-    bucket: Bucket,
-    range: { readonly from: Uint8Array; readonly to: Uint8Array | undefined },
-    visit: Visit,
-  ): void {
+  scanLent(bucket: Bucket, range: ScanRange, visit: Visit): void {
     this.scan(bucket, range, this.#lender.lendTo(visit));
   }
 
@@ -246,16 +243,12 @@ class SimView implements BackendView {
     return this.#contents[bucket].get(key);
   }
 
-  scan(bucket: Bucket, range: { readonly from: Uint8Array; readonly to: Uint8Array | undefined }, visit: Visit): void {
+  scan(bucket: Bucket, range: ScanRange, visit: Visit): void {
     assert(this.#contents !== undefined, "a closed view is not read");
     this.#contents[bucket].scan(range.from, range.to, visit);
   }
 
-  scanLent(
-    bucket: Bucket,
-    range: { readonly from: Uint8Array; readonly to: Uint8Array | undefined },
-    visit: Visit,
-  ): void {
+  scanLent(bucket: Bucket, range: ScanRange, visit: Visit): void {
     this.scan(bucket, range, this.#lender.lendTo(visit));
   }
 

@@ -6,7 +6,8 @@ import { basename, relative } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
 
-export interface CurrentTest {
+/** What a report is about: its name, and the command that `FAULTLINE_SEED` precedes. */
+export interface TestName {
   readonly name: string;
   readonly command: string;
 }
@@ -17,7 +18,7 @@ const runners = [
   { property: "expect", command: ["npx", "jest"] },
 ];
 
-export function currentTest(): CurrentTest {
+export function currentTest(): TestName {
   for (const { property, command } of runners) {
     const state: unknown = Reflect.get(globalThis, property)?.getState?.();
     if (!isRecord(state)) continue;

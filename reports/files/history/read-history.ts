@@ -70,9 +70,9 @@ export function workloadOf(name: string | undefined): Workload | undefined {
 
 /** @throws UsageError when the text does not have that format, or no known one */
 export function historyOfText(name: string, text: string, options: ReadOptions = {}): History {
-  const reading = new Reading(name, options);
-  reading.push(text);
-  return reading.end();
+  const parser = new HistoryParser(options);
+  parsing(name, parser, () => parser.push(text));
+  return parsedHistory(name, parser, options);
 }
 
 async function readStream(
@@ -80,9 +80,9 @@ async function readStream(
   bytes: AsyncIterable<Uint8Array | string>,
   options: ReadOptions,
 ): Promise<History> {
-  const reading = new Reading(name, options);
-  for await (const piece of piecesOf(name, bytes)) reading.push(piece);
-  return reading.end();
+  const parser = new HistoryParser(options);
+  for await (const piece of piecesOf(name, bytes)) parsing(name, parser, () => parser.push(piece));
+  return parsedHistory(name, parser, options);
 }
 
 async function* piecesOf(name: string, bytes: AsyncIterable<Uint8Array | string>): AsyncGenerator<string> {
@@ -92,29 +92,12 @@ async function* piecesOf(name: string, bytes: AsyncIterable<Uint8Array | string>
   }
 }
 
-/** A parser whose errors are usage errors with the name of the file. */
-class Reading {
-  readonly #name: string;
-  readonly #options: ReadOptions;
-  readonly #parser: HistoryParser;
-
-  constructor(name: string, options: ReadOptions) {
-    this.#name = name;
-    this.#options = options;
-    this.#parser = new HistoryParser(options);
-  }
-
-  push(piece: string): void {
-    parsing(this.#name, this.#parser, () => this.#parser.push(piece));
-  }
-
-  end(): History {
-    const [name, parser] = [this.#name, this.#parser];
-    const contents = parsing(name, parser, () => parser.end());
-    const format = parser.format ?? "faultline";
-    if (this.#options.workload === undefined || format === "jepsen") return historyOf(name, format, contents);
-    throw new UsageError(`${name} has the format ${format}, and only Jepsen's histories have a workload; leave it out`);
-  }
+/** Call it when the parser has read the whole text. */
+function parsedHistory(name: string, parser: HistoryParser, { workload }: ReadOptions): History {
+  const contents = parsing(name, parser, () => parser.end());
+  const format = parser.format ?? "faultline";
+  if (workload === undefined || format === "jepsen") return historyOf(name, format, contents);
+  throw new UsageError(`${name} has the format ${format}, and only Jepsen's histories have a workload; leave it out`);
 }
 
 function historyOf(name: string, format: FormatName, contents: ParsedHistory): History {
@@ -183,7 +166,10 @@ async function* bytesOf(file: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** @param known what the parser knows when it fails */
+/**
+ * Turns the errors of a parser into usage errors that name the file.
+ * @param known what the parser knows when it fails
+ */
 function parsing<Result>(
   name: string,
   known: { readonly format: FormatName | undefined },

@@ -7,7 +7,6 @@ import {
   blankHardState,
   type Entry,
   type EntryList,
-  equalBytes,
   type HardState,
   indexOf,
   type LogIndex,
@@ -16,6 +15,7 @@ import {
   type Registration,
   type Term,
 } from "../../../core/raft-only.ts";
+import { isSameEntry } from "../../invariants.ts";
 
 export type LogChange =
   | { readonly type: "append"; readonly hardState: HardState | undefined; readonly entries: readonly Entry[] }
@@ -114,9 +114,6 @@ export class LogModel implements LogContent {
     return `term ${term}, vote ${votedFor ?? "none"}, entries [${entries}] after ${this.base.term}/${this.base.index}`;
   }
 }
-
-export const isSameEntry = (one: Entry, other: Entry): boolean =>
-  one === other || (one.term === other.term && one.kind === other.kind && equalBytes(one.data, other.data));
 
 export const hasRegistration = (list: readonly Registration[], { memberId, incarnation }: Registration): boolean =>
   list.some((one) => one.memberId === memberId && one.incarnation >= incarnation);

@@ -14,9 +14,9 @@ import {
   type Ready,
   type Term,
 } from "../../../core/raft-only.ts";
+import { isSameEntry } from "../../invariants.ts";
 import { fail } from "../failure.ts";
 import { hasQuorum } from "../member/configuration.ts";
-import { isSameEntry } from "../member/log-model.ts";
 import { decodeNumber } from "../member/machine.ts";
 import type { EarlierState, Subject } from "./subject.ts";
 
