@@ -15,18 +15,20 @@ const htmlNames: { readonly [character: string]: string } = {
 export const escapeHtml = (text: string): string =>
   text.replace(/[&<>"']/g, (character) => htmlNames[character] ?? character);
 
-export interface Column {
-  readonly title: string;
-  /** `number`: aligned right; `name`: never wrapped; `mono`: fixed width. */
-  readonly look?: "number" | "name" | "mono";
-}
+/** By title, in order. `number`: aligned right; `name`: never wrapped; `mono`: fixed width. */
+export type Columns = { readonly [title: string]: "text" | "number" | "name" | "mono" };
+
+export const numberColumns = (...titles: readonly string[]): Columns =>
+  Object.fromEntries(titles.map((title) => [title, "number"]));
 
 /** @param rows cells as HTML, escaped by the caller */
-export function htmlTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const lookOf = (look: Column["look"]): string => (look === undefined ? "" : ` class="${look}"`);
-  const head = columns.map(({ title, look }) => `<th${look === "number" ? lookOf(look) : ""}>${title}</th>`).join("");
+export function htmlTable(columns: Columns, rows: readonly (readonly string[])[]): string {
+  const looks = Object.values(columns).map((look) => (look === "text" ? "" : ` class="${look}"`));
+  const head = Object.entries(columns)
+    .map(([title, look]) => `<th${look === "number" ? ' class="number"' : ""}>${title}</th>`)
+    .join("");
   const body = rows.map((cells) => {
-    const row = cells.map((cell, position) => `<td${lookOf(columns[position]?.look)}>${cell}</td>`);
+    const row = cells.map((cell, position) => `<td${looks[position] ?? ""}>${cell}</td>`);
     return `<tr>${row.join("")}</tr>`;
   });
   return [`<div class="scroll"><table><thead><tr>${head}</tr></thead><tbody>`, ...body, "</tbody></table></div>"].join(

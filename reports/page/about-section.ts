@@ -63,9 +63,6 @@ export function eventSection({ parts }: Trace): string {
     const lines = earlier > 0 ? [`… ${countText(earlier)} earlier events`, ...events.slice(earlier)] : events;
     return [escapeHtml(title), escapeHtml(lines.join("\n"))];
   });
-  const columns = [
-    { title: "step", look: "mono" },
-    { title: "events", look: "mono" },
-  ] as const;
+  const columns = { step: "mono", events: "mono" } as const;
   return `<details><summary>The events of each step in the picture</summary>${htmlTable(columns, rows)}</details>`;
 }

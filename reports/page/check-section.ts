@@ -51,15 +51,15 @@ function violatedBlock(
   ].join("\n");
 }
 
-const evidenceColumns = [
-  { title: "evidence", look: "name" },
-  { title: "client", look: "name" },
-  { title: "member", look: "name" },
-  { title: "called", look: "number" },
-  { title: "returned", look: "number" },
-  { title: "request", look: "mono" },
-  { title: "answer", look: "mono" },
-] as const;
+const evidenceColumns = {
+  evidence: "name",
+  client: "name",
+  member: "name",
+  called: "number",
+  returned: "number",
+  request: "mono",
+  answer: "mono",
+} as const;
 
 function violationBlock({ rule, text, calls, watches }: Violation, history: readonly ShownEvent[], isTold: boolean) {
   const [callIds, watchIds] = [new Set(calls.slice(0, evidenceShownMax)), new Set(watches.slice(0, evidenceShownMax))];
@@ -111,11 +111,7 @@ function undecidedBlocks(checks: readonly CheckResult[]): string[] {
 
 function holdingTable(checks: readonly CheckResult[]): string {
   const idle = checks.filter(({ judged, meant }) => judged === 0 && meant === undefined);
-  const columns = [
-    { title: "holds", look: "name" },
-    { title: "checked", look: "number" },
-    { title: "result" },
-  ] as const;
+  const columns = { holds: "name", checked: "number", result: "text" } as const;
   const rows = checks
     .filter((check) => !idle.includes(check))
     .map(({ name, judged, detail }) => [

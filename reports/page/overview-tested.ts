@@ -9,7 +9,7 @@ import type { RunSummary } from "../../scenarios/run.ts";
 import type { CampaignRuns } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
-import { countText, escapeHtml, htmlTable, latencyText } from "../html.ts";
+import { countText, escapeHtml, htmlTable, latencyText, numberColumns } from "../html.ts";
 import { type OverviewRow, openerOf } from "./overview-rows.ts";
 
 export const testedStyle = `
@@ -74,12 +74,8 @@ function barsOf(counts: readonly (readonly [string, number])[]): string {
 
 /** One row for each scenario and target, with the worst value of its runs. It opens the first of them. */
 function drillTable(drills: readonly OverviewRow[]): string {
-  const figures = ["runs", "longest time without a write", "median latency", "p99 latency"];
-  const columns = [
-    { title: "scenario", look: "name" } as const,
-    { title: "target", look: "name" } as const,
-    ...figures.map((title) => ({ title, look: "number" }) as const),
-  ];
+  const figures = numberColumns("runs", "longest time without a write", "median latency", "p99 latency");
+  const columns = { scenario: "name", target: "name", ...figures } as const;
   const rows = groupBy(drills, ({ summary }) => `${summary.scenario} ${summary.target}`).map(([, group]) => {
     const [[first], runs] = [group, group.map(({ summary }) => summary)];
     const worst = (timeOf: (run: RunSummary) => number | undefined): string => {

@@ -9,7 +9,7 @@ import type { ListedRun } from "../explain/campaign/causes.ts";
 import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from "../explain/campaign/coverage.ts";
 import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";
 import { testedNote, warning } from "./notes.ts";
@@ -72,11 +72,10 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
     ...unlisted.map((totals) => ({ ...totals, verdict: "holds" as const })),
   ];
   const names = [...new Set(all.map(({ scenario }) => scenario))].sort((a, b) => (a < b ? -1 : 1));
-  const numbers = ["runs", "hold", "violated", "unknown", "operations", "time"];
-  const columns = [
-    { title: "scenario", look: "name" } as const,
-    ...numbers.map((title) => ({ title, look: "number" }) as const),
-  ];
+  const columns = {
+    scenario: "name",
+    ...numberColumns("runs", "hold", "violated", "unknown", "operations", "time"),
+  } as const;
   const cells = names.map((name) => {
     const runs = all.filter(({ scenario }) => scenario === name);
     const sum = (value: (run: RunTotals) => number) => runs.reduce((total, run) => total + value(run), 0);
@@ -99,7 +98,7 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
 function coverageSection(coverage: Coverage): string {
   const { points, lossUndoneRuns = 0 } = coverage;
   if (points.length === 0) return "";
-  const columns = [{ title: "runs", look: "number" }, { title: "point", look: "name" }, { title: "meaning" }] as const;
+  const columns = { runs: "number", point: "name", meaning: "text" } as const;
   const rows = rarestFirst(coverage).map(({ runs, name, meaning }) => [countText(runs), name, meaning].map(escapeHtml));
   const reached = `${points.filter(({ runs }) => runs > 0).length} of ${points.length} points reached`;
   const limits = coverage.limits.map(({ runs, name }) => [countText(runs), escapeHtml(name)]);
@@ -108,21 +107,21 @@ function coverageSection(coverage: Coverage): string {
     `<details><summary>${reached}</summary>${htmlTable(columns, rows)}</details>`,
     limits.length === 0
       ? ""
-      : `<details><summary>${limitsText(coverage)}</summary>${htmlTable([columns[0], { title: "limit" }], limits)}</details>`,
+      : `<details><summary>${limitsText(coverage)}</summary>${htmlTable({ runs: "number", limit: "text" }, limits)}</details>`,
     lossUndoneRuns === 0 ? "" : `<p>${lossUndoneText(lossUndoneRuns)}.</p>`,
   ].join("\n");
 }
 
 function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean): string {
   if (sorted.length === 0) return "";
-  const columns = [
-    { title: "verdict" },
-    { title: "scenario", look: "name" },
-    { title: "seed", look: "number" },
-    { title: "target", look: "name" },
-    { title: "failed checks", look: "name" },
-    { title: "run it again", look: "name" },
-  ] as const;
+  const columns = {
+    verdict: "text",
+    scenario: "name",
+    seed: "number",
+    target: "name",
+    "failed checks": "name",
+    "run it again": "name",
+  } as const;
   const cells = sorted.slice(0, rowsShownMax).map((row) => {
     const { summary } = row;
     const failed = summary.checks.filter(({ verdict }) => verdict !== "holds" && verdict === summary.verdict);

@@ -7,7 +7,7 @@ import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
 import type { Timeline } from "../explain/history/timeline.ts";
-import { countText, escapeHtml, htmlTable, latencyText, secondsText } from "../html.ts";
+import { countText, escapeHtml, htmlTable, latencyText, numberColumns, secondsText } from "../html.ts";
 import { dataElement, pack } from "./document.ts";
 
 /** The page says how many it leaves out. */
@@ -59,13 +59,7 @@ function legendOf({ members, watches, faults }: Timeline): string {
 export function faultSection(faults: readonly FaultEvent[]): string {
   if (faults.length === 0) return "";
   const skipped = faults.filter(({ result }) => result === "skipped").length;
-  const columns = [
-    { title: "at", look: "number" },
-    { title: "fault", look: "name" },
-    { title: "members", look: "name" },
-    { title: "result", look: "name" },
-    { title: "detail" },
-  ] as const;
+  const columns = { at: "number", fault: "name", members: "name", result: "name", detail: "text" } as const;
   /** Faults explained so far: only the first of each kind has its meaning beside it. */
   const explained = new Set<string>();
   const rows = faults.slice(0, faultsShownMax).map(({ atMs, fault, members, result, detail }) => {
@@ -90,8 +84,8 @@ export function faultSection(faults: readonly FaultEvent[]): string {
 
 export function operationSection(pairs: readonly ShownPair[]): string {
   const time = (ms: number | undefined) => (ms === undefined ? "–" : latencyText(ms));
-  const numbers = ["accepted", "refused", "unknown", "p50", "p99", "longest"];
-  const columns = [{ title: "operation" }, ...numbers.map((title) => ({ title, look: "number" }) as const)];
+  const numbers = numberColumns("accepted", "refused", "unknown", "p50", "p99", "longest");
+  const columns = { operation: "text", ...numbers } as const;
   const rows = figuresOf(pairs).map(({ op, ok, failed, unknown, p50Ms, p99Ms, maxMs }) => [
     escapeHtml(op),
     ...[ok, failed, unknown].map(countText),

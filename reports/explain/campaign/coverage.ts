@@ -26,15 +26,9 @@ export function mergeCoverage(all: readonly Coverage[]): Coverage {
       all.flatMap(({ scopes }) => scopes),
       (a, b) => ({ wallMs: a.wallMs + b.wallMs }),
     ),
-    limits: addRuns(
-      all.flatMap(({ limits }) => limits),
-      () => ({}),
-    ),
+    limits: addRuns(all.flatMap(({ limits }) => limits)),
     lossUndoneRuns: all.reduce((sum, { lossUndoneRuns = 0 }) => sum + lossUndoneRuns, 0),
-    points: addRuns(
-      all.flatMap(({ points }) => points),
-      () => ({}),
-    ),
+    points: addRuns(all.flatMap(({ points }) => points)),
     scenarios: addRuns(
       all.flatMap(({ scenarios }) => scenarios),
       (a, b) => ({ missed: a.missed.filter((point) => b.missed.includes(point)) }),
@@ -45,7 +39,7 @@ export function mergeCoverage(all: readonly Coverage[]): Coverage {
 /** Joins the rows of equal names. @param combine gives their other fields */
 function addRuns<Row extends { readonly name: string; readonly runs: number }>(
   rows: readonly Row[],
-  combine: (a: Row, b: Row) => Partial<NoInfer<Row>>,
+  combine: (a: Row, b: Row) => Partial<NoInfer<Row>> = () => ({}),
 ): readonly Row[] {
   const sums = new Map<string, Row>();
   for (const row of rows) {

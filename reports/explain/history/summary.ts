@@ -4,6 +4,7 @@
  */
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
+import type { ShownEvent } from "./shown-history.ts";
 
 export interface OperationFigures {
   readonly op: string;
@@ -35,9 +36,13 @@ export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
 
 /** True if an accepted answer may acknowledge a write. */
 const writes = (operation: Operation): boolean =>
-  operation.op === "put" || operation.op === "deleteRange" || (operation.op === "txn" && hasWrite(operation));
-const hasWrite = (operation: Extract<Operation, { op: "txn" }>): boolean =>
-  [...operation.success, ...operation.failure].some(writes);
+  operation.op === "txn"
+    ? [...operation.success, ...operation.failure].some(writes)
+    : operation.op === "put" || operation.op === "deleteRange";
+
+/** The time of the latest event. */
+export const endMsOf = (history: readonly (HistoryEvent | ShownEvent)[]): number =>
+  history.reduce((latest, event) => (event.type === "meta" ? latest : Math.max(latest, event.atMs)), 0);
 
 export interface Gap {
   readonly fromMs: number;
@@ -53,7 +58,7 @@ export function longestWriteGap(history: readonly HistoryEvent[]): Gap | undefin
   const acknowledgedMs: number[] = [];
   let firstMs = Number.POSITIVE_INFINITY;
   let lastMs = 0;
-  const endMs = history.reduce((latest, event) => (event.type === "meta" ? latest : Math.max(latest, event.atMs)), 0);
+  const endMs = endMsOf(history);
   for (const { call, returned } of pairOperations(history)) {
     if (!writes(call.operation)) continue;
     firstMs = Math.min(firstMs, call.atMs);

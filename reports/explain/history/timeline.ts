@@ -3,7 +3,7 @@
  * run has a hundred thousand of them. `page/browser/timeline/data.ts` gives their columns names again.
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
+import type { FaultEvent, WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { groupBy } from "../groups.ts";
@@ -11,6 +11,7 @@ import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";
+import { endMsOf } from "./summary.ts";
 
 /** 0 accepted, 1 refused without effect, 2 unknown, 3 no answer before the run ended. */
 export type OutcomeNumber = 0 | 1 | 2 | 3;
@@ -41,14 +42,15 @@ export type WatchRow = readonly [
 /** Kinds: 0 events, 1 progress notification, 2 created, 3 canceled. */
 export type ReplyMark = readonly [atMs: number, kind: 0 | 1 | 2 | 3, text: string];
 
-export interface ClientLane {
+export interface ClientLane<Operation = OperationRow> {
   readonly label: string;
   /** In order of time; they do not overlap. */
-  readonly operations: readonly OperationRow[];
+  readonly operations: readonly Operation[];
 }
-export interface WatchLane {
+export interface WatchLane<Watch = WatchRow> {
   readonly label: string;
-  readonly watches: readonly WatchRow[];
+  /** In order of time; they do not overlap. */
+  readonly watches: readonly Watch[];
 }
 export interface ProcessLane {
   readonly label: string;
@@ -57,13 +59,7 @@ export interface ProcessLane {
 export interface Timeline {
   readonly endMs: number;
   readonly members: readonly MemberLane[];
-  readonly faults: readonly {
-    readonly atMs: number;
-    readonly fault: string;
-    readonly members: readonly string[];
-    readonly result: string;
-    readonly detail: string;
-  }[];
+  readonly faults: readonly FaultEvent[];
   readonly faultPeriods: readonly FaultPeriod[];
   readonly phases: readonly { readonly atMs: number; readonly phase: string }[];
   readonly clients: readonly ClientLane[];
@@ -86,7 +82,7 @@ export function timelineOf(
   checks: readonly CheckResult[],
   trace: readonly TraceEvent[] = [],
 ): Timeline {
-  const endMs = Math.max(1, lastMs(history));
+  const endMs = Math.max(1, endMsOf(history));
   const pairs = pairOperations(history);
   const evidence = {
     calls: new Set(checks.flatMap((check) => check.violations.flatMap(({ calls }) => calls))),
@@ -151,12 +147,6 @@ function faultPeriodsOf(history: readonly ShownEvent[], endMs: number): FaultPer
     if (result === "done") faults.note({ name: name === "nemesis" ? nemesisAction(detail) : name, members }, atMs);
   }
   return faults.periodsUntil(endMs);
-}
-
-function lastMs(history: readonly ShownEvent[]): number {
-  let last = 0;
-  for (const event of history) if (event.type !== "meta" && event.atMs > last) last = event.atMs;
-  return last;
 }
 
 const outcomeNumbers = { ok: 0, failed: 1, unknown: 2 } as const;
