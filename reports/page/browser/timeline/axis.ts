@@ -1,7 +1,7 @@
 /*
  * The two strips above the rows: the whole run with its calls and faults, and the time axis of the visible part.
  */
-import { type Colours, prepareCanvas } from "./canvas.ts";
+import { type Colours, outcomeTones, type Painting, prepareCanvas } from "./canvas.ts";
 import type { PageData } from "./data.ts";
 import { leftPx, type View } from "./view.ts";
 
@@ -77,7 +77,7 @@ export function drawOverview(canvas: HTMLCanvasElement, view: View, colours: Col
   context.fillText("calls, faults", 12, overviewHeight / 2 + 8);
   context.fillStyle = colours.panel;
   context.fillRect(leftPx, 3, innerPx, height);
-  drawCounts(context, { view, colours, counts });
+  drawCounts({ context, view, colours }, counts);
   for (const { atMs, result } of data.faults) {
     context.fillStyle = result === "done" ? colours.fault : colours.quiet;
     context.fillRect(xOf(atMs), 3, 1.5, height);
@@ -91,15 +91,11 @@ export function drawOverview(canvas: HTMLCanvasElement, view: View, colours: Col
   context.strokeStyle = colours.link;
   context.lineWidth = 1.5;
   context.strokeRect(xOf(view.fromMs), 3, Math.max(2, xOf(view.toMs) - xOf(view.fromMs)), height);
-  drawEvidenceMarks(context, { view, colours, xOf });
+  drawEvidenceMarks({ context, view, colours }, xOf);
 }
 
-function drawCounts(
-  context: CanvasRenderingContext2D,
-  { view, colours, counts }: { readonly view: View; readonly colours: Colours; readonly counts: CallCounts },
-): void {
-  const { columns, byOutcome, most } = counts;
-  const tones = [colours.ok, colours.refused, colours.unknown, colours.open];
+function drawCounts({ context, view, colours }: Painting, { columns, byOutcome, most }: CallCounts): void {
+  const tones = outcomeTones(colours);
   for (let column = 0; column < columns; column++) {
     let y = overviewHeight - 3;
     const x = leftPx + (column / columns) * view.innerPx;
@@ -115,10 +111,7 @@ function drawCounts(
 }
 
 /** A triangle for each call and watch that is evidence of a violation, so that the reader knows where to look. */
-function drawEvidenceMarks(
-  context: CanvasRenderingContext2D,
-  { view, colours, xOf }: { readonly view: View; readonly colours: Colours; readonly xOf: (ms: number) => number },
-): void {
+function drawEvidenceMarks({ context, view, colours }: Painting, xOf: (ms: number) => number): void {
   const { clients, watches } = view.data;
   const items = [...clients.flatMap(({ operations }) => operations), ...watches.flatMap((lane) => lane.watches)];
   context.fillStyle = colours.evidence;

@@ -2,6 +2,8 @@
  * Drawing on a canvas: set-up, colours, hatching, and text that fits its place.
  */
 
+import type { View } from "./view.ts";
+
 const colourNames = [
   "ground",
   "panel",
@@ -35,6 +37,15 @@ export function readColours(): Colours {
   return Object.fromEntries(
     colourNames.map((name) => [name, css.getPropertyValue(`--${name}`).trim()]),
   ) as unknown as Colours;
+}
+
+/** By the number of an outcome. */
+export const outcomeTones = ({ ok, refused, unknown, open }: Colours): string[] => [ok, refused, unknown, open];
+
+export interface Painting {
+  readonly context: CanvasRenderingContext2D;
+  readonly view: View;
+  readonly colours: Colours;
 }
 
 const fontFamily = "system-ui, -apple-system, 'Segoe UI', Roboto, sans-serif";

@@ -2,62 +2,53 @@
  * The data of the page: gives names to the columns of the timeline's rows. All other
  * modules read these objects.
  */
-import type { MemberLane } from "../../../explain/history/members.ts";
-import type { OperationRow, OutcomeNumber, ReplyMark, Timeline, WatchRow } from "../../../explain/history/timeline.ts";
+import { firstIndex } from "../../../../scenarios/binary-search.ts";
+import type {
+  ClientLane,
+  OperationRow,
+  OutcomeNumber,
+  ReplyMark,
+  Timeline,
+  WatchLane,
+  WatchRow,
+} from "../../../explain/history/timeline.ts";
 
-export interface Operation {
-  readonly id: number;
+interface Period {
   readonly fromMs: number;
   readonly toMs: number;
-  readonly outcome: OutcomeNumber;
+}
+/** What a client does at a member for some time: a call or a watch. */
+export interface Activity extends Period {
+  readonly id: number;
   readonly client: number;
   readonly member: string;
   readonly request: string;
+  readonly isEvidence: boolean;
+}
+export interface Operation extends Activity {
+  readonly outcome: OutcomeNumber;
   readonly answer: string;
   readonly kind: string;
-  readonly isEvidence: boolean;
 }
 export interface Reply {
   readonly atMs: number;
   readonly kind: ReplyMark[1];
   readonly text: string;
 }
-export interface Watch {
-  readonly id: number;
-  readonly fromMs: number;
-  readonly toMs: number;
-  readonly client: number;
-  readonly member: string;
-  readonly request: string;
+export interface Watch extends Activity {
   readonly end: string;
-  readonly isEvidence: boolean;
   readonly replies: readonly Reply[];
 }
-export interface ClientRow {
-  readonly label: string;
-  /** In order of time; they do not overlap. */
-  readonly operations: readonly Operation[];
-}
-export interface WatchRows {
-  readonly label: string;
-  /** In order of time; they do not overlap. */
-  readonly watches: readonly Watch[];
-}
 export type Fault = Timeline["faults"][number];
-export interface PageData extends Pick<Timeline, "faultPeriods" | "processes" | "logs" | "sampledEvery"> {
-  readonly endMs: number;
-  readonly phases: Timeline["phases"];
-  readonly faults: readonly Fault[];
-  readonly members: readonly MemberLane[];
-  readonly clients: readonly ClientRow[];
-  readonly watches: readonly WatchRows[];
+export interface PageData extends Omit<Timeline, "clients" | "watches"> {
+  readonly clients: readonly ClientLane<Operation>[];
+  readonly watches: readonly WatchLane<Watch>[];
 }
 
 export function dataOf(timeline: Timeline): PageData {
-  const { endMs, phases, faults, faultPeriods, members, processes, logs, sampledEvery } = timeline;
   const clients = timeline.clients.map(({ label, operations }) => ({ label, operations: operations.map(operationOf) }));
   const watches = timeline.watches.map((lane) => ({ label: lane.label, watches: lane.watches.map(watchOf) }));
-  return { endMs, phases, faults, faultPeriods, members, clients, watches, processes, logs, sampledEvery };
+  return { ...timeline, clients, watches };
 }
 
 function operationOf(row: OperationRow): Operation {
@@ -70,3 +61,10 @@ function watchOf(row: WatchRow): Watch {
   const replies = marks.map(([atMs, kind, text]) => ({ atMs, kind, text }));
   return { id, fromMs, toMs, client, member, request, end, isEvidence: isEvidence === 1, replies };
 }
+
+/** The spans that touch this period. They must be in order of time, and must not overlap. */
+export const spansWithin = <Span extends Period>(spans: readonly Span[], period: Period): Span[] =>
+  spans.slice(
+    firstIndex(spans, ({ toMs }) => toMs >= period.fromMs),
+    firstIndex(spans, ({ fromMs }) => fromMs > period.toMs),
+  );

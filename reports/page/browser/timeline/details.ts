@@ -2,11 +2,10 @@
  * Finds the item at a position of the timeline, and writes its details as text. Nothing here is ever set as markup,
  * because keys and values may contain anything.
  */
-import { firstIndex } from "../../../../scenarios/binary-search.ts";
 import { secondsText } from "../../../html.ts";
-import { element } from "../../../markup.ts";
+import { type Child, element } from "../../../markup.ts";
 import { fill } from "../dom.ts";
-import type { Fault, Operation, Watch } from "./data.ts";
+import { type Activity, spansWithin } from "./data.ts";
 import type { Layout } from "./rows.ts";
 import { type Item, leftPx, type View } from "./view.ts";
 
@@ -23,7 +22,7 @@ export function itemAt(view: View, { rows }: Layout, x: number, y: number): Item
     case "phases":
       return undefined;
     case "faults": {
-      const fault = nearest<Fault>(view.data.faults, ms, slackMs * 2);
+      const fault = nearest(view.data.faults, ms, slackMs * 2);
       return fault && { kind: "fault", fault };
     }
     case "member": {
@@ -35,11 +34,11 @@ export function itemAt(view: View, { rows }: Layout, x: number, y: number): Item
       return event && { kind: "process", name: row.label, ...event };
     }
     case "client": {
-      const operation = nearestSpan<Operation>(row.lane.operations, ms, slackMs);
+      const operation = nearestSpan(row.lane.operations, ms, slackMs);
       return operation && { kind: "call", operation };
     }
     case "watch": {
-      const watch = nearestSpan<Watch>(row.lane.watches, ms, slackMs);
+      const watch = nearestSpan(row.lane.watches, ms, slackMs);
       return watch && { kind: "watch", watch, reply: nearest(watch.replies, ms, slackMs) };
     }
     default:
@@ -65,16 +64,10 @@ function nearest<Point extends { readonly atMs: number }>(
 }
 
 /** At the same distance, evidence comes first: short calls may lie on one pixel. */
-function nearestSpan<Span extends Operation | Watch>(
-  spans: readonly Span[],
-  ms: number,
-  slackMs: number,
-): Span | undefined {
+function nearestSpan<Span extends Activity>(spans: readonly Span[], ms: number, slackMs: number): Span | undefined {
   let best: Span | undefined;
   let bestMs = slackMs;
-  for (let n = firstIndex(spans, ({ toMs }) => toMs >= ms - slackMs); n < spans.length; n++) {
-    const span = spans[n];
-    if (span === undefined || span.fromMs > ms + slackMs) break;
+  for (const span of spansWithin(spans, { fromMs: ms - slackMs, toMs: ms + slackMs })) {
     const distanceMs = Math.max(0, span.fromMs - ms, ms - span.toMs);
     if (distanceMs > bestMs) continue;
     if (distanceMs < bestMs || best === undefined || span.isEvidence) {
@@ -85,57 +78,47 @@ function nearestSpan<Span extends Operation | Watch>(
   return best;
 }
 
-interface Line {
-  readonly text: string;
-  readonly look?: "strong" | "quiet";
-}
+const plain = (text: string): Child => text !== "" && element("div", {}, text);
+const strong = (text: string): Child => element("div", {}, element("b", {}, text));
+const quiet = (text: string): Child => element("div", { class: "quiet" }, text);
 
 const outcomeTexts = ["accepted", "refused, no effect", "unknown: it may or may not have taken effect", "no answer"];
-const evidenceLine = (isEvidence: boolean): Line[] =>
-  isEvidence ? [{ look: "strong", text: "evidence of a violation" }] : [];
+const evidenceLine = strong("evidence of a violation");
 
-function linesOf(item: Item): Line[] {
+function linesOf(item: Item): Child[] {
   switch (item.kind) {
     case "fault": {
       const { fault, members, atMs, result, detail } = item.fault;
-      return [
-        { look: "strong", text: `${fault} ${members.join(", ")}` },
-        { look: "quiet", text: `at ${secondsText(atMs)} · ${result}` },
-        { text: detail },
-      ];
+      return [strong(`${fault} ${members.join(", ")}`), quiet(`at ${secondsText(atMs)} · ${result}`), plain(detail)];
     }
     case "member": {
       const { state, term, fromMs, toMs } = item.span;
       return [
-        { look: "strong", text: `${item.name}: ${state}${term > 0 ? `, term ${term}` : ""}` },
-        { look: "quiet", text: `${secondsText(fromMs)} – ${secondsText(toMs)}` },
+        strong(`${item.name}: ${state}${term > 0 ? `, term ${term}` : ""}`),
+        quiet(`${secondsText(fromMs)} – ${secondsText(toMs)}`),
       ];
     }
     case "process":
-      return [
-        { look: "strong", text: item.name },
-        { text: item.text },
-        { look: "quiet", text: secondsText(item.atMs) },
-      ];
+      return [strong(item.name), plain(item.text), quiet(secondsText(item.atMs))];
     case "call": {
       const { id, fromMs, toMs, outcome, client, member, request, answer, isEvidence } = item.operation;
       const time = `${secondsText(fromMs)} – ${secondsText(toMs)} (${(toMs - fromMs).toFixed(1)} ms)`;
       return [
-        { look: "strong", text: `call ${id}: ${request}` },
-        { text: `→ ${answer}` },
-        { look: "quiet", text: `${outcomeTexts[outcome]} · client ${client} at member ${member} · ${time}` },
-        ...evidenceLine(isEvidence),
+        strong(`call ${id}: ${request}`),
+        plain(`→ ${answer}`),
+        quiet(`${outcomeTexts[outcome]} · client ${client} at member ${member} · ${time}`),
+        isEvidence && evidenceLine,
       ];
     }
     case "watch": {
       const { id, fromMs, toMs, client, member, request, end, isEvidence } = item.watch;
       const time = `${secondsText(fromMs)} – ${secondsText(toMs)}`;
       return [
-        { look: "strong", text: `watch ${id}` },
-        { text: request },
-        { look: "quiet", text: `client ${client} at member ${member} · ${time} · ${end}` },
-        { text: item.reply === undefined ? "" : `${secondsText(item.reply.atMs)}: ${item.reply.text}` },
-        ...evidenceLine(isEvidence),
+        strong(`watch ${id}`),
+        plain(request),
+        quiet(`client ${client} at member ${member} · ${time} · ${end}`),
+        item.reply && plain(`${secondsText(item.reply.atMs)}: ${item.reply.text}`),
+        isEvidence && evidenceLine,
       ];
     }
     default:
@@ -144,8 +127,5 @@ function linesOf(item: Item): Line[] {
 }
 
 export function showDetails(place: HTMLElement, item: Item): void {
-  const lineOf = ({ text, look }: Line) =>
-    text !== "" &&
-    (look === "strong" ? element("div", {}, element("b", {}, text)) : element("div", { class: look }, text));
-  fill(place, linesOf(item).map(lineOf));
+  fill(place, linesOf(item));
 }

@@ -4,16 +4,20 @@
  */
 import { firstIndex } from "../../../../scenarios/binary-search.ts";
 import { drawTriangle, ticksOf } from "./axis.ts";
-import { type Colours, fitText, hatch, normalFont, prepareCanvas, smallFont, titleFont } from "./canvas.ts";
-import type { Operation, Watch } from "./data.ts";
+import {
+  type Colours,
+  fitText,
+  hatch,
+  normalFont,
+  outcomeTones,
+  type Painting,
+  prepareCanvas,
+  smallFont,
+  titleFont,
+} from "./canvas.ts";
+import { type Operation, spansWithin, type Watch } from "./data.ts";
 import type { Layout, Row } from "./rows.ts";
 import { leftPx, rightPx, type View } from "./view.ts";
-
-interface Painting {
-  readonly context: CanvasRenderingContext2D;
-  readonly view: View;
-  readonly colours: Colours;
-}
 
 export function drawRows(canvas: HTMLCanvasElement, view: View, colours: Colours, { rows, height }: Layout): void {
   const context = prepareCanvas(canvas, view.widthPx, height);
@@ -168,10 +172,7 @@ function drawMember({ context, view, colours }: Painting, row: Extract<Row, { re
   };
   const y = row.top + 3;
   const height = row.height - 6;
-  const { spans } = row.lane;
-  for (let n = firstIndex(spans, ({ toMs }) => toMs >= view.fromMs); n < spans.length; n++) {
-    const span = spans[n];
-    if (span === undefined || span.fromMs > view.toMs) break;
+  for (const span of spansWithin(row.lane.spans, view)) {
     const { fill, text, name } = looks[span.state];
     const x = view.visibleX(span.fromMs);
     const width = Math.max(1, view.visibleX(span.toMs) - x);
@@ -191,8 +192,7 @@ function drawMember({ context, view, colours }: Painting, row: Extract<Row, { re
 
 function drawClient(painting: Painting, row: Extract<Row, { readonly kind: "client" }>): void {
   const { context, view, colours } = painting;
-  const tones = [colours.ok, colours.refused, colours.unknown, colours.open];
-  const { operations } = row.lane;
+  const tones = outcomeTones(colours);
   const y = row.top + 2;
   const height = Math.max(3, row.height - 5);
   /** Calls narrower than a pixel share a column. It has the colour of the worst outcome. */
@@ -204,9 +204,7 @@ function drawClient(painting: Painting, row: Extract<Row, { readonly kind: "clie
     column = undefined;
   };
   const marked: Operation[] = [];
-  for (let n = firstIndex(operations, ({ toMs }) => toMs >= view.fromMs); n < operations.length; n++) {
-    const operation = operations[n];
-    if (operation === undefined || operation.fromMs > view.toMs) break;
+  for (const operation of spansWithin(row.lane.operations, view)) {
     const { id, outcome } = operation;
     const x = view.visibleX(operation.fromMs);
     const width = view.visibleX(operation.toMs) - x;
@@ -261,10 +259,7 @@ function drawMark(
 function drawWatches(painting: Painting, row: Extract<Row, { readonly kind: "watch" }>): void {
   const { context, view, colours } = painting;
   const y = row.top + row.height / 2;
-  const { watches } = row.lane;
-  for (let n = firstIndex(watches, ({ toMs }) => toMs >= view.fromMs); n < watches.length; n++) {
-    const watch = watches[n];
-    if (watch === undefined || watch.fromMs > view.toMs) break;
+  for (const watch of spansWithin(row.lane.watches, view)) {
     const x = view.visibleX(watch.fromMs);
     const end = view.visibleX(watch.toMs);
     const isChosen = view.selected?.kind === "watch" && view.selected.watch === watch;

@@ -2,7 +2,7 @@
  * Links from the evidence to the timeline: `#call-12` and `#watch-3` select that item, `#calls-12,15` shows all of them
  * at once. They also work in the address of the page.
  */
-import type { Operation, Watch } from "./data.ts";
+import type { Activity } from "./data.ts";
 import type { Elements } from "./elements.ts";
 import type { Item, View } from "./view.ts";
 
@@ -38,7 +38,7 @@ function followHash(hash: string, { onlyEvidence, time }: Elements, view: View):
 }
 
 interface Target {
-  readonly span: Operation | Watch;
+  readonly span: Activity;
   readonly item: Item;
 }
 
@@ -55,7 +55,7 @@ const watchesOf = ({ data }: View, ids: ReadonlySet<number>): Target[] =>
     .map((watch) => ({ span: watch, item: { kind: "watch", watch, reply: undefined } }));
 
 /** Shows all spans with some time around them. Of a long one, the first quarter of the run after its start. */
-function showSpans(view: View, spans: readonly (Operation | Watch)[]): void {
+function showSpans(view: View, spans: readonly Activity[]): void {
   const { endMs } = view.data;
   const fromMs = Math.min(...spans.map((span) => span.fromMs));
   const toMs = Math.max(...spans.map((span) => Math.min(span.toMs, span.fromMs + endMs / 4)));

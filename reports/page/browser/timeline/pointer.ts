@@ -12,8 +12,10 @@ export function listen(elements: Elements, view: View, layout: () => Layout): vo
   listenToOverview(elements.overview, view);
   listenToTools(elements, view);
   elements.lanes.addEventListener("keydown", (event) => {
-    if (event.ctrlKey || event.metaKey || event.altKey) return;
-    if (handleKey(event.key, view)) event.preventDefault();
+    const action = keyActions[event.key];
+    if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+    action(view);
+    event.preventDefault();
   });
 }
 
@@ -68,8 +70,7 @@ function listenToRows({ lanes, tip }: Elements, view: View, layout: () => Layout
         view.zoom(Math.exp(event.deltaY * 0.004), msOf(event));
       } else if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
         event.preventDefault();
-        const byMs = ((event.deltaX || event.deltaY) / view.innerPx) * view.spanMs;
-        view.show(view.fromMs + byMs, view.toMs + byMs);
+        view.moveBy(((event.deltaX || event.deltaY) / view.innerPx) * view.spanMs);
       }
     },
     { passive: false },
@@ -124,35 +125,15 @@ function listenToTools(elements: Elements, view: View): void {
   });
 }
 
-/** @returns false if the key has no meaning here */
-function handleKey(key: string, view: View): boolean {
-  const fifthMs = view.spanMs / 5;
-  switch (key) {
-    case "ArrowLeft":
-      view.show(view.fromMs - fifthMs, view.toMs - fifthMs);
-      return true;
-    case "ArrowRight":
-      view.show(view.fromMs + fifthMs, view.toMs + fifthMs);
-      return true;
-    case "+":
-    case "=":
-      view.zoom(0.5);
-      return true;
-    case "-":
-      view.zoom(2);
-      return true;
-    case "0":
-      view.show(0, view.data.endMs);
-      return true;
-    case "n":
-    case "p":
-      view.selectNeighbour(key === "n" ? 1 : -1);
-      return true;
-    case "Escape":
-      view.select(undefined);
-      return true;
-    default:
-      // All other keys belong to the browser.
-      return false;
-  }
-}
+/** All other keys belong to the browser. */
+const keyActions: { readonly [key: string]: (view: View) => void } = {
+  ArrowLeft: (view) => view.moveBy(-view.spanMs / 5),
+  ArrowRight: (view) => view.moveBy(view.spanMs / 5),
+  "+": (view) => view.zoom(0.5),
+  "=": (view) => view.zoom(0.5),
+  "-": (view) => view.zoom(2),
+  "0": (view) => view.show(0, view.data.endMs),
+  n: (view) => view.selectNeighbour(1),
+  p: (view) => view.selectNeighbour(-1),
+  Escape: (view) => view.select(undefined),
+};

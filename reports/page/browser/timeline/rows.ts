@@ -3,8 +3,8 @@
  */
 
 import type { MemberLane } from "../../../explain/history/members.ts";
-import type { ProcessLane } from "../../../explain/history/timeline.ts";
-import type { ClientRow, WatchRows } from "./data.ts";
+import type { ClientLane, ProcessLane, WatchLane } from "../../../explain/history/timeline.ts";
+import type { Operation, Watch } from "./data.ts";
 import type { View } from "./view.ts";
 
 export type Row = { readonly label: string; readonly top: number; readonly height: number } & RowContent;
@@ -12,8 +12,8 @@ export type RowContent =
   | { readonly kind: "title" | "phases" | "faults" }
   | { readonly kind: "member"; readonly lane: MemberLane }
   | { readonly kind: "process"; readonly lane: ProcessLane }
-  | { readonly kind: "client"; readonly lane: ClientRow }
-  | { readonly kind: "watch"; readonly lane: WatchRows };
+  | { readonly kind: "client"; readonly lane: ClientLane<Operation> }
+  | { readonly kind: "watch"; readonly lane: WatchLane<Watch> };
 
 export interface Layout {
   readonly rows: readonly Row[];

@@ -68,6 +68,10 @@ export class View {
     this.#onChange();
   }
 
+  moveBy(ms: number): void {
+    this.show(this.fromMs + ms, this.toMs + ms);
+  }
+
   /** Multiplies the visible time by `factor`. The time `aroundMs` keeps its place. */
   zoom(factor: number, aroundMs = (this.fromMs + this.toMs) / 2): void {
     const spanMs = this.spanMs * factor;
