@@ -114,8 +114,7 @@ function fittingDiagram(
   return fittingDiagram(events, violation, explanation, Math.max(rowsMin, diagram.rows.length - excessRows));
 }
 
-const isOfProgram = (explanation: Explanation | undefined): boolean =>
-  explanation?.cause.startsWith(`${programCheck}:`) === true;
+const isOfProgram = (explanation: Explanation | undefined): boolean => explanation?.check === programCheck;
 
 /** Makes a row agree with the list of steps. */
 function besideStep(row: Row, step: StoryStep | undefined): Row {

@@ -17,6 +17,9 @@ import { repeatLine } from "./repeat-line.ts";
 export interface Explanation {
   /** The first violated check and its rule, for example `linearizable: real-time`. */
   readonly cause: string;
+  /** The two parts of `cause`. */
+  readonly check: string;
+  readonly rule: string;
   /** What a user suffers, for example "stale read". */
   readonly name: string;
   /** What was observed, with the values. */
@@ -72,6 +75,8 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const steps = lastSteps(run.story ?? storyOf(run, violation, divergence));
   return {
     cause,
+    check: check.name,
+    rule: check.violations[0]?.rule ?? "violated",
     name,
     sentence: shortened(violation.text, sentenceLengthMax),
     ...(divergence && { origin: shortened(divergenceText(divergence)) }),
@@ -113,8 +118,7 @@ export function shortened(text: string, lengthMax = sentenceLengthMax): string {
 }
 
 /** The broken promise and the steps, indented for a terminal. */
-export function linesOfExplanation({ name, cause, sentence, origin, steps }: Explanation): string[] {
-  const [check, rule = ""] = cause.split(": ");
+export function linesOfExplanation({ name, check, rule, sentence, origin, steps }: Explanation): string[] {
   const promise = name === rule.replaceAll("-", " ") ? rule : `${name} (${rule})`;
   return [`  violated ${check}: ${promise}: ${sentence}`, ...linesOfOrigin(origin), ...linesOfSteps(steps)];
 }

@@ -88,7 +88,15 @@ export function readBlob(path: string): ShardBlob {
     );
   }
   const isOldSearch = blob.version === 1 && /^drill .* for \d+ ms$/s.test(blob.config ?? "");
-  return { ...blob, runs: blob.runs.map(upgradedRun), ...(isOldSearch && { isSearch: true }) } as ShardBlob;
+  return { ...blob, runs: blob.runs.map(upgradedSummary), ...(isOldSearch && { isSearch: true }) } as ShardBlob;
+}
+
+/** The explanations of earlier releases have their check and rule only in `cause`. */
+function upgradedSummary(run: ExplainedSummary): ExplainedSummary {
+  const { explanation } = run;
+  if (explanation === undefined || explanation.check !== undefined) return upgradedRun(run);
+  const [check = "", rule = ""] = explanation.cause.split(": ");
+  return upgradedRun({ ...run, explanation: { ...explanation, check, rule } });
 }
 
 /** @throws UsageError when shards occur twice or belong to different campaigns */

@@ -83,3 +83,12 @@ test("the result of a shard is read as it was written, and other files are refus
     rmSync(directory, { recursive: true });
   }
 });
+
+test("the explanation in the shard of an earlier release gets its check and rule", () => {
+  const run = explainedSummaryOf(syntheticRun());
+  const { blob } = blobOf(1, 1, [], { runs: [run] });
+  const old = { ...blob, runs: [{ ...run, explanation: { ...run.explanation, check: undefined, rule: undefined } }] };
+  const path = join(temporaryFolder({ "shard.json": JSON.stringify(old) }), "shard.json");
+  expect(run.explanation?.rule).toBeDefined();
+  expect(readBlob(path).runs[0]?.explanation).toEqual(run.explanation);
+});
