@@ -49,6 +49,7 @@ export const usersAndSnapshots: NamedTopic = {
   name: "users-and-snapshots",
   why: "A member that learns of changed rights from a snapshot must apply them like the other members.",
   needs: ["users"],
+  share: 2,
   generate: (random, pace) => ({
     voters: 3,
     config: { ...smallLog, snapshotEntries: 500 },
@@ -59,6 +60,8 @@ export const usersAndSnapshots: NamedTopic = {
         workload: usersAndRights({
           operationsPerSecond: Math.min(300, pace.callsMax / 10),
           changeMs: oneOf(random, [300, 800]),
+          // A server that checks transactions wrongly would otherwise fail every run before its first snapshot.
+          hasTxns: withProbability(random, 30),
         }),
         user: "root",
       },

@@ -140,11 +140,11 @@ const leasedPuts = (weight: number): OperationSource => ({
     }),
 });
 
+const txns = [compareAndSets(8), wideTxns(3)];
 const sources: readonly OperationSource[] = [
   puts(24),
   gets(18),
-  compareAndSets(8),
-  wideTxns(3),
+  ...txns,
   ranges(10),
   serializableGets(4),
   deletes(5),
@@ -156,14 +156,14 @@ const sources: readonly OperationSource[] = [
 
 /** Four users, root, and watchers at each member. `changeMs` is the mean time between two operations of root. */
 export const usersAndRights =
-  ({ operationsPerSecond = 80, changeMs = 700 } = {}): Workload =>
+  ({ operationsPerSecond = 80, changeMs = 700, hasTxns = true } = {}): Workload =>
   (context) => {
     const { clients, watches } = mix({
       clients: usersMax,
       operationsPerSecond,
       keys: keysMax,
       watchers: 2,
-      sources,
+      sources: hasTxns ? sources : sources.filter((source) => !txns.includes(source)),
       swarm: true,
     })(context);
     const numbers = [...clients, ...watches].map(({ client }) => client);

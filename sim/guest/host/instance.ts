@@ -35,6 +35,7 @@ export class Instance {
   readonly memory: Memory;
   /** Runs the process until it returns to the host. */
   readonly resume: () => void;
+  #usedBytes = 0;
   readonly #imports: readonly { readonly module: string; readonly name: string; call: HostCall }[];
 
   constructor(module: WasmModule) {
@@ -61,6 +62,12 @@ export class Instance {
   save(layout: Layout): Image {
     const bytes = Uint8Array.from(this.memory.all.subarray(layout.firstWritable, this.#heapEnd(layout)));
     return { ...layout, bytes };
+  }
+
+  /** The largest end of the heap that it has had at a call of this method. */
+  usedBytes(layout: Layout): number {
+    this.#usedBytes = Math.max(this.#usedBytes, this.#heapEnd(layout));
+    return this.#usedBytes;
   }
 
   /** The previous process must have cleared its mappings. */

@@ -21,6 +21,8 @@ import { type WasmModule, wasm } from "./wasm.ts";
  */
 const imageCount = 5;
 const initializedAtMs = -30_000;
+/** An instance never returns a page that it has used. So one heavy run after the other would make all of them large. */
+const freeBytesMax = 320 << 20;
 
 /** V8's optimizing compiler slows down the first run, and saves little in later ones. */
 export function useBaselineCompiler(): void {
@@ -38,7 +40,6 @@ export class Program {
   readonly #module: WasmModule;
   readonly #environment: readonly string[];
   readonly #images = new Map<number, Image>();
-  /** At most as many as have run at one time. */
   readonly #freeInstances: Instance[] = [];
 
   /** @param environment lines such as GOGC=400 */
@@ -54,7 +55,10 @@ export class Program {
   ): GuestProcess {
     const image = this.#imageOf(variant % imageCount);
     const instance = this.#freeInstances.pop() ?? new Instance(this.#module);
-    const onRelease = (): void => void this.#freeInstances.push(instance);
+    const onRelease = (): void => {
+      const usedBytes = [...this.#freeInstances, instance].reduce((sum, each) => sum + each.usedBytes(image), 0);
+      if (usedBytes <= freeBytesMax) this.#freeInstances.push(instance);
+    };
     return new GuestProcess({ ...options, instance, environment: this.#environment, image, onRelease });
   }
 
