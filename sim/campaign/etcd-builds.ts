@@ -1,12 +1,16 @@
 /*
  * Provides the builds of etcd that `--target` or a plan names, and shows the progress of the compiler.
  */
+import { existsSync } from "node:fs";
+import { isAbsolute } from "node:path";
 import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { type BuildObserver, buildEtcd } from "../guest/build/build-etcd.ts";
 import { etcdSourceOf } from "../guest/build/etcd-source.ts";
 import { type Build, isEtcdPlan, withBuilds } from "../guest/etcd/target.ts";
+import { withAbortSignal } from "./abort-signal.ts";
 
 /** Returns undefined for Faultline's own core. @throws UsageError */
 export async function buildsOfTarget(target = "faultline"): Promise<readonly Build[] | undefined> {
@@ -27,8 +31,7 @@ export async function buildsOfTarget(target = "faultline"): Promise<readonly Bui
 export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise<AnyPlan> {
   if (target === undefined) {
     if (!isEtcdPlan(plan)) return plan;
-    const present = await buildAll(plan.builds.map(({ source }) => source));
-    return { ...plan, builds: plan.builds.map((recorded, position) => ({ ...recorded, ...present[position] })) };
+    return { ...plan, builds: await presentBuildsOf(plan.builds) };
   }
   if (isStepPlan(plan)) {
     if (target === "faultline") return plan;
@@ -39,6 +42,25 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
   return builds === undefined ? bare : withBuilds(bare, builds);
 }
 
+/** Tells if a build differs, because the run then differs too. @throws UsageError */
+async function presentBuildsOf(recorded: readonly PlannedBuild[]): Promise<readonly PlannedBuild[]> {
+  const sources = recorded.map(({ source }) => source);
+  const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
+  if (missing !== undefined) {
+    throw new UsageError(
+      `the plan ran on the checkout ${missing}, which does not exist here: replay it with --target etcd@PATH`,
+    );
+  }
+  const present = await buildAll(sources);
+  return recorded.map((old, position) => {
+    const build = { ...old, ...present[position] };
+    if (build.hash !== old.hash) {
+      process.stderr.write(`etcd@${old.source} is now build ${build.hash}, not ${old.hash}, so this run may differ\n`);
+    }
+    return build;
+  });
+}
+
 /** Shows the progress of one build in the terminal. */
 export const buildObserverOf = (source: string, progress: Progress, signal: AbortSignal): BuildObserver => ({
   signal,
@@ -47,21 +69,19 @@ export const buildObserverOf = (source: string, progress: Progress, signal: Abor
 });
 
 /** Ctrl-C ends the compiler and removes its files, and then the command. */
-async function buildAll(names: readonly string[]): Promise<readonly Build[]> {
-  const sources = names.map(etcdSourceOf);
-  const [progress, stop] = [new Progress(), new AbortController()];
-  const interrupt = (): void => stop.abort();
-  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
-  try {
-    const builds: Build[] = [];
-    for (const source of sources) {
-      const { hash } = await buildEtcd(source, buildObserverOf(source.name, progress, stop.signal));
-      builds.push({ source: source.name, version: source.version, hash });
+function buildAll(names: readonly string[]): Promise<readonly Build[]> {
+  const [sources, progress] = [names.map(etcdSourceOf), new Progress()];
+  return withAbortSignal(async (signal) => {
+    try {
+      const builds: Build[] = [];
+      for (const source of sources) {
+        const { hash } = await buildEtcd(source, buildObserverOf(source.name, progress, signal));
+        builds.push({ source: source.name, version: source.version, hash });
+      }
+      return builds;
+    } finally {
+      progress.clear();
+      if (signal.aborted) process.exit(exitCodes.interrupted);
     }
-    return builds;
-  } finally {
-    progress.clear();
-    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
-    if (stop.signal.aborted) process.exit(exitCodes.interrupted);
-  }
+  });
 }

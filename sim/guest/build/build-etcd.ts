@@ -1,11 +1,12 @@
 /*
  * Compiles etcd to WebAssembly or for this machine, from its Go module or from a working tree.
  */
-import { copyFileSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, symlinkSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
 import { arch, platform } from "node:process";
-import { type CachedProgram, cachedOrBuilt, hashOf } from "./cache.ts";
-import { type EtcdSource, serverModule } from "./etcd-source.ts";
+import { BuildError } from "./build-error.ts";
+import { type CachedProgram, cachedOrBuilt, hashOf, isCachedAs } from "./cache.ts";
+import { type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
 import { overlayFolder, overlayHash, writeOverlay } from "./overlay.ts";
 import { findToolchain, GoFailure, goRelease, readWholeProgram, type Toolchain } from "./toolchain.ts";
 
@@ -19,9 +20,14 @@ export interface BuildObserver {
 
 /** @throws BuildError */
 export function buildEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
-  const key = `etcd-${labelOf(source)}-${hashOf(`${goRelease} ${overlayHash()} ${source.fingerprint}`)}`;
-  return cachedOrBuilt({ ...observer, key, build: (work) => compile(source, work, observer) });
+  return cachedOrBuilt({ ...observer, key: keyOf(source), build: (work) => compile(source, work, observer) });
 }
+
+/** False if the build with this hash was made from other code. */
+export const isSourceOf = (source: EtcdSource, hash: string): boolean => isCachedAs(keyOf(source), hash);
+
+const keyOf = (source: EtcdSource): string =>
+  `etcd-${labelOf(source)}-${hashOf(`${goRelease} ${overlayHash()} ${source.fingerprint}`)}`;
 
 /** The same source without any replaced file, for drills. @throws BuildError */
 export function buildNativeEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
@@ -29,7 +35,7 @@ export function buildNativeEtcd(source: EtcdSource, observer: BuildObserver): Pr
   return cachedOrBuilt({ ...observer, key, isNative: true, build: (work) => compileNative(source, work, observer) });
 }
 
-const labelOf = ({ localModules, version }: EtcdSource): string => (localModules.size === 0 ? version : "tree");
+const labelOf = ({ replacements, version }: EtcdSource): string => (replacements.size === 0 ? version : "tree");
 
 async function compileNative(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
   const { signal, onNote, onProgress } = observer;
@@ -40,6 +46,7 @@ async function compileNative(source: EtcdSource, work: string, observer: BuildOb
   await go
     .ask(onThisMachine, "build", "-v", "-mod=mod", "-trimpath", "-o", "etcd.bin", serverModule)
     .catch(failedAs(`etcd@${source.name} does not compile for this machine`));
+  requireUnchanged(source);
   return join(work, "etcd.bin");
 }
 
@@ -48,9 +55,12 @@ async function compile(source: EtcdSource, work: string, observer: BuildObserver
   onNote(`compiling etcd@${source.name} with ${goRelease}; the first build takes a few minutes`);
   const go = await findToolchain({ work, signal, onLine: onProgress });
   await createModule(source, go, work);
+  // The compiler reads the copy in the vendor folder, so later edits do no harm.
+  requireUnchanged(source);
   const overlay = writeOverlay({ goRoot: go.goRoot, work });
   await go
     .run("build", "-v", "-mod=vendor", `-overlay=${overlay}`, "-trimpath", "-ldflags=-buildid=", "-o", "etcd.wasm", ".")
+    .catch((error: unknown) => Promise.reject(withPathsOfTree(error, source)))
     .catch(failedAs(`etcd@${source.name} does not compile for the simulator`));
   const program = join(work, "etcd.wasm");
   // The cache would keep a part of a program for ever.
@@ -58,24 +68,48 @@ async function compile(source: EtcdSource, work: string, observer: BuildObserver
   return program;
 }
 
+/** The compiler names the copies in the vendor folder, which no editor can open. */
+function withPathsOfTree(error: unknown, { replacements }: EtcdSource): unknown {
+  if (!(error instanceof GoFailure)) return error;
+  const folders = [...replacements].filter(([, replacement]) => isAbsolute(replacement));
+  return new GoFailure(
+    folders.reduce((text, [module, folder]) => text.replaceAll(`vendor/${module}/`, () => `${folder}/`), error.message),
+  );
+}
+
 async function createModule(source: EtcdSource, go: Toolchain, work: string): Promise<void> {
   copyFileSync(join(overlayFolder, "etcd", "main.go"), join(work, "main.go"));
   await go.run("mod", "init", "etcd").catch(failedAs(`Go cannot create a module in ${work}`));
-  await fetchModules(source, go);
+  await fetchModules(source, go, work);
+}
+
+/** Otherwise the cache would keep the edited code under the fingerprint of the earlier code. */
+function requireUnchanged({ name, fingerprint }: EtcdSource): void {
+  if (etcdSourceOf(name).fingerprint === fingerprint) return;
+  throw new BuildError(`etcd@${name} was edited while Go read it: start the command again`);
+}
+
+/** Go cannot read a path with a blank in vendor/modules.txt, so such a folder gets a link. */
+function withoutBlanks(replacement: string, link: string, work: string): string {
+  if (!/\s/.test(replacement)) return replacement;
+  symlinkSync(replacement, join(work, link));
+  return `./${link}`;
 }
 
 /** The versions of all dependencies are those in etcd's own `go.mod`. */
-async function fetchModules({ name, version, localModules }: EtcdSource, go: Toolchain): Promise<void> {
+async function fetchModules({ name, version, replacements }: EtcdSource, go: Toolchain, work: string): Promise<void> {
+  const flags = [...replacements].map(
+    ([module, replacement], position) => `-replace=${module}=${withoutBlanks(replacement, `_module${position}`, work)}`,
+  );
   try {
-    const replacements = [...localModules].map(([module, folder]) => `-replace=${module}=${folder}`);
-    if (replacements.length > 0) await go.run("mod", "edit", `-require=${serverModule}@v3.0.0`, ...replacements);
+    if (flags.length > 0) await go.run("mod", "edit", `-require=${serverModule}@v3.0.0`, ...flags);
     else await go.run("get", `${serverModule}@v${version}`);
     await go.run("get", ".");
     await go.run("mod", "vendor");
   } catch (error) {
     const isUnknown = error instanceof GoFailure && showsUnknownRelease(error.message);
     failedAs(
-      localModules.size > 0
+      flags.length > 0
         ? `Go cannot resolve the imports of etcd@${name}; check that "go build" works in its folder "server"`
         : isUnknown
           ? `Go finds no release ${name} of etcd; "go list -m -versions ${serverModule}" lists all`

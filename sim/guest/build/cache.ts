@@ -1,10 +1,20 @@
 /*
  * Keeps compiled programs. The name of a file ends with the hash of its content, so a damaged one is recognized.
  */
-import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync } from "node:fs";
+import { createHash, randomUUID } from "node:crypto";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+} from "node:fs";
 import { homedir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { BuildError } from "./build-error.ts";
 
@@ -40,10 +50,13 @@ export const hashOf = (bytes: Uint8Array | string): string =>
 /** The file of a program that {@link cachedOrBuilt} has returned. @throws BuildError */
 export function cachedPathOf(hash: string): string {
   const folder = cacheFolder();
-  const file = readdirSync(folder).find((name) => name.endsWith(`-${hash}.wasm`));
+  const file = (existsSync(folder) ? readdirSync(folder) : []).find((name) => name.endsWith(`-${hash}.wasm`));
   if (file === undefined) throw new BuildError(`the build ${hash} was removed from ${folder}: start the command again`);
   return join(folder, file);
 }
+
+export const isCachedAs = (key: string, hash: string): boolean =>
+  existsSync(join(cacheFolder(), `${key}-${hash}.wasm`));
 
 /** Returns the program, and builds it if necessary. Commands that ask at the same time share one build. */
 export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgram> {
@@ -81,15 +94,24 @@ function lookUp(folder: string, request: CacheRequest): CachedProgram | undefine
   return undefined;
 }
 
-/**
- * Removes the files of all killed builds, because the key of a working tree does not occur again after an edit. If two
- * commands remove one abandoned lock, both may build. Each still publishes a complete file.
- */
+/** Removes the files of all killed builds, because the key of a working tree does not occur again after an edit. */
 function removeAbandonedLocks(folder: string): void {
   for (const name of readdirSync(folder).filter((each) => /^etcd-.+\.building$/.test(each))) {
     const touchedMs = statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs;
-    if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeFolder(join(folder, name));
+    if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeLock(join(folder, name));
   }
+}
+
+/** Frees the name first. The removal takes seconds, in which another command may take the lock and begin to build. */
+function removeLock(lock: string): void {
+  const aside = join(dirname(lock), `etcd-${randomUUID()}.building`);
+  try {
+    renameSync(lock, aside);
+  } catch (error) {
+    // Another command was faster.
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+  }
+  removeFolder(aside);
 }
 
 /** A recursive mkdir would report a read-only file system as ENOENT. */

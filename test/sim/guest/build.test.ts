@@ -4,8 +4,8 @@
 import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
-import { showsUnknownRelease } from "../../../sim/guest/build/build-etcd.ts";
+import { buildsOfTarget, withPresentBuilds } from "../../../sim/campaign/etcd-builds.ts";
+import { buildEtcd, showsUnknownRelease } from "../../../sim/guest/build/build-etcd.ts";
 import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/build/cache.ts";
 import { etcdSourceOf } from "../../../sim/guest/build/etcd-source.ts";
 import { GoFailure, readWholeProgram } from "../../../sim/guest/build/toolchain.ts";
@@ -13,6 +13,7 @@ import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoGo } from "./go.ts";
+import { putsPlan } from "./puts-plan.ts";
 
 beforeEach(() => {
   vi.stubEnv("FAULTLINE_CACHE", join(temporaryFolder(), "my cache"));
@@ -105,12 +106,53 @@ test("a missing Go is named with its remedy", async () => {
   expect(readdirSync(cacheFolder())).toEqual([]);
 });
 
-const treeWith = (main: string): string =>
-  temporaryFolder({
-    "server/go.mod": "module go.etcd.io/etcd/server/v3\ngo 1.22\n",
+const serverGoMod = "module go.etcd.io/etcd/server/v3\ngo 1.22\n";
+
+/** Its path has a blank. */
+function treeWith(main: string, more: { readonly [path: string]: string } = {}): string {
+  const files = {
+    "server/go.mod": serverGoMod,
     "server/etcdmain/main.go": `package etcdmain\n${main}\n`,
     "api/version/version.go": 'package version\nvar (\n\tVersion = "3.8.0-alpha.0"\n)\n',
+    ...more,
+  };
+  const inTree = Object.entries(files).map(([path, text]) => [`my etcd/${path}`, text]);
+  return join(temporaryFolder(Object.fromEntries(inTree)), "my etcd");
+}
+
+test("a tree has the modules that Go would take, and not those of a copy inside it", () => {
+  const lines = [
+    'replace a.test/raft v1.0.0 => "../my raft" // for a trial',
+    "// replace a.test/off => ../api",
+    "replace (",
+    "\ta.test/bolt => a.test/fork v1.2.3",
+    "\ta.test/forbidden => ./FORBIDDEN_DEPENDENCY",
+    ")",
+  ];
+  const tree = treeWith("", {
+    "server/go.mod": serverGoMod + lines.join("\r\n"),
+    "go.work": "use (\n\t./api\n)\n",
+    "api/go.mod": "module a.test/api",
+    "my raft/go.mod": "module a.test/raft",
+    "worktrees/old/server/go.mod": serverGoMod,
   });
+  expect(Object.fromEntries(etcdSourceOf(tree).replacements)).toEqual({
+    "go.etcd.io/etcd/server/v3": join(tree, "server"),
+    "a.test/raft@v1.0.0": join(tree, "my raft"),
+    "a.test/bolt": "a.test/fork@v1.2.3",
+    "a.test/api": join(tree, "api"),
+  });
+});
+
+test("a mistyped replacement is refused, so that the published module is not tested in its place", () => {
+  const goMod = `${serverGoMod}require a.test/raft v1.0.0\nreplace a.test/raft => ../rfat\n`;
+  expect(() => etcdSourceOf(treeWith("", { "server/go.mod": goMod }))).toThrow(/rfat, which has no go.mod/);
+});
+
+test("the plan of a checkout on another machine names the flag that replaces it", async () => {
+  const plan = putsPlan([{ source: join(temporaryFolder(), "gone"), version: "3.7.5", hash: "0" }], []);
+  await expect(withPresentBuilds(plan)).rejects.toThrow(/gone, which does not exist here.*--target etcd@PATH/);
+});
 
 test("the fingerprint of a tree follows its code, but not its tests", () => {
   const tree = treeWith("");
@@ -130,6 +172,15 @@ describe.skipIf(noGo !== undefined)(`with Go${noGo === undefined ? "" : `: ${noG
 
   test("a tree that does not compile shows the compiler's message", async () => {
     const tree = treeWith("func Main(arguments []string) { missing() }");
-    await expect(buildsOfTarget(`etcd@${tree}`)).rejects.toThrow(/does not compile.*main\.go:2.*undefined: missing/s);
+    await expect(buildsOfTarget(`etcd@${tree}`)).rejects.toThrow(
+      /does not compile.*my etcd\/server\/etcdmain\/main\.go:2.*undefined: missing/s,
+    );
+  });
+
+  test("a tree that is edited before Go has copied it is not cached as the earlier code", async () => {
+    const tree = treeWith("func Main(arguments []string) {}");
+    const onNote = () => writeFileSync(join(tree, "server/etcdmain/more.go"), "package etcdmain");
+    const observer = { signal: new AbortController().signal, onNote, onProgress: () => undefined };
+    await expect(buildEtcd(etcdSourceOf(tree), observer)).rejects.toThrow(/was edited while Go read it/);
   });
 });
