@@ -144,17 +144,27 @@ function watchSteps(history: readonly HistoryEvent[], watch: number, violation: 
   const open = history.find((event) => event.type === "watchOpen" && event.watch === watch);
   if (open?.type !== "watchOpen") return [];
   const replies = history.filter((event) => event.type === "watchReply").filter((reply) => reply.watch === watch);
-  const named = revisionNamedBy(violation);
-  const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
-  const shown = first < 0 ? replies.slice(-2) : replies.slice(Math.max(0, first - 1), first + 2);
+  const wrong = wrongReplyOf(replies, violation);
+  const shown = wrong < 0 ? replies.slice(-2) : replies.slice(Math.max(0, wrong - 1), wrong + 2);
   const step = (atMs: number, what: string): TimedStep => ({ atMs, kind: "watch", text: what, watch });
   return [
     step(open.atMs, `watch ${watch} at ${open.member}: ${watchText(open).replace(/^watch /, "")}`),
     ...shown.map((reply) => ({
       ...step(reply.atMs, `watch ${watch} ${replyText(reply)}`),
-      ...(reply === (replies[first] ?? shown.at(-1)) ? { isEvidence: true as const } : {}),
+      ...(reply === (replies[wrong] ?? shown.at(-1)) ? { isEvidence: true as const } : {}),
     })),
   ];
+}
+
+/** These rules name a revision that came after the watch had passed it. */
+const lateRules = ["watch-repeat", "watch-order", "watch-after-progress"];
+
+/** The position of the reply that shows the violation; -1 if the watch never reached its revision. */
+function wrongReplyOf(replies: readonly WatchReplyEvent[], violation: Violation): number {
+  const named = revisionNamedBy(violation);
+  const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
+  const late = replies.findIndex(({ events }, at) => at > first && events.some(({ kv }) => kv.modRevision === named));
+  return late >= 0 && lateRules.includes(violation.rule) ? late : first;
 }
 
 const revisionOf = ({ events, revision }: WatchReplyEvent): number => events.at(-1)?.kv.modRevision ?? revision;

@@ -122,3 +122,19 @@ test("a fault that an interrupt made does not get the values of a planned one", 
     "the disk of n2 changes its speed",
   ]);
 });
+
+test("the evidence of a repeated event is its second delivery", () => {
+  const reply = (revision: number): HistoryEvent => {
+    const kv = { key: "a", value: "", createRevision: 2, modRevision: revision, version: 1, lease: "0" };
+    const flags = { created: false, canceled: false, progress: false, compactRevision: 0 };
+    return { type: "watchReply", atMs: 0, watch: 1, revision, events: [{ type: "put", kv }], ...flags };
+  };
+  const options = { prevKv: false, noPut: false, noDelete: false, progressNotify: false };
+  const open = { type: "watchOpen", atMs: 0, watch: 1, client: 1, member: "n1", key: "a", ...options } as const;
+  const history = historyOf("sim", [open, ...[2, 3, 4, 5, 2].map(reply)]);
+  const steps = storyOfHistory(history, { rule: "watch-repeat", text: "", calls: [], watches: [1], revision: 2 }, []);
+  expect(steps.slice(-2)).toMatchObject([
+    { text: expect.stringContaining("(revision 5)") },
+    { atMs: 60, isEvidence: true },
+  ]);
+});
