@@ -1,4 +1,5 @@
 import type { Attempts, SmallestPlan } from "../scenarios/findings/smallest-plan.ts";
+import type { HistoryEvent } from "../scenarios/history/history.ts";
 import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
 import type { Plan } from "../scenarios/plan/plan.ts";
@@ -14,8 +15,12 @@ export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
   run(plan: Kind, mode?: RunMode): RunResult<Kind>;
   /** The number of parts that {@link shrink} can remove. */
   sizeOf(plan: Kind): number;
-  /** The attempts depend only on the plan and on their results. */
-  shrink(smallest: SmallestPlan<Kind>): Attempts<Kind>;
+  /**
+   * The attempts depend only on the plan and on their results.
+   *
+   * @param historyOfSmallest returns the history of the smallest plan so far
+   */
+  shrink(smallest: SmallestPlan<Kind>, historyOfSmallest: () => readonly HistoryEvent[]): Attempts<Kind>;
   /** As {@link run}, but the result also has what only the simulator can tell about a failure. */
   explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
   /** Runs the plan and describes each of its events. */

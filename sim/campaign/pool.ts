@@ -21,6 +21,8 @@ export interface PoolOptions {
   readonly mode: RunMode;
   /** See {@link setV8Flags}. */
   readonly plannedRuns: number;
+  /** A run takes seconds. Absent: milliseconds. */
+  readonly areRunsLong?: boolean;
   /** When it is aborted, no batch starts, and running batches are abandoned. */
   readonly signal: AbortSignal;
 }
@@ -28,6 +30,13 @@ export interface PoolOptions {
 /** A task with its result and the coverage points that it reached. */
 export interface FinishedTask extends TaskOutcome {
   readonly task: RunTask;
+}
+
+interface SubmittedBatch {
+  readonly tasks: readonly RunTask[];
+  isFinished(): boolean;
+  /** An error is thrown here, so abandoned batches report none. */
+  outcome(): Promise<BatchOutcome>;
 }
 
 /** Length of the queue. It starts short, so that a search can use its first results, and grows to keep all threads busy. */
@@ -44,19 +53,25 @@ export class Pool {
     setV8Flags(options.plannedRuns);
   }
 
-  /** Yields the runs in the order of the batches. A batch of a small scope ends at its first failed run. */
-  async *run(batches: Iterable<readonly RunTask[]>): AsyncGenerator<FinishedTask> {
+  /**
+   * Yields the runs in the order of the batches. A batch of a small scope ends at its first failed run.
+   *
+   * @param isOver when it returns true, only the batches that have finished by then follow
+   */
+  async *run(batches: Iterable<readonly RunTask[]>, isOver = (): boolean => false): AsyncGenerator<FinishedTask> {
     const { jobs, mode, signal } = this.#options;
-    if (jobs > 1) this.#starting ??= startThreads(jobs, signal);
+    if (jobs > 1) this.#starting ??= startThreads(this.#options);
     this.#threads = await this.#starting;
     const source = batches[Symbol.iterator]();
-    const queue: { readonly tasks: readonly RunTask[]; readonly outcome: () => Promise<BatchOutcome> }[] = [];
+    let queue: SubmittedBatch[] = [];
     for (let finished = 0; !signal.aborted; finished++) {
-      while (queue.length < batchesAhead(finished)) {
+      const takesMore = finished === 0 || !isOver();
+      if (!takesMore) queue = queue.filter((batch) => batch.isFinished());
+      while (takesMore && queue.length < batchesAhead(finished)) {
         const next = source.next();
         if (next.done === true) break;
         const tasks = next.value;
-        queue.push({ tasks, outcome: this.#submit({ tasks, mode, cpuMsMax: cpuMsMaxOf(tasks, jobs) }) });
+        queue.push(this.#submit({ tasks, mode, cpuMsMax: cpuMsMaxOf(tasks, jobs) }));
       }
       const first = queue.shift();
       if (first === undefined) return;
@@ -70,13 +85,10 @@ export class Pool {
   }
 
   /** Runs one plan for etcd members, beside those of other callers. Returns undefined after an abort. */
-  async runOnEtcd(plan: Plan): Promise<RunResult<AnyPlan> | undefined> {
+  async runOnEtcd(plan: Plan, how: Pick<RunTask, "isExplained"> = {}): Promise<RunResult<AnyPlan> | undefined> {
     const { scenario, seed, builds = [] } = plan;
-    for await (const { result } of this.run([
-      [{ scope: scenarioScope, scenario, seed, variations: [], builds, plan }],
-    ])) {
-      return { ...result, plan };
-    }
+    const task = { scope: scenarioScope, scenario, seed, variations: [], builds, plan, ...how };
+    for await (const { result } of this.run([[task]])) return { ...result, plan };
     return undefined;
   }
 
@@ -84,22 +96,27 @@ export class Pool {
     if (this.#threads !== undefined) await stopThreads(this.#threads);
   }
 
-  /** @returns a function that waits for the outcome. An error is thrown there, so abandoned batches report none. */
-  #submit(batch: Batch): () => Promise<BatchOutcome> {
-    const { signal } = this.#options;
-    if (this.#threads === undefined)
-      return async () => (await unlessInterrupted(() => (signal.aborted ? [] : runBatch(batch)))) ?? [];
-    const settled = Promise.allSettled([this.#threads.run(batch)]);
-    return async () => {
-      const [outcome] = await settled;
-      if (outcome.status === "fulfilled") return outcome.value;
+  #submit(batch: Batch): SubmittedBatch {
+    const [{ signal }, { tasks }] = [this.#options, batch];
+    if (this.#threads === undefined) {
+      const outcome = async () => (await unlessInterrupted(() => (signal.aborted ? [] : runBatch(batch)))) ?? [];
+      return { tasks, outcome, isFinished: () => false };
+    }
+    let isFinished = false;
+    const settled = Promise.allSettled([this.#threads.run(batch)]).finally(() => {
+      isFinished = true;
+    });
+    const outcome = async (): Promise<BatchOutcome> => {
+      const [result] = await settled;
+      if (result.status === "fulfilled") return result.value;
       if (signal.aborted) return [];
-      throw outcome.reason;
+      throw result.reason;
     };
+    return { tasks, outcome, isFinished: () => isFinished };
   }
 }
 
-async function startThreads(jobs: number, signal: AbortSignal): Promise<Piscina<Batch, BatchOutcome>> {
+async function startThreads({ jobs, signal, areRunsLong }: PoolOptions): Promise<Piscina<Batch, BatchOutcome>> {
   const { Piscina } = await import("piscina");
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
   const threads = new Piscina<Batch, BatchOutcome>({
@@ -107,8 +124,8 @@ async function startThreads(jobs: number, signal: AbortSignal): Promise<Piscina<
     minThreads: jobs,
     maxThreads: jobs,
     resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },
-    // A thread starts its second batch without waiting for the main thread.
-    concurrentTasksPerWorker: 2,
+    // With two, a thread need not wait for the main thread. But it may send its first result only after the second batch.
+    concurrentTasksPerWorker: areRunsLong ? 1 : 2,
     // Otherwise a batch that finds all threads busy moves to the end of the queue, and all later results wait for it.
     stricterFIFO: true,
     ...(extension === "ts" ? { execArgv: ["--import", "tsx"] } : {}),

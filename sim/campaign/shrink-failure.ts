@@ -27,6 +27,8 @@ interface Shrunk<Kind> {
   readonly plan: Kind;
   /** Number of runs that the shrinking took. */
   readonly tries: number;
+  /** The run of that plan. Undefined if no attempt has failed. */
+  readonly run: RunResult<Kind> | undefined;
 }
 
 /** Returns the smallest plan found that violates the same check by the same rule. */
@@ -42,8 +44,9 @@ export async function shrinkFailure(
   const run = (plan: AnyPlan) =>
     pool !== undefined && isEtcdPlan(plan) ? pool.runOnEtcd(plan) : unlessInterrupted(() => scope.run(plan, mode));
   let tries = 0;
+  let lastFailed: RunResult<AnyPlan> | undefined;
   const smallest = new SmallestPlan(failed.plan);
-  for (const attempt of scope.shrink(smallest)) {
+  for (const attempt of scope.shrink(smallest, () => (lastFailed ?? failed).history)) {
     onProgress?.(smallest.plan);
     const result = mayGoOn() ? await run(attempt.plan) : undefined;
     if (result === undefined) break;
@@ -51,8 +54,9 @@ export async function shrinkFailure(
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
     attempt.fails =
       showingCauseOf(failed, result) !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+    if (attempt.fails) lastFailed = result;
   }
-  return { plan: smallest.plan, tries };
+  return { plan: smallest.plan, tries, run: lastFailed };
 }
 
 /** Returns the other run with the cause of the failed one first, or undefined if it lacks that cause. */

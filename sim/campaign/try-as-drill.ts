@@ -15,7 +15,7 @@ import { readShrunk } from "../../reports/files/run-directory.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { BuildError } from "../guest/build/build-error.ts";
-import { buildNativeEtcd } from "../guest/build/build-etcd.ts";
+import { buildNativeEtcd, isSourceOf } from "../guest/build/build-etcd.ts";
 import { etcdSourceOf } from "../guest/build/etcd-source.ts";
 import { isEtcdPlan } from "../guest/etcd/target.ts";
 import { buildObserverOf } from "./etcd-builds.ts";
@@ -49,8 +49,11 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
 
 async function binariesOf(builds: readonly PlannedBuild[], { progress, signal }: DrillOrder): Promise<string[]> {
   const binaries: string[] = [];
-  for (const { source } of builds) {
-    const { path } = await buildNativeEtcd(etcdSourceOf(source), buildObserverOf(source, progress, signal));
+  for (const { source: name, hash } of builds) {
+    const source = etcdSourceOf(name);
+    // A maintainer may have repaired the bug while the search ran.
+    if (!isSourceOf(source, hash)) throw new BuildError(`etcd@${name} has changed since the simulation`);
+    const { path } = await buildNativeEtcd(source, buildObserverOf(name, progress, signal));
     binaries.push(path);
   }
   return binaries;
@@ -72,15 +75,19 @@ async function drill(symptom: string | undefined, binaries: readonly string[], o
   }
 }
 
-async function runDrill(
+/** Runs `faultline drill` with the shrunk plan. The members begin with the first binary. */
+export async function runDrill(
   [first, ...others]: readonly string[],
-  { path, signal }: DrillOrder,
+  { path, signal }: Pick<DrillOrder, "path" | "signal">,
 ): Promise<{ readonly directory: string } | { readonly problem: string }> {
   const flags = ["--plan", join(path, "shrunk.json"), "--target", "etcd", "--out", join(path, "drill"), "--json"];
   const releases = others.flatMap((binary) => ["--release", binary]);
   const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
-    env: { ...process.env, FAULTLINE_ETCD: first },
+    // The summary of a CI job must not show a drill that holds as its result.
+    env: { ...process.env, FAULTLINE_ETCD: first, GITHUB_STEP_SUMMARY: undefined },
     stdio: ["ignore", "pipe", "pipe"],
+    // Ctrl-C must reach the drill only once, because it skips its cleaning up at a second signal.
+    detached: true,
   });
   // Wait for the drill after an interruption too, because it must still end its members.
   const interrupt = (): void => void child.kill("SIGTERM");
@@ -90,5 +97,6 @@ async function runDrill(
   signal.throwIfAborted();
   const { run: directory }: { readonly run?: string } = output === "" ? {} : JSON.parse(output);
   if (directory !== undefined && existsSync(directory)) return { directory };
+  if (child.signalCode !== null) return { problem: `it was ended by ${child.signalCode}` };
   return { problem: errors.trimEnd().split("\n").at(-1) ?? "" };
 }

@@ -15,7 +15,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
-import { runOnEtcd } from "../guest/etcd/scope.ts";
+import { BuildError } from "../guest/build/build-error.ts";
+import { etcdScope, runOnEtcd } from "../guest/etcd/scope.ts";
 import { type Build, etcdPlanOf, targetNameOf } from "../guest/etcd/target.ts";
 import type { RunMode, SimulatedRun } from "../scope.ts";
 import { scopes } from "../scopes.ts";
@@ -32,6 +33,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly builds?: readonly Build[] | undefined;
   /** With `builds`: runs in place of the plan of the seed. */
   readonly plan?: Plan;
+  /** With `builds`: the result also has the messages and logs of the members. */
+  readonly isExplained?: true;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -71,7 +74,7 @@ export function runBatch({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
     const rest = scopes[endless.scope].isSmall ? [] : runBatch({ tasks: tasks.slice(runs.length + 1), mode, cpuMsMax });
     return "usageError" in rest ? rest : [...outcomes, { result, reached: { points: [], moments: [] } }, ...rest];
   } catch (error) {
-    if (error instanceof UsageError) return { usageError: error.message };
+    if (isForUser(error)) return { usageError: error.message };
     throw error;
   }
 }
@@ -80,9 +83,11 @@ function runEtcdTask(task: RunTask, mode: RunMode): TaskOutcome {
   const { file, scenario, seed, builds = [] } = task;
   const generate = (given: Scenario): Plan => etcdPlanOf(given, seed, builds);
   const plan = task.plan ?? (file ? planOfFile(file, seed, generate) : generate(builtInScenario(scenario)));
+  const reached = { points: [], moments: [] };
+  if (task.isExplained) return { result: etcdScope.explain(plan), reached };
   const { result, reached: situations } = runOnEtcd(plan, mode);
   const feedback = { features: plan.features ?? [], situations };
-  return { result: resultToSend(task, mode, result), reached: { points: [], moments: [] }, feedback };
+  return { result: resultToSend(task, mode, result), reached, feedback };
 }
 
 type Planned = readonly { readonly task: RunTask; readonly plan: object }[];
@@ -122,11 +127,13 @@ function* simulateAll(planned: Planned, mode: RunMode): Generator<Simulated> {
   }
 }
 
+const isForUser = (error: unknown): error is Error => error instanceof UsageError || error instanceof BuildError;
+
 function forTask<Result>({ scenario, seed }: RunTask, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    if (error instanceof UsageError) throw error;
+    if (isForUser(error)) throw error;
     throw new Error(`scenario ${scenario} with seed ${seed} cannot be run or checked`, { cause: error });
   }
 }

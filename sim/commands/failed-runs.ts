@@ -119,7 +119,7 @@ export class FailedRuns {
     this.#progress.print(causesOf(this.runs).flatMap(linesOfCause));
   }
 
-  /** Shrinks and prints each cause. After an abort it only prints. */
+  /** Shrinks and prints each cause. After an abort it keeps the smallest plans so far. */
   async explain(limits: ShrinkLimits, signal: AbortSignal): Promise<void> {
     await this.#shrinkAll(limits, signal);
     // Drills come last, because they need a quiet machine.
@@ -139,7 +139,7 @@ export class FailedRuns {
     const mode = this.#mode;
     const waiting = [...this.#groups.values()].map(({ smallest }) => smallest);
     const jobs = waiting.every(({ run }) => isEtcdPlan(run.plan)) ? Math.min(this.#jobs, waiting.length) : 1;
-    const pool = jobs > 1 ? new Pool({ jobs, mode, signal, plannedRuns: 0 }) : undefined;
+    const pool = jobs > 1 ? new Pool({ jobs, mode, signal, plannedRuns: 0, areRunsLong: true }) : undefined;
     const endMs = performance.now() + totalMs;
     const shrinkInTurn = async (): Promise<void> => {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {

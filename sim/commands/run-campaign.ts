@@ -20,6 +20,7 @@ import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
+import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
@@ -36,16 +37,8 @@ import { type RunOrigin, Tally } from "./tally.ts";
 import { replayLine } from "./write-run-command.ts";
 
 /** @returns the exit code */
-export async function runCampaign(campaign: Campaign): Promise<number> {
-  const stop = new AbortController();
-  const interrupt = (): void => stop.abort();
-  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
-  try {
-    return await new CampaignRunner(campaign, stop.signal).run();
-  } finally {
-    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
-  }
-}
+export const runCampaign = (campaign: Campaign): Promise<number> =>
+  withAbortSignal((signal) => new CampaignRunner(campaign, signal).run());
 
 const print = (lines: readonly string[]): void => {
   for (const line of lines) process.stderr.write(`${line}\n`);
@@ -112,7 +105,7 @@ class CampaignRunner {
   async #runAndExplain(): Promise<number> {
     const { shrinking, jobs, mode, seeds, builds } = this.#campaign;
     const signal = this.#signal;
-    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count });
+    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: builds !== undefined });
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);
@@ -178,10 +171,9 @@ class CampaignRunner {
         yield [{ scope: scenarioScope, scenario, seed, variations: [], builds }];
       }
     }
-    for await (const finished of pool.run(batches())) {
+    for await (const finished of pool.run(batches(), () => performance.now() >= endMs)) {
       search.learn({ features: finished.feedback?.features ?? [] }, new Set(finished.feedback?.situations));
       this.#add(finished, "searched");
-      if (performance.now() >= endMs) break;
     }
   }
 

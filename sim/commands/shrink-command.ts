@@ -3,7 +3,7 @@
  * same rule. It writes the plan next to the run.
  */
 
-import { statSync } from "node:fs";
+import { existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
@@ -11,10 +11,12 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { writeShrunk } from "../../reports/files/run-directory.ts";
+import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds } from "../campaign/etcd-builds.ts";
 import { readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -30,7 +32,7 @@ export function run(argv: readonly string[]): Promise<number> {
   return runVerb("faultline shrink", argv, (program, setExit) => {
     program
       .description(
-        "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json.",
+        "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
       )
       .argument("<path>", "the directory of a failed run, or a plan file")
       .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
@@ -39,6 +41,8 @@ export function run(argv: readonly string[]): Promise<number> {
       .action(async (path: string, flags: Flags) => setExit(await shrink(path, flags)));
   });
 }
+
+const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
 async function shrink(path: string, flags: Flags): Promise<number> {
   const plan = await withPresentBuilds(readPlan(path));
@@ -52,18 +56,23 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
   if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
-  const { shrunk, tries } = await shrunkRunOf(failed, file, {
-    mode,
-    shrinkMs: flags.budgetS * 1_000,
-    progress: new Progress(),
-  });
+  const how = { mode, shrinkMs: flags.budgetS * 1_000, progress: new Progress() };
+  const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
+    ...(await shrunkRunOf(failed, file, { ...how, signal })),
+    isInterrupted: signal.aborted,
+  }));
+  if (isInterrupted && existsSync(file) && sizeOf(readPlan(file)) <= sizeOf(shrunk.plan)) {
+    process.stderr.write(`interrupted before a smaller plan was found; ${file} stays as it is\n`);
+    return exitCodes.interrupted;
+  }
   // The report of a drill, or of other code, may describe another failure.
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   if (isRepeated) {
     writeShrunk(path, shrunk);
+    rmSync(join(path, "members"), { recursive: true, force: true });
+    new RunDirectory(path).writeLogs(shrunk.trace ?? []);
     rewriteReport(path, simulatorScript());
   } else replaceTextFile(file, serialisePlan(shrunk.plan));
-  const { sizeOf } = scopeOf(plan);
   const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];
   const { scenario, seed } = failed;
   if (flags.json) {
@@ -78,5 +87,5 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     `  plan     ${file}`,
   ];
   process.stderr.write(`${lines.join("\n")}\n`);
-  return exitCodes.passed;
+  return isInterrupted ? exitCodes.interrupted : exitCodes.passed;
 }

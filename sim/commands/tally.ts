@@ -105,7 +105,9 @@ export class Tally {
     const { planned, searchEndMs } = this;
     const leftS = searchEndMs === undefined ? (planned - this.#done) / rate : (searchEndMs - performance.now()) / 1_000;
     const runs = searchEndMs === undefined ? `${this.#done}/${planned}` : this.#done;
-    this.#progress.show(`${runs} runs, ${rate.toFixed(1)}/s, ${this.#failedText()}, ${Math.ceil(leftS)} s left`);
+    this.#progress.show(
+      `${runs} runs, ${rate.toFixed(1)}/s, ${this.#failedText()}, ${Math.max(0, Math.ceil(leftS))} s left`,
+    );
   }
 
   /** Prints the causes of the failures, then the totals. The speed does not include the time for shrinking. */

@@ -10,11 +10,13 @@ import type { ClusterTrial } from "../../reports/explain/cluster-trial.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
 import { worstFirst } from "../../reports/explain/verdict.ts";
 import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
+import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
+import { isEtcdPlan } from "../guest/etcd/target.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 
@@ -57,7 +59,7 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   if (run.verdict === "violated" && how.shrinkMs > 0 && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
-  const { story, lastStep, trace } = scopeOf(run.plan).explain(run.plan, how.mode);
+  const { story, lastStep, trace } = (await explanationRunOf(run.plan, how)) ?? run;
   return writeRun(path, { ...run, ...(story && { story }), ...(lastStep && { lastStep }), ...(trace && { trace }) });
 }
 
@@ -69,12 +71,13 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
 export async function shrunkRunOf(
   failed: RunResult<AnyPlan>,
   file: string,
-  { mode, shrinkMs, progress, signal, pool, repeat = replayLine(file, mode) }: Shrinking,
+  how: Shrinking,
 ): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
+  const { mode, shrinkMs, progress, signal, pool, repeat = replayLine(file, mode) } = how;
   const scope = scopeOf(failed.plan);
   const partsBefore = scope.sizeOf(failed.plan);
   const endMs = performance.now() + shrinkMs;
-  const { plan, tries } = await shrinkFailure(failed, {
+  const { plan, tries, run } = await shrinkFailure(failed, {
     mode,
     pool,
     mayGoOn: () => performance.now() < endMs && signal?.aborted !== true,
@@ -82,11 +85,22 @@ export async function shrunkRunOf(
   });
   progress.clear();
   const shrinking = { parts: scope.sizeOf(plan), partsBefore };
-  const explained = scope.explain(plan, mode);
+  const explained = (await explanationRunOf(plan, how)) ?? run ?? failed;
   return {
     shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat },
     tries,
   };
+}
+
+/** Runs the plan again for what only the simulator can tell. That takes seconds on etcd, so an abort gives undefined there. */
+async function explanationRunOf(
+  plan: AnyPlan,
+  { mode, signal, pool }: Shrinking,
+): Promise<RunResult<AnyPlan> | undefined> {
+  const explain = (): RunResult<AnyPlan> => scopeOf(plan).explain(plan, mode);
+  if (!isEtcdPlan(plan)) return explain();
+  if (signal?.aborted) return undefined;
+  return pool === undefined ? unlessInterrupted(explain) : pool.runOnEtcd(plan, { isExplained: true });
 }
 
 /** Writes the directory only if a cluster fails. */

@@ -1,12 +1,16 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Progress } from "../../reports/cli/command.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { FailedRuns } from "../../sim/commands/failed-runs.ts";
 import { defaultMode } from "../../sim/scope.ts";
 import { scopes } from "../../sim/scopes.ts";
+import { printedBy } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { quietPlan } from "./quiet-plan.ts";
 
 /** The lease does not exist, so no write succeeds after healing. The last seed has the fewest calls. */
@@ -46,6 +50,19 @@ test("without shrinking, the steps keep the faults and the beliefs of the member
   const { text } = await tell(0);
   expect(text).toMatch(/fault {2}n3 is paused\n +\(.*n3: paused\)/);
   expect(text).not.toContain("shrunk");
+});
+
+test("an interrupted shrink command writes its plan, unless an earlier one has found a smaller plan", async () => {
+  const [large, small] = [serialisePlan(stalledRun(1).plan), serialisePlan(stalledRun(5).plan)];
+  const shrunkIn = async (earlier: { readonly "shrunk.json"?: string }) => {
+    const folder = temporaryFolder({ "plan.json": large, ...earlier });
+    const show = vi.spyOn(Progress.prototype, "show").mockImplementation(() => void process.emit("SIGINT"));
+    const { code } = await printedBy(() => run(["shrink", join(folder, "plan.json")]));
+    show.mockRestore();
+    return [code, readFileSync(join(folder, "shrunk.json"), "utf8")];
+  };
+  expect(await shrunkIn({})).toEqual([130, large]);
+  expect(await shrunkIn({ "shrunk.json": small })).toEqual([130, small]);
 });
 
 test.each(["raft", "store", "server"] as const)("each step of the %s scope is told in words", (name) => {

@@ -107,7 +107,11 @@ test("the steps of a small scope are merged, their amounts are lowered, and no p
     return plan.steps.reduce((sum: number, step) => sum + ticksOf(step), 0) >= 20;
   };
   const plan = { ...runSeed(raftScope, 1).plan, steps: Array.from({ length: 30 }, () => ({ step: "run", ticks: 1 })) };
-  const smallest = shrunk<AnyPlan>(plan, scopes.raft.shrink, (it) => "steps" in it && fails(it));
+  const smallest = shrunk<AnyPlan>(
+    plan,
+    (sofar) => scopes.raft.shrink(sofar, () => []),
+    (it) => "steps" in it && fails(it),
+  );
   expect(smallest).toHaveProperty("steps", [{ step: "run", ticks: 20 }]);
   expect(new Set(tried).size).toBe(tried.length);
 });

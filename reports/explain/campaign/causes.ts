@@ -51,9 +51,9 @@ export function causesOf(runs: readonly ListedRun[], excuses?: ReadonlyMap<RunSu
   return causes.sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
 }
 
-/** The run with only this one of its causes. Its stored explanation may be that of another. */
+/** The run with only this one of its causes. Its explanation, shrinking and drill may be those of another. */
 function showing({ summary, directory }: ListedRun, cause: RunCause): ListedRun {
-  const { explanation, ...rest } = summary;
+  const { explanation, shrinking, drill, ...rest } = summary;
   const checks = withViolationFirst(summary.checks, cause.check, cause.position);
   const isExplained = firstViolationOf({ checks }) === firstViolationOf(summary);
   return { summary: { ...(isExplained ? summary : rest), checks, causes: [cause] }, directory };

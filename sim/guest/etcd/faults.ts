@@ -230,7 +230,7 @@ export class Faults {
       const build =
         builds.find(({ version }) => version === fault.version) ??
         builds.find(({ version }) => minorOf(version) === minorOf(fault.version));
-      if (build === undefined) done(skipped(`the plan has no build of ${fault.version}`, members));
+      if (build === undefined) done(skipped(`the plan has no build of ${fault.version}; add it to --target`, members));
       else if (programOf(build) === member.program) done(skipped(`it runs ${build.version} already`, members));
       else this.#operator.changeRelease(member, programOf(build), done);
     } else {

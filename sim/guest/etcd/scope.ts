@@ -23,7 +23,7 @@ export const etcdScope: PlanScope<Plan> = {
   isSmall: false,
   run: (plan, mode) => runOnEtcd(plan, mode).result,
   sizeOf,
-  shrink: (smallest) => shrinkOnEtcd(smallest, (plan) => withWorld(plan, {}, ({ recorder }) => recorder.history)),
+  shrink: shrinkOnEtcd,
   explain: (plan) =>
     withWorld(plan, { isRecorded: true }, (world, wallMs) => ({
       ...resultOfWorld(world, wallMs),

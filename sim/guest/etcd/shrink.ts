@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 
-type HistoryOf = (plan: Plan) => readonly HistoryEvent[];
+type HistoryOfSmallest = () => readonly HistoryEvent[];
 
 /** Without writes after the faults, the check `progress` is undecided, so the plan could not hold on a repaired release. */
 const probesKept = 12;
@@ -19,23 +19,23 @@ const probesOf = ({ clients, phases }: Plan): number =>
     .flatMap(({ calls }) => calls)
     .filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
 
-export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
+export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, history: HistoryOfSmallest): Attempts<Plan> {
   const probesMin = Math.min(probesKept, probesOf(smallest.plan));
   function* keepingProbes(attempts: Attempts<Plan>): Attempts<Plan> {
     for (const attempt of attempts) if (probesOf(attempt.plan) >= probesMin) yield attempt;
   }
   yield* keepingProbes(cutPlan(smallest));
   yield* shrinkSlowPlan(smallest);
-  yield* narrowStalls(smallest, historyOf);
+  yield* narrowStalls(smallest, history);
   yield* keepingProbes(shrinkPlan(smallest));
-  yield* narrowStalls(smallest, historyOf);
+  yield* narrowStalls(smallest, history);
 }
 
 /** Bisects the sites at which goroutines have stalled. Most numbers of a range belong to no function. */
-function* narrowStalls(smallest: SmallestPlan<Plan>, historyOf: HistoryOf): Attempts<Plan> {
+function* narrowStalls(smallest: SmallestPlan<Plan>, history: HistoryOfSmallest): Attempts<Plan> {
   for (const [position, { atMs, fault }] of smallest.plan.faults.entries()) {
     if (fault.fault !== "stall" || fault.firstSite === fault.lastSite) continue;
-    const stalled = historyOf(smallest.plan).flatMap((event) => (event.type === "fault" ? (event.site ?? []) : []));
+    const stalled = history().flatMap((event) => (event.type === "fault" ? (event.site ?? []) : []));
     let sites = [...new Set(stalled)].filter((site) => site >= fault.firstSite && site <= fault.lastSite);
     const planOf = (kept: readonly number[]): Plan => {
       const narrowed: FaultOf<"stall"> = { ...fault, firstSite: Math.min(...kept), lastSite: Math.max(...kept) };

@@ -39,6 +39,10 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     const directory = join(out, "combined-1705-replay");
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"defragmenting"');
     expect(existsSync(join(directory, "report.html"))).toBe(true);
+    // The logs belong to the run that the page explains, so `shrink` writes them again.
+    writeFileSync(join(directory, "members/n1.log"), "of an earlier run");
+    await printedBy(() => run(["shrink", directory, "--budget-s", "1"]));
+    expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"ready to serve client requests"');
   });
 
   test("a run repeats exactly, also while it is recorded and after other runs, and another seed differs", () => {
@@ -152,6 +156,13 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     expect(readFileSync(join(out, "shard-1-of-2.json"), "utf8")).toMatch(
       /"faultline replay [^"]*old'? --target etcd@3.5.2"/,
     );
+  });
+
+  test("replay says that a plan was recorded with another build", async () => {
+    const plan = withBuilds(soleMemberPlan([]), [{ source: "3.5.2", version: "3.5.2", hash: "0123456789abcdef" }]);
+    const file = join(temporaryFolder({ "plan.json": serialisePlan(plan) }), "plan.json");
+    const { stderr } = await printedBy(() => run(["replay", file, "--until-ms", "0"]));
+    expect(stderr).toContain(`etcd@3.5.2 is now build ${builds[0]?.hash}, not 0123456789abcdef`);
   });
 
   test("replay stops at a time and prints the goroutines of a member", async () => {

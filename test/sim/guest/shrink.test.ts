@@ -27,7 +27,7 @@ const historyOf = (plan: Plan): HistoryEvent[] =>
 
 test.each([[[27_001]], [[1_001, 1_729]]])("a stall is narrowed to the sites %j that the failure needs", (needed) => {
   const smallest = new SmallestPlan(putsPlan([], [at(0).stall("all", { byMs: 10 }), at(50).kill("n1")]));
-  for (const attempt of shrinkOnEtcd(smallest, historyOf)) {
+  for (const attempt of shrinkOnEtcd(smallest, () => historyOf(smallest.plan))) {
     attempt.fails = needed.every((site) => stalledIn(attempt.plan).includes(site));
   }
   expect(smallest.plan.faults).toMatchObject([{ fault: { firstSite: needed[0], lastSite: needed.at(-1) } }]);

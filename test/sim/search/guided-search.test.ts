@@ -33,6 +33,27 @@ test("a search runs each inherited run once", () => {
   expect([...a, ...b, ...c, ...d].filter(({ seed }) => seed === 777)).toHaveLength(1);
 });
 
+test("at the end of its time, a pool takes no further batch, but returns those that have finished", async () => {
+  const signal = new AbortController().signal;
+  const pool = new Pool({ jobs: 2, mode: defaultMode, plannedRuns: 0, signal, areRunsLong: true });
+  const batchOf = (seed: number) => [{ ...recipeOf(seed), scenario: "store" }];
+  const seedsIn = async (runs: ReturnType<Pool["run"]>, afterFirst = async () => {}) => {
+    const seeds: number[] = [];
+    for await (const { task } of runs) if (seeds.push(task.seed) === 1) await afterFirst();
+    return seeds;
+  };
+  // A thread takes its batches in order, so when two later ones have finished, at most one earlier one is still running.
+  const awaitOthers = async () => void (await seedsIn(pool.run([batchOf(101), batchOf(102)])));
+  const batches = Array.from({ length: 50 }, (_, seed) => batchOf(seed + 1));
+  const seeds = await seedsIn(
+    pool.run(batches, () => true),
+    awaitOthers,
+  ).finally(() => pool.close());
+  // The queue starts with eight batches.
+  expect(seeds.length).toBeGreaterThanOrEqual(7);
+  expect(Math.max(...seeds)).toBeLessThanOrEqual(8);
+});
+
 test("a search has the same runs on any number of threads", async () => {
   const runsOn = async (jobs: number) => {
     const pool = new Pool({ jobs, mode: defaultMode, plannedRuns: 0, signal: new AbortController().signal });
