@@ -53,7 +53,7 @@ export class Links {
     this.set(selection, { minDelayNs: minDelayNs + delayMs * nsPerMs, maxDelayNs: maxDelayNs + delayMs * nsPerMs });
   }
 
-  /** Packets that are on their way keep their delay. */
+  /** Packets that are on their way keep their delay, unless their rate was limited. */
   heal(selection: Selection): void {
     this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0 });
     for (const link of this.#select(selection)) link.heal(this.#stage.timeline);

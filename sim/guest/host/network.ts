@@ -30,6 +30,8 @@ export type Blockage = "clogged" | "cut";
 interface HeldPackets {
   deliver(): void;
   lose(): void;
+  /** They arrive at this time at the latest. */
+  hurry(atNs: number): void;
 }
 
 export class Link {
@@ -37,6 +39,8 @@ export class Link {
   readonly #random: Random;
   #state: "open" | Blockage = "open";
   readonly #held = new Set<HeldPackets>();
+  /** The connections that have sent at a limited rate. */
+  readonly #queued = new Set<HeldPackets>();
   #busyUntilNs = 0;
 
   constructor(settings: LinkSettings, random: Random) {
@@ -52,7 +56,7 @@ export class Link {
     if (this.#state !== "cut") this.#state = how;
   }
 
-  /** The held packets arrive in later events. */
+  /** The held packets arrive in later events. So do those that wait for a limited rate, which could take minutes. */
   heal(timeline: Timeline): void {
     for (const { deliver, lose } of this.#held) {
       if (this.#state === "cut") lose();
@@ -60,10 +64,17 @@ export class Link {
     }
     this.#state = "open";
     this.#held.clear();
+    for (const { hurry } of this.#queued) hurry(timeline.nowNs + this.settings.maxDelayNs);
+    this.#queued.clear();
+    this.#busyUntilNs = 0;
   }
 
   hold(packets: HeldPackets): void {
     this.#held.add(packets);
+  }
+
+  noteSent(packets: HeldPackets): void {
+    if (this.settings.bytesPerSecond > 0) this.#queued.add(packets);
   }
 
   arrivalNs(sentNs: number, sizeBytes: number): number {
@@ -171,7 +182,7 @@ export class Network {
   /** @param link undefined within a machine */
   #carrierOf(name: string, link: Link | undefined, tap: Tap | undefined, onLoss: () => void): Carrier {
     const { timeline } = this.#options;
-    const packets: { readonly atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
+    const packets: { atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
     let lastNs = 0;
     const deliver = (): void => {
       if (link?.isBlocked) {
@@ -187,7 +198,12 @@ export class Network {
       packets.length = 0;
       onLoss();
     };
-    const held = { deliver, lose };
+    const hurry = (atNs: number): void => {
+      for (const packet of packets) packet.atNs = Math.min(packet.atNs, atNs);
+      lastNs = Math.min(lastNs, atNs);
+      timeline.at(atNs, deliver);
+    };
+    const held = { deliver, lose, hurry };
     return (arrive, bytes) => {
       if (bytes !== undefined) {
         timeline.note(name, bytes);
@@ -196,6 +212,7 @@ export class Network {
       const sizeBytes = bytes?.length ?? 0;
       lastNs = Math.max(lastNs, link?.arrivalNs(timeline.nowNs, sizeBytes) ?? timeline.nowNs + loopbackNs);
       packets.push({ atNs: lastNs, arrive, sizeBytes });
+      link?.noteSent(held);
       timeline.at(lastNs, deliver);
     };
   }
