@@ -188,6 +188,7 @@ const watch = objectOf(
       revision: oneOfTexts(["newest", "compacted"]),
       offset: wholeNumber({ min: -1_000_000_000, max: 1_000_000_000 }),
     }),
+    startsNow: trueOrFalse,
     stallMs: milliseconds,
     user: name,
   },

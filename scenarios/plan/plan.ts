@@ -117,6 +117,8 @@ export interface PlannedWatch {
    * one that a client has asked to compact. If absent, a stream resumes the previous one.
    */
   readonly startsNear?: { readonly revision: "newest" | "compacted"; readonly offset: number };
+  /** True: no stream names a start revision, or resumes the previous one. */
+  readonly startsNow?: boolean;
   /** Time for which the client stops reading after the first reply of each stream. Absent: 0. */
   readonly stallMs?: number;
   /** As for a client. */

@@ -184,9 +184,9 @@ export class WatchSession {
 
   /** A stream that a compaction has cancelled resumes at that compaction in any case. */
   #maybeStartAnew(): void {
-    const { startsNear } = this.#planned;
-    if (startsNear === undefined || this.#wasCompacted) return;
-    this.#nextRevision = Math.max(1, this.#recorder.revisions[startsNear.revision] + startsNear.offset);
+    const { startsNear, startsNow = false } = this.#planned;
+    if ((startsNear === undefined && !startsNow) || this.#wasCompacted) return;
+    this.#nextRevision = startsNear && Math.max(1, this.#recorder.revisions[startsNear.revision] + startsNear.offset);
     this.#previousWatch = undefined;
   }
 

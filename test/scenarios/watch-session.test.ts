@@ -48,6 +48,17 @@ class Conversation {
 }
 
 describe("cancelling", () => {
+  test("a watch that starts now names no revision, also after it has received events", () => {
+    const talk = new Conversation({ cancelAfterMs: 300, startsNow: true, startRevision: 1 });
+    talk.wake(0);
+    talk.reply(5, replyOf(1, { created: true }));
+    talk.reply(6, eventsOf(2, 3));
+    talk.wake(300);
+    talk.reply(305, replyOf(3, { canceled: true }));
+    talk.wake(talk.wakeAt ?? 0);
+    expect(talk.starts()).toEqual([undefined, undefined]);
+  });
+
   test("a watch is cancelled at its time, and starts again after its member has confirmed it", () => {
     const talk = new Conversation({ cancelAfterMs: 300 });
     talk.wake(0);

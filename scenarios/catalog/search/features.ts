@@ -128,6 +128,7 @@ const watchers = (kind: watch.WatchKind): Feature => ({
 });
 
 const watcherKinds: Features = {
+  fromNow: watchers(watch.fromNow),
   fromThePast: watchers(watch.fromThePast),
   fromTheCompaction: watchers(watch.fromTheCompaction),
   fromTheNearFuture: watchers(watch.fromTheNearFuture),

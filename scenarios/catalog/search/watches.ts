@@ -10,6 +10,7 @@ import { deletes, puts } from "../../generate/workload/register.ts";
 import { wideTxns } from "../../generate/workload/txn.ts";
 import {
   askingForProgress,
+  fromNow,
   fromTheCompaction,
   fromTheFarFuture,
   fromTheNearFuture,
@@ -25,7 +26,7 @@ export const watchEdges: NamedTopic = {
   name: "watch-edges",
   why: "A watch that starts in the past, at a compaction or in the future must deliver exactly its events.",
   generate: (random) => {
-    const kinds = [fromThePast, fromTheCompaction, fromTheCompaction, fromTheNearFuture, fromTheFarFuture];
+    const kinds = [fromNow, fromThePast, fromTheCompaction, fromTheCompaction, fromTheNearFuture, fromTheFarFuture];
     return {
       voters: oneOf(random, [1, 3]),
       config: { watchProgressMs: oneOf(random, [200, 600_000]) },

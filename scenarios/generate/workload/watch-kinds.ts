@@ -33,6 +33,9 @@ const repeated = (random: Random): Partial<PlannedWatch> => ({
   cancelAfterMs: between(random, { min: 150, max: 600 }),
 });
 
+/** The reply that confirms it names the revision after which its events begin. */
+export const fromNow: WatchKind = (random) => ({ ...repeated(random), startsNow: true });
+
 export const fromThePast: WatchKind = (random) => ({
   ...repeated(random),
   startsNear: { revision: "newest", offset: oneOf(random, [0, -1, -10, -100]) },
