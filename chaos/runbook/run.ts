@@ -218,7 +218,7 @@ export class RunbookRun {
   #handleEnd({ name, how, expected }: ProcessEnd): void {
     this.#recordLife(name, "ended", how);
     if (expected) return;
-    this.crashes.push(crashViolation(name, `(${how})`, this.#local.processes.lastLog(name)));
+    this.crashes.push(crashViolation(name, { how, endedAtMs: this.#nowMs() }, this.#local.processes.lastLog(name)));
   }
 
   /** Returns the checks of the history so far. After the last step, it ends the load with the final reads first. */

@@ -59,7 +59,8 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   // The steps also mark where members began to differ, which the violation does not know.
   for (const [index, number] of stepNumbers) {
     const { isEvidence, kind, call } = steps[number - 1] ?? {};
-    if (!isEvidence || (kind !== "call" && kind !== "watch") || events[index]?.atMs === undefined) continue;
+    const isDrawable = kind === "call" || kind === "watch" || violation?.endedAtMs !== undefined;
+    if (!isEvidence || !isDrawable || events[index]?.atMs === undefined) continue;
     for (const own of call === undefined ? [index] : eventsOfCalls(events, [call])) evidence.add(own);
   }
   const last = evidence.size === 0 ? events.length - 1 : Math.max(...evidence, ...stepNumbers.keys());

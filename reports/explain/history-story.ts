@@ -22,6 +22,8 @@ type TimedStep = StoryStep & { readonly atMs: number };
 
 const evidenceMax = 8;
 const faultsMax = 6;
+/** All faults are told up to this number, because a shrunk run needs each of them. */
+const fewFaultsMax = 10;
 const electionsMax = 2;
 /** Of more calls than this, the story cannot tell which ones matter. */
 const otherCallsMax = 10;
@@ -40,9 +42,10 @@ export function storyOfHistory(
   const evidence = pairs.filter(({ call }) => violation.calls.includes(call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
   const origin = divergence === undefined ? [] : originSteps(divergence);
+  const crash = crashSteps(history, violation);
   const timesMs = [
     ...evidence.map(({ call, returned }) => (returned ?? call).atMs),
-    ...watches.map(({ atMs }) => atMs),
+    ...[...watches, ...crash].map(({ atMs }) => atMs),
   ];
   const endMs = timesMs.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...timesMs);
   const finalMs = history.find((event) => event.type === "phase" && event.phase === "final");
@@ -55,6 +58,7 @@ export function storyOfHistory(
     ...(others.length <= otherCallsMax ? others : compactionBehind(violation, others)).map(callStep),
     ...evidence.map((pair) => ({ ...callStep(pair), isEvidence: true as const })),
     ...watches,
+    ...crash,
     ...origin.filter((step) => !evidence.some(({ call }) => call.id === step.call)),
   ];
   return steps
@@ -63,6 +67,16 @@ export function storyOfHistory(
       const beliefs = beliefsAt(history, step.atMs);
       return beliefs === undefined ? step : { ...step, beliefs };
     });
+}
+
+/** The step has the time of the event that shows the member as down, so that the diagram finds it. */
+function crashSteps(history: readonly HistoryEvent[], { member, message, endedAtMs }: Violation): TimedStep[] {
+  if (member === undefined || endedAtMs === undefined) return [];
+  const downs = history.flatMap((event) =>
+    event.type === "role" && event.member === member && event.role === "down" ? event.atMs : [],
+  );
+  const atMs = downs.findLast((ms) => ms <= endedAtMs && ms > endedAtMs - slowMs) ?? endedAtMs;
+  return [{ atMs, kind: "member", actor: member, text: `${member} ends by itself: ${message}`, isEvidence: true }];
 }
 
 /** The calls that can have written the first different revision, and the replies that showed it. */
@@ -103,9 +117,9 @@ function callStep({ call, returned }: OperationPair): TimedStep {
 function faultSteps(history: readonly HistoryEvent[], planned: readonly PlannedFault[], endMs: number): TimedStep[] {
   const idle = idleFaultsOf(history);
   const sources = sourcesOf(history, planned);
-  return [...sources]
-    .filter(([event]) => event.result === "done" && event.atMs <= endMs && !idle.has(event))
-    .slice(-faultsMax)
+  const made = [...sources].filter(([event]) => event.result === "done" && event.atMs <= endMs && !idle.has(event));
+  return made
+    .slice(made.length <= fewFaultsMax ? 0 : -faultsMax)
     .map(([event, source]) => ({ atMs: event.atMs, kind: "fault", text: faultText(event, source) }));
 }
 

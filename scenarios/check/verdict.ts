@@ -26,6 +26,8 @@ export interface Violation extends BrokenRule {
   readonly watches: readonly number[];
   /** The revision that is wrong, or that a watch missed. */
   readonly revision?: number;
+  /** When the member ended by itself. */
+  readonly endedAtMs?: number;
   /** The stack that the member logged with a panic, as lines. */
   readonly stack?: string;
   /** Where a member or a program failed: a place in its code, or which command ended in which way. */

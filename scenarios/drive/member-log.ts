@@ -81,13 +81,18 @@ function fromCrashReason(log: readonly string[]): readonly string[] {
 /**
  * The violation of a member that ended by itself.
  *
- * @param how the time and the exit code
+ * @param end.how the exit code or the signal
  * @param log the last lines that its process wrote
  */
-export function crashViolation(member: string, how: string, log: readonly string[]): Violation {
+export function crashViolation(
+  member: string,
+  end: { readonly how: string; readonly endedAtMs: number },
+  log: readonly string[],
+): Violation {
+  const { how, endedAtMs } = end;
   const words = crashReasonIn(log);
   const message = words ?? "its log is empty";
-  const text = `${member} ended by itself ${how}; ${words === undefined ? "" : "last log message: "}${message}`;
+  const text = `${member} ended by itself at ${Math.round(endedAtMs)} ms (${how}); ${words === undefined ? "" : "last log message: "}${message}`;
   const stack = stackFrom(fromCrashReason(log));
   const place = message.includes("runtime error: ") ? failedFunctionOf(stack ?? "") : undefined;
   return {
@@ -97,6 +102,7 @@ export function crashViolation(member: string, how: string, log: readonly string
     watches: [],
     member,
     message,
+    endedAtMs,
     ...(stack && { stack }),
     ...(place && { place }),
   };

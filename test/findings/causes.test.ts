@@ -159,7 +159,9 @@ test("two nil pointers in different functions of a Go program have different cau
       frame,
       "",
     ];
-    return causeOf({ checks: [violated("members-stay-up", crashViolation("n1", "(exit code 2)", log))] });
+    return causeOf({
+      checks: [violated("members-stay-up", crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, log))],
+    });
   };
   expect(["go.etcd.io/etcd/backend.(*batchTx).put(0x0, {0x1, 0x2})", "main.apply(...)"].map(causeIn)).toEqual([
     "members-stay-up: panic: runtime error: nil pointer at backend.(*batchTx).put",

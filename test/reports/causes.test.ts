@@ -9,7 +9,8 @@ import { crashViolation } from "../../scenarios/drive/member-log.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { syntheticRun } from "./synthetic.ts";
 
-const stackOf = (...lines: readonly string[]) => crashViolation("n1", "(exit code 2)", [...lines, ""]).stack;
+const stackOf = (...lines: readonly string[]) =>
+  crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, [...lines, ""]).stack;
 
 const panic = [
   "panic: nil pointer",
@@ -28,7 +29,12 @@ test("the stack of a crash is that of the failed goroutine, of a JSON field, or 
 });
 
 test("each cause of a run has its own place on the page, and a panic shows its stack there", () => {
-  const stayUp = resultOf("members-stay-up", [crashViolation("n1", "(exit code 2)", panic)], 3, "");
+  const stayUp = resultOf(
+    "members-stay-up",
+    [crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, panic)],
+    3,
+    "",
+  );
   const run = { ...syntheticRun(), checks: [...syntheticRun().checks, stayUp] };
   const page = pageOf(run);
   const anchors = findingsOf(run).map(({ cause }) => causeAnchor(cause));

@@ -48,6 +48,15 @@ test("a polled status that pairs a new leader with an old term shows no second l
   expect(stepsOf(history)).toEqual(["n1 becomes the leader of term 6", "n3 becomes the leader of term 7"]);
 });
 
+test("the steps of a crash end with that crash, and have all of a few faults", () => {
+  const kills = Array.from({ length: 8 }, () => fault("kill", ["n2"]));
+  const history = historyOf("sim", [...kills, role("n1", "down", 2), fault("kill", ["n3"])]);
+  const crash = { rule: "members-stay-up", text: "", calls: [], watches: [], member: "n1", message: "panic: x" };
+  const steps = storyOfHistory(history, { ...crash, endedAtMs: 90.2 }, []);
+  expect(steps).toHaveLength(9);
+  expect(steps.at(-1)).toMatchObject({ atMs: 90, text: "n1 ends by itself: panic: x", isEvidence: true });
+});
+
 test("two leaders of one term are shown if the simulator or the logs prove them", () => {
   const roles = [role("n1", "leader", 3), role("n2", "leader", 3)];
   const logged = roles.map((event): RoleEvent => ({ ...event, isLogged: true }));

@@ -204,7 +204,7 @@ class DrillRun {
     this.#roles?.note(name, "down");
     if (expected || this.#faults?.explains(end) === true) return;
     const log = this.#open?.processes?.lastLog(name) ?? [];
-    this.#unexpectedEnds.push(crashViolation(name, `at ${Math.round(this.#nowMs())} ms (${how})`, log));
+    this.#unexpectedEnds.push(crashViolation(name, { how, endedAtMs: this.#nowMs() }, log));
     const voters = this.#open?.cluster.names.filter((_name, member) => this.#open?.cluster.servesClients(member)) ?? [];
     const crashed = voters.filter((voter) => this.#hasCrashed(voter));
     if (this.#healedMs !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();

@@ -75,7 +75,7 @@ export class LogReader {
   }
 
   noteCrash(member: string, { code, lines }: Exit): void {
-    this.#crashes.push(crashViolation(member, `at ${Math.round(this.#nowMs())} ms (exit code ${code})`, lines));
+    this.#crashes.push(crashViolation(member, { how: `exit code ${code}`, endedAtMs: this.#nowMs() }, lines));
   }
 
   hasCrashed(member: string): boolean {
