@@ -65,6 +65,13 @@ export function dueMsOf({ events, options, quietMs }: WatchContext, watch: Watch
   return dueMs < quietMs || dueMs < open.atMs ? undefined : dueMs;
 }
 
+function isRemoved(events: WatchContext["history"]["clusterEvents"], member: string): boolean {
+  const changes = events.flatMap(({ event }) =>
+    event.type === "fault" && event.result === "done" && event.members.includes(member) ? event.fault : [],
+  );
+  return changes.lastIndexOf("removeMember") > changes.lastIndexOf("addMember");
+}
+
 /** Returns true if the previous values of a revision may be compacted at this position of the history. */
 export const mayBeCompacted = ({ compactions }: WatchContext, where: { revision: number; at: number }): boolean =>
   compactions.some((asking) => asking.revision >= where.revision && asking.at < where.at);
@@ -346,6 +353,8 @@ class WatchReader {
     const endMs = this.#watch.closedMs ?? last.atMs;
     const question = asked.findLast(({ atMs }) => atMs <= dueMs);
     const isOurs = history.meta?.target === "faultline";
+    // A removed etcd applies nothing more, but its streams stay open until its background tasks have timed out.
+    if (!isOurs && isRemoved(history.clusterEvents, this.#watch.open.member)) return;
     const isOpen = question !== undefined && !replies.some(({ at, reply }) => reply.progress && at > question.at);
     if (isOurs && isOpen && this.#hasStartedBefore(question.at)) {
       const waitedMs = endMs - question.atMs;

@@ -282,6 +282,21 @@ describe("refused", () => {
     accepts(told().add(member));
   });
 
+  test("changes that a member never delivered, unless it is a removed etcd", () => {
+    const withFaults = (target: string, ...faults: readonly string[]): Recorder => {
+      const recorder = written()
+        .watch(1)
+        .reply(1, 2, [putEvent(a2)]);
+      Object.assign(recorder.events[0] ?? {}, { target });
+      for (const fault of faults)
+        recorder.add({ type: "fault", atMs: 50, fault, members: ["a"], result: "done", detail: "" });
+      return recorder.at(50).healAll().at(8_000).closeWatch(1);
+    };
+    accepts(withFaults("etcd", "removeMember"));
+    rejects(withFaults("etcd", "removeMember", "addMember"), "watch-behind");
+    rejects(withFaults("faultline", "removeMember"), "watch-behind");
+  });
+
   test("a progress request without an answer, long after healing", () => {
     const asked = (): Recorder => written().watch(1, { key: "c" }).healAll().ask(1);
     rejects(asked().at(8_000).closeWatch(1), "watch-unanswered");
