@@ -32,6 +32,9 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
   }, 4 * buildMsMax);
 
   test.each([
+    ["old-snapshot-record.json", /^members-stay-up: failed to read WAL/],
+    ["early-progress.json", /^watch: watch-gap before a progress notification$/],
+    ["late-header.json", /^watch: watch-before-start$/],
     ["false-corruption.json", /^progress: no-progress$/],
     ["denied-read.json", / after a write that a member denied$/],
     ["negative-lease.json", /^linearizable: revision-claimed-twice /],
@@ -49,6 +52,9 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
         causes.join("\n"),
       ).not.toEqual([]);
     });
+
+    // No release repairs an open bug.
+    if (bugs.every(({ fixedIn }) => fixedIn.length === 0)) return;
 
     test(`holds in ${variations} variations on ${repaired}`, async () => {
       const plan = await planOn(file, repaired);
