@@ -70,7 +70,9 @@ describe("a search of 80 runs", () => {
 
   test("keeps to the calls that the pace affords", () => {
     // The workload of users has a rate of its own, and fewer members afford up to twice as many calls.
-    for (const { clients, phases, members } of plans.filter((plan) => plan.clients.every(({ user }) => user === undefined))) {
+    for (const { clients, phases, members } of plans.filter((plan) =>
+      plan.clients.every(({ user }) => user === undefined),
+    )) {
       const calls = clients.flatMap((client) => client.calls).filter(({ atMs }) => atMs < phases.safetyMs);
       expect(calls.length).toBeLessThan((members.length < 3 ? 3 : 1.5) * callsMax);
     }
@@ -85,6 +87,14 @@ test("combined runs make every fault of the table, except those that are listed 
   const missing = faultNames.filter((name) => !made.has(name) && faultTable[name].isRepair !== true);
   // generate/row-faults.ts has the reasons.
   expect(missing).toEqual(["flipValue", "changeRelease", "enableDowngrade"]);
+});
+
+test("leases are checked, except on an etcd whose members may have unequal election timeouts", () => {
+  const onEtcd: WorldProfile = { ...frugal, abilities: new Set([...abilityNames, "flags"]) };
+  const unchecked = (profile: WorldProfile) =>
+    searched(45, { profile }).filter(({ checks }) => checks.includes("linearizable") && !checks.includes("leases"));
+  expect(unchecked(frugal)).toEqual([]);
+  expect([...new Set(unchecked(onEtcd).map(({ features }) => features?.[1]))]).toEqual(["faults-of/late-messages"]);
 });
 
 test("the order of the topics depends on the first seed", () => {

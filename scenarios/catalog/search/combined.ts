@@ -89,11 +89,15 @@ function combine(random: Random, profile: WorldProfile): Variant {
   const factor = Math.max(oneOf(random.fork("length"), pace.lengthFactors), recipe.load === recipe.faults ? 1 : 0);
   return {
     ...variantOf(complete, random, pace, factor),
-    ...(hasUnrecordedWrites(topic) ? { checks: checksWithoutOrder } : undefined),
+    checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
     ...(exercises === undefined ? undefined : { exercises }),
     features: namesOf({ ...recipe, features: new Map(features) }),
   };
 }
+
+/** Each member of etcd raises a short TTL by its own election timeout. With unequal timeouts, a lease has no single TTL. */
+const checksOf = ({ memberConfig }: Topic, { abilities }: WorldProfile): readonly string[] =>
+  unvaried.checks.filter((name) => name !== "leases" || memberConfig === undefined || abilities.has("ownMember"));
 
 /** The topic of the faults decides the members and the length of the run. */
 function mainTopicOf(recipe: Recipe, random: Random, { pace }: WorldProfile): Topic {
