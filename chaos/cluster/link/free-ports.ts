@@ -7,17 +7,21 @@ import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
 
 /** Below 32,768, where Linux's default range begins (`ip_local_port_range`), and above the ports of most services. */
-const range = { from: 10_000, to: 30_000 } as const;
+let range = { from: 10_000, to: 30_000 };
+/** The remaining ports below that range of Linux. */
+const reserve = { from: 30_000, to: 32_768 } as const;
 
 let cursor = randomInt(range.from, range.to);
 
 /**
- * Continues in one of `parts` parts of the range. A port is still free until its member has started, so processes that
- * start many clusters side by side should each use another part.
+ * Continues in one of `parts` parts of the reserve, which no other process of Faultline uses. A port is still free until its
+ * member has started, so processes that start many clusters side by side should each use another part.
  */
 export function usePartOfPorts({ part, parts }: { readonly part: number; readonly parts: number }): void {
-  const size = Math.floor((range.to - range.from) / parts);
-  cursor = range.from + (part % parts) * size + randomInt(Math.ceil(size * 0.8));
+  const size = Math.floor((reserve.to - reserve.from) / parts);
+  const from = reserve.from + (part % parts) * size;
+  range = { from, to: from + size };
+  cursor = randomInt(range.from, range.to);
 }
 
 /** Goes round the range, so that two clusters that start at the same time in this process never get the same port. */
