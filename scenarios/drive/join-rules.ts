@@ -1,10 +1,11 @@
 /*
  * A new member asks one other member for the member list, and ends if that list differs from its own. Either list may be
- * outdated, so an operator starts the member again.
+ * outdated, so an operator starts the member again. etcd also ends if the cluster has not decided its version yet.
  */
 
 /** Matches the last log message of such a member. */
-export const staleMemberList = /error validating peerURLs|cannot fetch cluster info from peer urls/;
+export const staleMemberList =
+  /error validating peerURLs|cannot fetch cluster info from peer urls|incompatible with current running cluster$/;
 /** A new member is started again for about 15 s, which is the time limit of a final read. */
 export const joinAttemptsMax = 30;
 export const joinPauseMs = 500;

@@ -34,6 +34,7 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
   test.each([
     ["old-snapshot-record.json", /^members-stay-up: failed to read WAL/],
     ["closed-backend.json", /^members-stay-up: .*nil pointer dereference at bbolt/],
+    ["unapplied-entries.json", /^members-stay-up: panic: error scanning unapplied entries/],
     ["early-progress.json", /^watch: watch-gap before a progress notification$/],
     ["late-header.json", /^watch: watch-before-start$/],
     ["false-corruption.json", /^progress: no-progress$/],
