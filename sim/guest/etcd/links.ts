@@ -53,7 +53,7 @@ export class Links {
     this.set(selection, { minDelayNs: minDelayNs + delayMs * nsPerMs, maxDelayNs: maxDelayNs + delayMs * nsPerMs });
   }
 
-  /** Packets that are on their way keep their delay, unless their rate was limited. */
+  /** Packets that are on their way keep their delay, unless a limited rate has left a long backlog. */
   heal(selection: Selection): void {
     this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0 });
     for (const link of this.#select(selection)) link.heal(this.#stage.timeline);

@@ -23,6 +23,8 @@ export interface LinkSettings {
   readonly bytesPerSecond: number;
 }
 const retransmissionNs = 200_000 * nsPerUs;
+/** A link that is healed still needs up to this time for the bytes that wait for its limited rate. */
+const backlogNsMax = 1_000_000 * nsPerUs;
 
 export type Blockage = "clogged" | "cut";
 
@@ -56,7 +58,7 @@ export class Link {
     if (this.#state !== "cut") this.#state = how;
   }
 
-  /** The held packets arrive in later events. So do those that wait for a limited rate, which could take minutes. */
+  /** The held packets arrive in later events. So does a long backlog of a limited rate, which could take minutes. */
   heal(timeline: Timeline): void {
     for (const { deliver, lose } of this.#held) {
       if (this.#state === "cut") lose();
@@ -64,9 +66,9 @@ export class Link {
     }
     this.#state = "open";
     this.#held.clear();
-    for (const { hurry } of this.#queued) hurry(timeline.nowNs + this.settings.maxDelayNs);
+    for (const { hurry } of this.#queued) hurry(timeline.nowNs + backlogNsMax);
     this.#queued.clear();
-    this.#busyUntilNs = 0;
+    this.#busyUntilNs = Math.min(this.#busyUntilNs, timeline.nowNs + backlogNsMax);
   }
 
   hold(packets: HeldPackets): void {
@@ -199,8 +201,9 @@ export class Network {
       onLoss();
     };
     const hurry = (atNs: number): void => {
+      if (lastNs <= atNs) return;
       for (const packet of packets) packet.atNs = Math.min(packet.atNs, atNs);
-      lastNs = Math.min(lastNs, atNs);
+      lastNs = atNs;
       timeline.at(atNs, deliver);
     };
     const held = { deliver, lose, hurry };

@@ -63,15 +63,15 @@ test("a cut link loses what was sent on it, and resets that connection when it i
   expect([received(), client.status, server.status]).toEqual(["", errno.ECONNRESET, errno.ECONNRESET]);
 });
 
-test("bytes that wait for a limited rate arrive when the link is healed", () => {
+test("bytes that wait for a limited rate arrive soon after the link is healed", () => {
   const { timeline, network, client, received } = connected();
   const link = network.link({ from: 1, to: 2 });
   link.settings = { ...link.settings, bytesPerSecond: 1 };
   client.write(Buffer.from("x".repeat(100)));
   link.settings = { ...link.settings, bytesPerSecond: 0 };
   link.heal(timeline);
-  const untilMs = timeline.nowMs + 1_000;
-  timeline.later(1_000, () => undefined);
+  const untilMs = timeline.nowMs + 2_000;
+  timeline.later(2_000, () => undefined);
   while (timeline.nowMs < untilMs) timeline.step();
   expect([received().length, timeline.nowMs]).toEqual([100, expect.closeTo(untilMs)]);
 });
