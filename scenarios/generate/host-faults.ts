@@ -51,8 +51,8 @@ export function lastingStalls({ random: root, safetyMs }: GenerationContext): re
 }
 
 /**
- * Only steps that the members do not take in their first time stall, such as those of a snapshot. These stalls can last
- * long, because the everyday work goes on. Crashes may follow within them.
+ * Stalls only rare steps, such as those of a snapshot. A step is rare if no member takes it early on.
+ * These stalls can last long, because the everyday work goes on. Crashes may follow within them.
  */
 export function rareStalls({ random: root, safetyMs }: GenerationContext): readonly PlannedFault[] {
   const random = root.fork("rareStalls");

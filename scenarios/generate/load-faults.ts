@@ -186,7 +186,7 @@ export const slowWhileCatchingUp: Disturbance = (target, fromMs, { random }) => 
   at(fromMs + 600).slowDisk(target, 0),
 ];
 
-/** One kind of step with files takes long, so that other steps overtake it. */
+/** Delays one kind of file operation, so that other steps overtake it. */
 export const slowStepWhileCatchingUp: Disturbance = (target, fromMs, { random }) => {
   const file = oneOf(random, ["log", "backend", "backend", "snapshot"]);
   const call = file === "log" ? "sync" : oneOf(random, ["sync", "rename"]);

@@ -8,7 +8,7 @@ import { createServer } from "node:net";
 
 /** Below 32,768, where Linux's default range begins (`ip_local_port_range`), and above the ports of most services. */
 let range = { from: 10_000, to: 30_000 };
-/** The remaining ports below that range of Linux. */
+/** The other ports below 32,768, where the ephemeral ports of Linux start. */
 const reserve = { from: 30_000, to: 32_768 } as const;
 
 let cursor = randomInt(range.from, range.to);

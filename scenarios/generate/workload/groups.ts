@@ -92,7 +92,7 @@ export function rateMaxOf(
   groups: readonly ClientGroup[],
   { pace, safetyMs, members }: { readonly pace: Pace; readonly safetyMs: number; readonly members: number },
 ): number {
-  // A call costs each member about as much as its client's member needs in addition.
+  // A call costs about one unit at each member, and one more at its client's member.
   let left = (4_000 * pace.callsMax) / (1 + members) / safetyMs;
   const rates = groups.map(({ callsPerSecond }) => callsPerSecond).sort((a, b) => a - b);
   for (const [position, rate] of rates.entries()) {

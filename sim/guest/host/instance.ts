@@ -64,7 +64,7 @@ export class Instance {
     return { ...layout, bytes };
   }
 
-  /** The largest end of the heap that it has had at a call of this method. */
+  /** Returns the largest heap size that any call of this method has seen. */
   usedBytes(layout: Layout): number {
     this.#usedBytes = Math.max(this.#usedBytes, this.#heapEnd(layout));
     return this.#usedBytes;

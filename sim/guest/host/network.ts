@@ -23,7 +23,7 @@ export interface LinkSettings {
   readonly bytesPerSecond: number;
 }
 const retransmissionNs = 200_000 * nsPerUs;
-/** A link that is healed still needs up to this time for the bytes that wait for its limited rate. */
+/** After a slow link is healed, its waiting bytes are sent within this time. */
 const backlogNsMax = 1_000_000 * nsPerUs;
 
 export type Blockage = "clogged" | "cut";
