@@ -75,8 +75,18 @@ export class RealMember {
     return readFileSync(this.logFile, "utf8");
   }
 
+  /**
+   * Matches the way in which another member refers to this one, which must have started. That member has only the id
+   * until it applies the entry with the name, and a kill can make it forget that this entry is committed.
+   */
+  get mention(): string {
+    const id = /"local-member-id":"(\w+)"/.exec(this.log)?.[1];
+    if (id === undefined) throw new Error(`${this.name} has not logged its id:\n${this.log}`);
+    return `(?:${this.name} \\(${id}\\)|${id})`;
+  }
+
   /** Waits until the log contains the text at least `times` times. */
-  async logged(text: string, times = 1): Promise<void> {
+  async logged(text: string | RegExp, times = 1): Promise<void> {
     await waitUntil(
       () => this.log.split(text).length > times,
       () => `"${text}" in the log:\n${this.log}`,

@@ -59,7 +59,7 @@ test("a restored copy waits for the only member with a write, and copies of all 
   renameSync(`${home}.old`, home);
   lagging.start();
   stale.start();
-  await stale.logged("until it has heard from m1");
+  await stale.logged(new RegExp(`until it has heard from ${holder.mention}: `));
   holder.start();
   await stale.logged("has compared its log with the other members");
   expect(await answerOf(clientPorts[2], rangeOf("k"))).toMatchObject({ count: 1 });

@@ -71,23 +71,22 @@ test("two of three members that distrust their disks name the third, are alive, 
   const [first, second, third] = cluster.members;
   first?.start();
   second?.start();
-  await first?.logged("until it has heard from m3");
   const endpoint = `127.0.0.1:${cluster.clientPorts[0]}`;
   const client = new EtcdClient({ endpoint });
   onTestFinished(() => client.close());
+  const status = async () =>
+    JSON.stringify(await client.call({ type: "status" }).result, (_key, value) =>
+      typeof value === "bigint" ? 0 : value,
+    );
+  const cause = new RegExp(`--distrust-data-dir is set.*heard from ${third?.mention}: `);
+  await waitUntil(async () => cause.test(await status()), "the cause in the status");
   let isRead = false;
   const read = client.call(rangeOf("k", undefined, { serializable: true }), { timeoutMs: waitMsMax }).result;
   void read.then(() => {
     isRead = true;
   });
-  const status = async () =>
-    JSON.stringify(await client.call({ type: "status" }).result, (_key, value) =>
-      typeof value === "bigint" ? 0 : value,
-    );
-  await waitUntil(
-    async () => /--distrust-data-dir is set.*heard from m3/.test(await status()),
-    "the cause in the status",
-  );
+  // This call follows the read on one connection, so the member has received the read.
+  expect(await status()).toContain("--distrust-data-dir is set");
   expect((await fetch(`http://${endpoint}/livez`)).status).toBe(200);
   expect((await fetch(`http://${endpoint}/health`)).status).toBe(503);
   expect(isRead).toBe(false);
