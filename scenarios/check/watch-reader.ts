@@ -16,6 +16,7 @@ import {
 } from "../history/history.ts";
 import { kvText } from "../history/operation-text.ts";
 import { type CompactHistory, never, type Watch, type WatchReplyAt } from "../history/operations.ts";
+import { isOwnTarget } from "../history/tested.ts";
 import { sameKv } from "./order/key-values.ts";
 import { isInside, type LogChange, type LogEntry, type RevisionLog } from "./revision-log.ts";
 import { firstOfEachRule, type Violation } from "./verdict.ts";
@@ -65,6 +66,7 @@ export function dueMsOf({ events, options, quietMs }: WatchContext, watch: Watch
   return dueMs < quietMs || dueMs < open.atMs ? undefined : dueMs;
 }
 
+/** Ignores `changeMembers`, because only Faultline's members have that fault. */
 function isRemoved(events: WatchContext["history"]["clusterEvents"], member: string): boolean {
   const changes = events.flatMap(({ event }) =>
     event.type === "fault" && event.result === "done" && event.members.includes(member) ? event.fault : [],
@@ -352,7 +354,7 @@ class WatchReader {
     if (dueMs === undefined || quietMs === undefined || this.#start === undefined) return;
     const endMs = this.#watch.closedMs ?? last.atMs;
     const question = asked.findLast(({ atMs }) => atMs <= dueMs);
-    const isOurs = history.meta?.target === "faultline";
+    const isOurs = isOwnTarget(history.meta?.target);
     // A removed etcd applies nothing more, but its streams stay open until its background tasks have timed out.
     if (!isOurs && isRemoved(history.clusterEvents, this.#watch.open.member)) return;
     const isOpen = question !== undefined && !replies.some(({ at, reply }) => reply.progress && at > question.at);

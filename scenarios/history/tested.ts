@@ -36,6 +36,10 @@ interface TestingRun {
   readonly tested?: Tested | undefined;
 }
 
+/** Whether the target of a run names Faultline's own members, with or without TLS. */
+export const isOwnTarget = (target: string | undefined): boolean =>
+  target === "faultline" || target === "faultline-tls";
+
 /** For a run or the first event of its history. Old files of a drill name only its target. */
 export const testedOf = ({ tested, world, target }: TestingRun): Tested =>
   tested ?? (world === "sim" ? ownMember : { program: target, flags: [] });

@@ -310,8 +310,9 @@ describe("refused", () => {
     const asked = written().watch(1, { key: "c" }).healAll().ask(1).at(8_000).closeWatch(1);
     const [meta, ...rest] = asked.events;
     if (meta?.type !== "meta") throw new Error("a history begins with its meta event");
-    const result = checkByName("watch")?.check([{ ...meta, target: "etcd" }, ...rest], { steps: 100_000 });
-    expect(result?.verdict).toBe("holds");
+    const verdictOn = (target: string) =>
+      checkByName("watch")?.check([{ ...meta, target }, ...rest], { steps: 100_000 }).verdict;
+    expect(["etcd", "etcd-tls", "faultline-tls"].map(verdictOn)).toEqual(["holds", "holds", "violated"]);
   });
 });
 
