@@ -3,7 +3,7 @@
  */
 import { once } from "node:events";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { joinAttemptsMax, joinPauseMs, staleMemberList } from "../../../scenarios/drive/join-rules.ts";
+import { joinAttemptsMax, joinPauseMs, prematureJoin } from "../../../scenarios/drive/join-rules.ts";
 import type { FaultName, FaultOf } from "../../../scenarios/plan/faults.ts";
 import { hasWaited } from "../load/timers.ts";
 import { whyNotPossible } from "../machine/abilities.ts";
@@ -29,7 +29,7 @@ export function localFaults(cluster: Cluster, processes: MemberProcesses): Fault
     explains(end, interrupts) {
       if (processes.isCausedByFault(end)) return true;
       const attempts = (joinAttempts.get(end.name) ?? 0) + 1;
-      if (attempts > joinAttemptsMax || !staleMemberList.test(processes.crashReason(end.name) ?? "")) return false;
+      if (attempts > joinAttemptsMax || !prematureJoin.test(processes.crashReason(end.name) ?? "")) return false;
       joinAttempts.set(end.name, attempts);
       processes.renewJoin(end.name);
       interrupts.inBackground(async ({ signal, makeFault }) => {

@@ -3,7 +3,7 @@
  * code has reached.
  */
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { staleMemberList } from "../../../scenarios/drive/join-rules.ts";
+import { prematureJoin } from "../../../scenarios/drive/join-rules.ts";
 import {
   alarmingLines,
   crashReasonIn,
@@ -15,9 +15,9 @@ import { heapBytesMax, mappingBytes } from "../host/instance.ts";
 import type { Exit } from "./member.ts";
 import type { TraceRecorder } from "./trace-recorder.ts";
 
-/** "limit": the process has met a limit of the simulation. "outdatedList": a new member was refused for its list. */
+/** "limit": the process has met a limit of the simulation. "prematureJoin": a new member must be started again. */
 export interface End {
-  readonly type: "orderly" | "limit" | "outdatedList" | "crash";
+  readonly type: "orderly" | "limit" | "prematureJoin" | "crash";
   readonly text: string;
 }
 
@@ -70,7 +70,7 @@ export class LogReader {
     if (/file too large/i.test(text)) {
       return { type: "limit", text: `the database of ${member} needs more than ${mappingBytes >> 20} MiB: ${text}` };
     }
-    if (staleMemberList.test(text)) return { type: "outdatedList", text };
+    if (prematureJoin.test(text)) return { type: "prematureJoin", text };
     return { type: reason === "signal" ? "orderly" : "crash", text };
   }
 

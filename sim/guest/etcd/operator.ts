@@ -97,7 +97,7 @@ export class Operator {
     }
   }
 
-  /** Starts a new member again that has ended for a stale member list, unless that has happened too often. */
+  /** Starts a new member again that has tried to join too early, unless that has happened too often. */
   repeatJoin(member: EtcdMember): boolean {
     const attempts = (this.#joinAttempts.get(member) ?? 0) + 1;
     this.#joinAttempts.set(member, attempts);

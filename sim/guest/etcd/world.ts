@@ -194,7 +194,7 @@ export class EtcdWorld implements Watched {
     if (exit.reason === "disk") this.faults.noticeLateEnd(member);
     if (exit.reason === "disk" || exit.reason === "removal") return;
     const end = this.logs.endOf(member.name, exit);
-    if (end.type === "orderly" || (end.type === "outdatedList" && this.#operator.repeatJoin(member))) return;
+    if (end.type === "orderly" || (end.type === "prematureJoin" && this.#operator.repeatJoin(member))) return;
     if (end.type === "limit") this.obstacle = end.text;
     else if (this.#zeroMs === undefined) this.obstacle = `${member.name} does not start: ${end.text}`;
     else this.logs.noteCrash(member.name, exit);
