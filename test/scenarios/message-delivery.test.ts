@@ -33,8 +33,8 @@ forAll([message], { numRuns: 300 })(
       expect(delayMs).toBeGreaterThanOrEqual(minDelayMs);
       expect(delayMs).toBeLessThanOrEqual(reorderPpm === 0 ? maxDelayMs : 10 * maxDelayMs);
     }
-    if (lossPpm === 0) expect(delaysMs.length === 0).toBe(false);
-    if (lossPpm === 1_000_000) expect(delaysMs.length === 0).toBe(true);
+    if (lossPpm === 0) expect(delaysMs).not.toEqual([]);
+    if (lossPpm === 1_000_000) expect(delaysMs).toEqual([]);
     if (duplicatePpm === 0) expect(delaysMs.length).toBeLessThan(2);
   },
 );
@@ -77,7 +77,7 @@ test("over many messages the frequencies match the link parameters, on any link"
 });
 
 test("each direction, seed and message has a delivery of its own", () => {
-  const delaysMss = (of: { seed: number; from: number; to: number }): string =>
+  const delaysOf = (of: { seed: number; from: number; to: number }): string =>
     Array.from({ length: 200 }, (_, count) => deliveryOf({ ...of, count, parameters: parameters }).join("+")).join(" ");
   const all = [
     { seed: 1, from: 0, to: 1 },
@@ -85,7 +85,7 @@ test("each direction, seed and message has a delivery of its own", () => {
     { seed: 1, from: 0, to: 2 },
     { seed: 2, from: 0, to: 1 },
     { seed: 1 + 2 ** 40, from: 0, to: 1 },
-  ].map(delaysMss);
+  ].map(delaysOf);
   expect(new Set(all).size).toBe(all.length);
 });
 

@@ -21,7 +21,7 @@ import { type WasmModule, wasm } from "./wasm.ts";
  */
 const imageCount = 5;
 const initializedAtMs = -30_000;
-/** An instance never returns a page that it has used. So one heavy run after the other would make all of them large. */
+/** Limits the memory of idle instances. An instance never frees a page, so each keeps the size of its heaviest run. */
 const freeBytesMax = 320 << 20;
 
 /** V8's optimizing compiler slows down the first run, and saves little in later ones. */

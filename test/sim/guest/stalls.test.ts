@@ -9,7 +9,7 @@ function stalling(how: Partial<Stall>): Stalls {
   return stalls;
 }
 
-test("a site that a goroutine has passed in the first time never stalls", () => {
+test("a site that a goroutine passes before the stalls begin never stalls", () => {
   const stalls = stalling({ fromNs: 100 });
   expect([stalls.pass(1, 99), stalls.pass(1, 1e9)]).toEqual([0, 0]);
   expect(stalls.pass(2, 100)).not.toBe(0);
