@@ -147,7 +147,8 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
         expect(await shown(cluster.peerPorts[position])).toBe(`${name} second`);
         await writes.more();
       }
-      await authority.issue("client", { commonName: "root" });
+      // An etcdctl that starts meanwhile must not read the new certificate with the old key.
+      client = await authority.issue("renewed-client", { commonName: "root" });
       await writes.more();
       await writes.stop();
       expect(writes.failed).toEqual([]);

@@ -67,7 +67,7 @@ describe("npm etcd3", () => {
   });
 
   test("a lease can be renewed, and its keys are deleted when it is revoked", async () => {
-    const lease = client.lease(5, { autoKeepAlive: false });
+    const lease = client.lease(600, { autoKeepAlive: false });
     await lease.put("leased").value("v");
     await lease.keepaliveOnce();
     expect(await client.get("leased").string()).toBe("v");

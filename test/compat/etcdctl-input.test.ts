@@ -100,11 +100,16 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   });
   afterAll(() => cluster.close());
 
+  const environment = () => ({
+    PATH: process.env["PATH"],
+    ETCDCTL_ENDPOINTS: cluster.endpoints,
+    ETCDCTL_COMMAND_TIMEOUT: "120s",
+  });
   const programs = { stock: "etcdctl", ours: `"${process.execPath}" "${builtProgram}" etcdctl` };
   // Without --norc, bash reads the user's start-up files, because its input is a socket.
   const start = (program: keyof typeof programs, line: string) =>
     spawn("bash", ["--norc", "-c", `ctl() { ${programs[program]} "$@"; }; ctl ${line}`], {
-      env: { PATH: process.env["PATH"], ETCDCTL_API: "3", ETCDCTL_ENDPOINTS: cluster.endpoints },
+      env: { ...environment(), ETCDCTL_API: "3" },
     });
 
   async function run(program: keyof typeof programs, line: string, input: string | Buffer = "") {
@@ -200,7 +205,7 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   test.skipIf(!existsSync("/usr/bin/script"))("txn -i does the same in a terminal", async () => {
     await run("stock", "put shown 1");
     const child = spawn("script", ["-qec", `${programs.ours} txn -i`, "/dev/null"], {
-      env: { PATH: process.env["PATH"], SHELL: "/bin/sh", ETCDCTL_ENDPOINTS: cluster.endpoints },
+      env: { ...environment(), SHELL: "/bin/sh" },
     });
     await converse(child, "shown");
     child.kill();
@@ -217,7 +222,7 @@ suite(`etcdctl${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => {
   test("watch reads its key from the variable, also for a line of standard input", async () => {
     await run("stock", "put sample 1");
     const watched = spawn(process.execPath, [builtProgram, "etcdctl", "watch", "-i"], {
-      env: { PATH: process.env["PATH"], ETCDCTL_ENDPOINTS: cluster.endpoints, ETCDCTL_WATCH_KEY: "sample" },
+      env: { ...environment(), ETCDCTL_WATCH_KEY: "sample" },
     });
     let output = "";
     watched.stdout.on("data", (piece: Buffer) => {

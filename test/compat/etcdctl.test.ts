@@ -1,8 +1,11 @@
 /*
  * etcd's own etcdctl 3.4 with a cluster of three Faultline members prints the same as with etcd.
  */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { EtcdClient } from "../../chaos/client/client.ts";
+import { leaseIdOf } from "../../core/ids.ts";
 import { etcdctl, type RealCluster, spawnEtcdctl, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import { putOf } from "../kit/requests.ts";
 import { waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl();
@@ -141,16 +144,15 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
       );
       // A watch without a start revision begins at an unknown time after the client starts, so write until it sees a
       // change.
-      for (let attempt = 0; printed.live === "" && attempt < 100; attempt++) {
+      await waitUntil(async () => {
         await ctl(["put", "w/start", "x"]);
-        await new Promise((resolve) => setTimeout(resolve, 50));
-      }
-      printed.live = "";
+        return printed.live !== "";
+      }, "the first event");
       await ctl(["put", "w/1", "a"]);
       await ctl(["del", "w/1"]);
       await ctl(["put", "w/0", "after"]);
       await waitUntil(
-        () => printed.live === "PUT\nw/1\na\nDELETE\nw/1\n\nPUT\nw/0\nafter\n",
+        () => printed.live.replace(/^(PUT\nw\/start\nx\n)+/, "") === "PUT\nw/1\na\nDELETE\nw/1\n\nPUT\nw/0\nafter\n",
         () => JSON.stringify(printed),
       );
       await waitUntil(
@@ -194,8 +196,15 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     const granted = await ctl(["lease", "grant", "1"]);
     const id = /^lease ([0-9a-f]{16}) granted with TTL\(2s\)\n$/.exec(granted)?.[1] ?? "";
     expect(id).toHaveLength(16);
-    await ctl(["put", "short", "v", "--lease", id]);
+    // A lease could end before another etcdctl has started. These two calls are sent together, and arrive in order.
+    const client = new EtcdClient({ endpoint: `127.0.0.1:${cluster.clientPorts[0]}` });
+    onTestFinished(() => client.close());
+    const lease = leaseIdOf(7n);
+    const calls = [{ type: "leaseGrant", leaseId: lease, ttlSeconds: 1 }, putOf("short", "v", { lease })] as const;
+    const results = await Promise.all(calls.map((request) => client.call(request).result));
+    expect(results).toMatchObject([{ type: "reply" }, { type: "reply" }]);
     await expect.poll(() => ctl(["get", "short"]), { interval: 250 }).toBe("");
+    await expect.poll(() => ctl(["lease", "timetolive", id]), { interval: 250 }).toBe(`lease ${id} already expired\n`);
   });
 
   test("compaction discards old revisions, and a repeated one is refused", async () => {

@@ -8,7 +8,7 @@ import { request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { Authority, type Pair } from "../kit/certificates.ts";
 import {
@@ -16,6 +16,7 @@ import {
   etcdctl,
   type RealCluster,
   RealMember,
+  spawnEtcdctl,
   startCluster,
   whyNoEtcdctl,
 } from "../kit/real-members.ts";
@@ -52,12 +53,12 @@ const peerFlags = (pair: Pair, ca: Authority = authority): string[] => [
   ...["--peer-cert-file", pair.certFile, "--peer-key-file", pair.keyFile],
   ...["--peer-client-cert-auth", "--peer-trusted-ca-file", ca.caFile],
 ];
+const asCtl = (pair: Pair | undefined): string[] => [
+  ...["--cacert", authority.caFile],
+  ...(pair === undefined ? [] : ["--cert", pair.certFile, "--key", pair.keyFile]),
+];
 const ctlAs = (endpoints: string, pair: Pair | undefined, args: readonly string[]): Promise<CtlResult> =>
-  etcdctl(endpoints, [
-    ...["--cacert", authority.caFile],
-    ...(pair === undefined ? [] : ["--cert", pair.certFile, "--key", pair.keyFile]),
-    ...args,
-  ]);
+  etcdctl(endpoints, [...asCtl(pair), ...args]);
 
 interface Fetched {
   readonly status: number;
@@ -136,22 +137,25 @@ suite(`three members with TLS on every port${reason}`, () => {
     expect(JSON.parse(line)).toMatchObject({ result: { created: true } });
   });
 
-  test("refuse a client without a certificate or with one of another authority, and log the reason", async () => {
+  async function expectRefusal(pair: Pair | undefined, logged: string): Promise<void> {
     const first = cluster.endpoints.split(",")[0] ?? "";
+    // etcdctl tries until its time limit. On a busy machine, a short limit can end before the first handshake.
+    const patient = spawnEtcdctl(first, [...asCtl(pair), "get", "greeting", "--command-timeout=240s"]);
+    onTestFinished(() => void patient.kill());
+    const { exitCode, stdout } = await ctlAs(first, pair, ["get", "greeting", "--command-timeout=1s"]);
+    expect([exitCode, stdout]).toEqual([1, ""]);
+    await cluster.members[0]?.logged(logged);
+  }
+
+  test("refuse a client without a certificate or with one of another authority, and log the reason", async () => {
+    await expectRefusal(undefined, "tls: client didn't provide a certificate");
     const foreign = await stranger.issue("root", { commonName: "root" });
-    for (const pair of [undefined, foreign]) {
-      const { exitCode, stdout } = await ctlAs(first, pair, ["get", "greeting", "--command-timeout", "1s"]);
-      expect([exitCode, stdout]).toEqual([1, ""]);
-    }
-    await cluster.members[0]?.logged("tls: client didn't provide a certificate");
-    await cluster.members[0]?.logged('of \\"O=Test, CN=root\\": certificate signed by unknown authority');
+    await expectRefusal(foreign, 'of \\"O=Test, CN=root\\": certificate signed by unknown authority');
   });
 
   test("refuse an expired certificate and log the reason", async () => {
     const old = await authority.issue("old", { commonName: "root", notAfter: new Date(Date.now() - 3_600_000) });
-    const { exitCode } = await ctlAs(cluster.endpoints.split(",")[0] ?? "", old, ["get", "a", "--command-timeout=1s"]);
-    expect(exitCode).toBe(1);
-    await cluster.members[0]?.logged("certificate has expired or is not yet valid");
+    await expectRefusal(old, "certificate has expired or is not yet valid");
   });
 
   test("do not answer plain text", async () => {
@@ -400,7 +404,7 @@ describe("certificates in files", () => {
     );
     try {
       for (const member of members) member.start();
-      await Promise.all(members.map((member) => member.logged("cannot connect to remote peer")));
+      await Promise.all(members.map((member) => member.logged(/cannot connect to remote peer.*unknown authority/)));
       for (const member of members) {
         expect(member.log).toContain("certificate signed by unknown authority (trusted: ");
         expect(member.log).not.toContain("elected leader");

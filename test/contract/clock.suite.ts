@@ -56,7 +56,8 @@ export function clockSuite(contract: ClockContract): void {
         const ticking = clock.startTicks(10, () => {
           ticks += 1;
         });
-        await clock.pass(100);
+        // After a stall of the process, one long wait would end together with the first tick.
+        for (let step = 0; step < 10; step++) await clock.pass(10);
         ticking.stop();
         const counted = ticks;
         expect(counted).toBeGreaterThanOrEqual(2);

@@ -117,6 +117,9 @@ export class RealMember {
   }
 }
 
+/** For a test that needs no second election. A member that stalls on a busy machine then causes none. */
+export const withoutElections = "--election-timeout=20000";
+
 export interface RealCluster {
   readonly members: readonly RealMember[];
   readonly clientPorts: readonly number[];

@@ -79,7 +79,7 @@ describe("a member that requires client certificates", () => {
   });
 
   test("refuses a client without a certificate, and the call fails", async () => {
-    const result = await ctl(...flags, "--command-timeout", "2000", "get", "a");
+    const result = await ctl(...flags, "get", "a");
     expect(result).toMatchObject({ code: 1, stdout: "" });
     expect(result.stderr).toMatch(/^Error: /m);
     await cluster.members[0]?.logged("tls: client didn't provide a certificate");

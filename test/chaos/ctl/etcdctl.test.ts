@@ -132,6 +132,8 @@ test("an empty variable counts as absent, and false disables a boolean flag", as
 });
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
+  const timeout = "--command-timeout=120s";
+  const patient = (...args: string[]) => ctl(timeout, ...args);
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startCluster({ target: stockEtcd, timeoutMs: 240_000 });
@@ -149,7 +151,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
     silent.on("connection", (socket) => sockets.push(socket));
     try {
       const endpoints = `127.0.0.1:${port},${endpoint}`;
-      expect(await printedBy(() => run(["--endpoints", endpoints, "get", "a"]))).toMatchObject({ code: 0 });
+      expect(await printedBy(() => run(["--endpoints", endpoints, timeout, "get", "a"]))).toMatchObject({ code: 0 });
     } finally {
       for (const socket of sockets) socket.destroy();
       silent.close();
@@ -157,7 +159,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
   });
 
   test("put, get and del print the same as etcdctl", async () => {
-    const said = async (...args: string[]) => (await ctl(...args)).stdout;
+    const said = async (...args: string[]) => (await patient(...args)).stdout;
     expect(await said("put", "a", "1")).toBe("OK\n");
     expect(await said("put", "a", "2", "--prev-kv")).toBe("OK\na\n1\n");
     expect(await said("put", "ab", "3")).toBe("OK\n");
@@ -172,7 +174,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
   });
 
   test("a refusal of the server prints its text with exit code 1", async () => {
-    expect(await ctl("get", "a", "--rev", "9999")).toEqual({
+    expect(await patient("get", "a", "--rev", "9999")).toEqual({
       code: 1,
       stdout: "",
       stderr: "Error: etcdserver: mvcc: required revision is a future revision\n",
@@ -180,13 +182,15 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
   });
 
   test("member list and endpoint status print one line for each member", async () => {
-    expect((await ctl("member", "list")).stdout).toMatch(
+    expect((await patient("member", "list")).stdout).toMatch(
       /^[0-9a-f]+, started, m1, http:\/\/\S+, http:\/\/\S+, false\n$/,
     );
-    const [status] = (await ctl("endpoint", "status")).stdout.split("\n");
+    const [status] = (await patient("endpoint", "status")).stdout.split("\n");
     expect(status).toMatch(
       /^127\.0\.0\.1:\d+, [0-9a-f]+, 3\.\d+\.\d+, , \d+ kB, \d+ kB, \d+%, 0 B, true, false, \d+, \d+, \d+, , , false$/,
     );
-    expect((await ctl("endpoint", "health")).stdout).toMatch(/ is healthy: successfully committed proposal: took = /);
+    expect((await patient("endpoint", "health")).stdout).toMatch(
+      / is healthy: successfully committed proposal: took = /,
+    );
   });
 });

@@ -220,7 +220,9 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
     try {
       const endpoints = cluster.endpoints.map((url) => url.replace("http://", ""));
       const plan = drillPlanOf([{ atMs: 500, fault: { fault: "kill", target: "leader", powerLoss: false } }], 1_500);
-      const run = await drill(plan, runningTarget(endpoints));
+      // etcd 3.4 can answer a request for progress before it has sent the events.
+      const watches = plan.watches.map((watch) => ({ ...watch, progressRequestMs: 0 }));
+      const run = await drill({ ...plan, watches }, runningTarget(endpoints));
       expect(faultsOf(run)).toEqual([
         { fault: "kill", result: "skipped" },
         { fault: "healAll", result: "skipped" },

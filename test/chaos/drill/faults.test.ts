@@ -17,7 +17,7 @@ import { checkEffect } from "../../../scenarios/drive/fault-effect.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { waitUntil } from "../../kit/wait-until.ts";
+import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
 import { atMachineSpeed, type Drilled, drillPlanOf, etcdTarget, failedChecks, ownTarget } from "./drill-plan.ts";
@@ -218,13 +218,13 @@ test.skipIf(whyNoFuse !== undefined).each(["defragmentStarted", "renamed"] as co
 );
 
 describe("the check shutdowns", () => {
-  const plan = drillPlanOf([at(100).shutDown("n1", { withinMs: 300 }), at(200).restart("all")], 300, 1);
   const server = stockEtcd.binary;
 
   test.skipIf(whyNoStockEtcd !== undefined).each([
-    ["shutdown-late", "trap '' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
-    ["shutdown-error", "trap 'exit 3' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
-  ])(`reports %s ${whyNoStockEtcd ?? ""}`, async (rule, script) => {
+    ["shutdown-late", 300, "trap '' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
+    ["shutdown-error", waitMsMax, "trap 'exit 3' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
+  ])(`reports %s ${whyNoStockEtcd ?? ""}`, async (rule, withinMs, script) => {
+    const plan = drillPlanOf([at(100).shutDown("n1", { withinMs }), at(200).restart("all")], 300, 1);
     const binary = join(files.temporaryDirectory("faultline-faulttest-"), "etcd");
     writeFileSync(binary, `#!/bin/sh\n${script.replace("SERVER", () => `${server} "$@"`)}\n`, { mode: 0o755 });
     const { checks } = await drill(plan, etcdTarget(binary));

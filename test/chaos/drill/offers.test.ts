@@ -141,7 +141,7 @@ beforeAll(async () => {
     for (const { input } of methods.filter((each) => each.path === path))
       note(path, fromBinary(input, encodeRequest(request)));
   }
-  await using cluster = await startCluster({ flags: ["--enable-v2", "--bcrypt-cost=4"] });
+  await using cluster = await startCluster({ flags: ["--enable-v2", "--bcrypt-cost=4"], timeoutMs: 240_000 });
   const unsupported = () => Promise.reject(new Error("this test has no procedures"));
   const exercised: ExercisedCluster = {
     addresses: cluster.members.map(({ name, dataDir, endpoint, peerUrl }) => ({

@@ -5,6 +5,7 @@
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
@@ -24,8 +25,8 @@ const cluster = clusterIdOf(77n);
 export const quietMs = 40;
 
 /** Waits in short steps. After a stall of this process, one long timer would fire before the sockets are read. */
-export async function sleep(ms: number): Promise<void> {
-  for (let leftMs = ms; leftMs > 0; leftMs -= 5) await pause(Math.min(5, leftMs));
+export async function sleep(ms: number, isOver = () => false): Promise<void> {
+  for (let leftMs = ms; leftMs > 0 && !isOver(); leftMs -= 5) await pause(Math.min(5, leftMs));
 }
 
 /** One member's end: a listening port and its peer network. */
@@ -57,7 +58,9 @@ export class End {
     });
     this.#network = network;
     this.#port = new Port({ protocols: [network], http: createHttpServer() });
-    this.number = await this.#port.listen({ url: "", host: "127.0.0.1", port: this.number, secure: false });
+    // While this end is stopped, the system could give a port of its own range to another process.
+    if (this.number === 0) [this.number = 0] = await freePorts(1);
+    await this.#port.listen({ url: "", host: "127.0.0.1", port: this.number, secure: false });
   }
   dial(): void {
     this.#network?.start();

@@ -65,7 +65,6 @@ test("a lease continues from its checkpoint after a leader change and after a re
   const [any] = members;
   if (any === undefined) throw new Error("no member");
   expect(await outcome(any, { type: "leaseGrant", leaseId, ttlSeconds: 1_000 })).toBe("ok");
-  const grantedMs = performance.now();
   const left = async (): Promise<number> => {
     for (;;) {
       for (const member of members) {
@@ -77,12 +76,12 @@ test("a lease continues from its checkpoint after a leader change and after a re
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   };
-  await new Promise((resolve) => setTimeout(resolve, 6_000));
+  // The leader's own count decides, because it misses ticks on a busy machine.
+  await expect.poll(left, { interval: 200 }).toBeLessThan(994);
   const leaderAt = cluster.members.findLastIndex((each) => /became leader at term/.test(each.log));
-  const elapsedSeconds = Math.floor((performance.now() - grantedMs) / 1_000);
   await cluster.members[leaderAt]?.end("SIGKILL");
   // The last checkpoint is up to 1 s old and rounded up, and the next leader adds an election timeout.
-  expect(await left()).toBeLessThanOrEqual(1_000 - elapsedSeconds + 4);
+  expect(await left()).toBeLessThanOrEqual(994 + 4);
   for (const each of cluster.members) await each.close();
   for (const each of cluster.members) each.start();
   const afterRestart = await left();
@@ -97,7 +96,8 @@ test("a member with a changed value stops before it serves clients, or gets the 
   const victim = cluster?.members[2];
   if (first === undefined || cluster === undefined || victim === undefined) throw new Error("no member");
   for (let round = 0; round < 10; round++) expect(await outcome(first, putOf("k", `${round}`))).toBe("ok");
-  await new Promise((resolve) => setTimeout(resolve, 500));
+  // After a linearizable read, every member has applied the puts.
+  for (const member of members) expect(await outcome(member, rangeOf("k"))).toBe("ok");
   await victim.end("SIGTERM");
   flipOnDisk(join(cluster.directory, victim.name, "member", "snap"));
 

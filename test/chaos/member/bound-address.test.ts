@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { connect, type Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { BoundAddress } from "../../../chaos/member/ports/bound-address.ts";
 import { ConnectionLimit } from "../../../chaos/member/ports/connection-limit.ts";
@@ -57,23 +57,22 @@ test("a request that arrives before the port serves is answered then", async () 
 });
 
 test("a client that disconnects while it waits frees its place, and is not served", async () => {
-  const bound = await BoundAddress.open(address, new ConnectionLimit(reservedDescriptors + 1, silentLog));
+  const limit = new ConnectionLimit(reservedDescriptors + 1, silentLog);
+  const accepted = vi.spyOn(limit, "take").mock.calls;
+  const bound = await BoundAddress.open(address, limit);
   open.push({ destroy: () => bound.close() });
   const first = await client(bound.port);
   first.write(get);
   const second = await client(bound.port);
   await once(second, "close");
   first.destroy();
-  let third = await client(bound.port);
-  // The server learns of the disconnection a moment later.
-  while (await Promise.race([once(third, "close").then(() => true), pause().then(() => false)])) {
-    third = await client(bound.port);
-  }
+  await waitUntil(() => accepted[0]?.[0].closed === true, "the server's end of the first connection closes");
+  const third = await client(bound.port);
+  await waitUntil(() => accepted.length === 3, "the third connection");
   const served: Socket[] = [];
   bound.serve((socket) => served.push(socket));
   expect(served.map(({ remotePort }) => remotePort)).toEqual([third.localPort]);
 });
-const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 100));
 
 test("closing the address closes the connections that wait", async () => {
   const bound = await BoundAddress.open(address);

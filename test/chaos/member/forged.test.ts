@@ -8,7 +8,7 @@ import { RateLimitedWarnings } from "../../../chaos/member/log/rate-limited-warn
 import { termProblem, termsMissedMax } from "../../../chaos/member/peers/term-limit.ts";
 import { encodePeerMessage, indexOf, memberIdOf, type PeerMessage, termOf } from "../../../core/index.ts";
 import { answerTo, frameOf, greetingOf } from "../../kit/peer-frames.ts";
-import { type RealCluster, type RealMember, startCluster } from "../../kit/real-members.ts";
+import { type RealCluster, type RealMember, startCluster, withoutElections } from "../../kit/real-members.ts";
 
 /** As in responses of the JSON gateway. */
 interface Status {
@@ -20,7 +20,7 @@ interface Status {
 describe("three members", () => {
   let cluster: RealCluster;
   beforeAll(async () => {
-    cluster = await startCluster(3);
+    cluster = await startCluster(3, [withoutElections]);
     await cluster.ready();
   });
   afterAll(() => cluster.close());

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { Authority, type Pair } from "../../kit/certificates.ts";
 import { RealMember } from "../../kit/real-members.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 let directory: string;
 beforeAll(() => {
@@ -42,10 +43,10 @@ async function http2StatusOf(url: string): Promise<number | undefined> {
   return headers[":status"];
 }
 
-async function unary(port: number): Promise<string> {
+async function unary(port: number, timeoutMs = waitMsMax): Promise<string> {
   const { EtcdClient } = await import("../../../chaos/client/client.ts");
   const client = new EtcdClient({ endpoint: `127.0.0.1:${port}` });
-  const { type } = await client.call({ type: "memberList", linearizable: false }, { timeoutMs: 3_000 }).result;
+  const { type } = await client.call({ type: "memberList", linearizable: false }, { timeoutMs }).result;
   client.close();
   return type;
 }
@@ -79,7 +80,7 @@ describe("HTTP apart from gRPC, metrics on a port of their own", () => {
     expect(await statusOf(`${at(grpc)}/health`)).toBe("none");
     expect([await http2StatusOf(at(grpc)), await http2StatusOf(at(http))]).toEqual([415, 200]);
     expect([await statusOf(`${at(http)}/health`), await statusOf(`${at(http)}/version`)]).toEqual([200, 200]);
-    expect(await unary(http)).not.toBe("reply");
+    expect(await unary(http, 3_000)).not.toBe("reply");
     expect(await statusOf(`${at(metrics)}/metrics`)).toBe(200);
     expect(await statusOf(`${at(metrics)}/health`)).toBe(200);
     expect(await statusOf(`${at(metrics)}/readyz`)).toBe(200);

@@ -16,7 +16,7 @@ import {
 
 const removedText = "the member has been permanently removed from the cluster";
 /** A connection must be five seconds old before membership changes consider the member healthy. */
-const steadyMs = 5_300;
+const steadyMs = 5_000;
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 const clusters: RealCluster[] = [];
@@ -115,8 +115,25 @@ function done(result: CtlResult): string {
   return result.stdout;
 }
 
-async function memberList(endpoints: string): Promise<string[][]> {
-  const lines = done(await etcdctl(endpoints, ["member", "list"]))
+/** A member lists and checks members by its own state. After a linearizable read, it has applied all earlier changes. */
+async function caughtUp(port: number | undefined): Promise<string> {
+  const endpoint = `127.0.0.1:${port}`;
+  done(await etcdctl(endpoint, ["get", "k"]));
+  return endpoint;
+}
+
+/** Makes a change as soon as the connections are old enough. Until then, a member refuses it without any effect. */
+async function whenHealthy(endpoints: string, args: readonly string[]): Promise<string> {
+  let result = await etcdctl(endpoints, args);
+  while (result.stderr.includes("etcdserver: unhealthy cluster")) {
+    await sleep(1_000);
+    result = await etcdctl(endpoints, args);
+  }
+  return done(result);
+}
+
+async function memberList({ clientPorts }: RealCluster): Promise<string[][]> {
+  const lines = done(await etcdctl(await caughtUp(clientPorts[0]), ["member", "list"]))
     .trim()
     .split("\n");
   return lines.map((line) => line.split(", "));
@@ -124,9 +141,11 @@ async function memberList(endpoints: string): Promise<string[][]> {
 
 /** Adds the member and returns the settings for its process. */
 async function add(cluster: RealCluster, place: Place, flags: readonly string[] = []) {
-  const stdout = done(
-    await etcdctl(cluster.endpoints, ["member", "add", place.name, `--peer-urls=${place.peerUrl}`, ...flags]),
-  );
+  const args = ["member", "add", place.name, `--peer-urls=${place.peerUrl}`, ...flags];
+  const stdout = await whenHealthy(cluster.endpoints, args);
+  // The new process may ask any member for the list. A sole member has applied the change, and may lack a quorum now.
+  const running = cluster.clientPorts.filter((_port, position) => cluster.members[position]?.pid !== undefined);
+  if (running.length > 1) await Promise.all(running.map(caughtUp));
   const initialCluster = /ETCD_INITIAL_CLUSTER="([^"]*)"/.exec(stdout)?.[1] ?? "";
   const id = /^Member +([0-9a-f]+) added to cluster +[0-9a-f]+$/m.exec(stdout)?.[1] ?? "";
   return { stdout, initialCluster, id };
@@ -150,21 +169,21 @@ async function newLeader(cluster: RealCluster): Promise<void> {
 
 describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
   test("a member is added with the output of etcdctl, gets the data, and is removed again", async () => {
+    const beganMs = performance.now();
     const cluster = await start(3);
     done(await etcdctl(cluster.endpoints, ["put", "k", "v"]));
     const place = await placeFor("m4");
-    const early = await etcdctl(cluster.endpoints, ["member", "add", "m4", `--peer-urls=${place.peerUrl}`]);
-    expect(early.stderr).toContain("etcdserver: unhealthy cluster");
-    await sleep(steadyMs);
     const { stdout, initialCluster, id } = await add(cluster, place);
+    // The members have refused all earlier attempts as unhealthy.
+    expect(performance.now() - beganMs).toBeGreaterThan(steadyMs);
     expect(stdout).toContain(`ETCD_NAME="m4"`);
     expect(stdout).toContain(`ETCD_INITIAL_ADVERTISE_PEER_URLS="${place.peerUrl}"`);
     expect(stdout).toContain(`ETCD_INITIAL_CLUSTER_STATE="existing"`);
-    expect((await memberList(cluster.endpoints)).filter((columns) => columns[1] === "unstarted")).toHaveLength(1);
+    expect((await memberList(cluster)).filter((columns) => columns[1] === "unstarted")).toHaveLength(1);
     const member = joinAs(cluster, place, initialCluster);
     await member.logged("serving client traffic insecurely");
     expect(done(await etcdctl(`127.0.0.1:${place.clientPort}`, ["get", "k", "--print-value-only"])).trim()).toBe("v");
-    const listed = (await memberList(cluster.endpoints)).find((columns) => columns[0] === id);
+    const listed = (await memberList(cluster)).find((columns) => columns[0] === id);
     expect(listed).toEqual([id, "started", "m4", place.peerUrl, `http://127.0.0.1:${place.clientPort}`, "false"]);
 
     // Restarts from its directory, with outdated flags.
@@ -173,7 +192,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     await member.logged("serving client traffic insecurely", 2);
 
     await sleep(steadyMs);
-    expect(done(await etcdctl(cluster.endpoints, ["member", "remove", id]))).toMatch(
+    expect(await whenHealthy(cluster.endpoints, ["member", "remove", id])).toMatch(
       new RegExp(`^Member +${id} removed from cluster +[0-9a-f]+$`, "m"),
     );
     expect(await member.ended()).toEqual({ exitCode: 0, signal: null });
@@ -187,7 +206,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
 
   test("a failed member is replaced, and a member that was removed while offline stops when it returns", async () => {
     const cluster = await start(3);
-    await sleep(steadyMs);
+    await sleep(steadyMs + 300);
     done(await etcdctl(cluster.endpoints, ["put", "k", "v"]));
     const dead = cluster.members[2] as RealMember;
     await dead.end("SIGKILL");
@@ -195,8 +214,8 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     const early = await etcdctl(cluster.endpoints, ["member", "add", "m4", `--peer-urls=${place.peerUrl}`]);
     expect(early.stderr).toContain("etcdserver: unhealthy cluster");
     await newLeader(cluster);
-    const deadId = (await memberList(cluster.endpoints)).find((columns) => columns[2] === "m3")?.[0] ?? "";
-    done(await etcdctl(cluster.endpoints, ["member", "remove", deadId]));
+    const deadId = (await memberList(cluster)).find((columns) => columns[2] === "m3")?.[0] ?? "";
+    await whenHealthy(cluster.endpoints, ["member", "remove", deadId]);
     const { initialCluster } = await add(cluster, place);
     const member = joinAs(cluster, place, initialCluster);
     await member.logged("serving client traffic insecurely");
@@ -204,7 +223,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     dead.start();
     expect(await dead.ended()).toEqual({ exitCode: 0, signal: null });
     await dead.logged(removedText);
-    expect(await memberList(cluster.endpoints)).toHaveLength(3);
+    expect(await memberList(cluster)).toHaveLength(3);
   });
 
   test("one member grows to two; a learner catches up and is promoted", async () => {
@@ -231,15 +250,16 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     expect(done(await etcdctl(cluster.endpoints, ["member", "promote", id]))).toMatch(
       /^Member .* promoted in cluster /m,
     );
+    // The leader commits the promotion alone, so the new voter applies it later.
+    await expect.poll(() => healthOf(place)).toBe("serving");
     done(await etcdctl(`127.0.0.1:${place.clientPort}`, ["put", "k", "w"]));
-    expect(await healthOf(place)).toBe("serving");
-    expect((await memberList(cluster.endpoints)).map((columns) => columns[5])).toEqual(["false", "false"]);
+    expect((await memberList(cluster)).map((columns) => columns[5])).toEqual(["false", "false"]);
   });
 
   test("a member moves to other addresses", async () => {
     const cluster = await start(3);
     const moved = cluster.members[1] as RealMember;
-    const id = (await memberList(cluster.endpoints)).find((columns) => columns[2] === "m2")?.[0] ?? "";
+    const id = (await memberList(cluster)).find((columns) => columns[2] === "m2")?.[0] ?? "";
     const { peerUrl } = await placeFor("m2");
     await newLeader(cluster);
     // A restart at the new address without the update logs what is missing.
@@ -270,11 +290,10 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
 
   test("a leader can remove itself, and the others continue", async () => {
     const cluster = await start(3);
-    await sleep(steadyMs);
     const position = await leaderOf(cluster);
     const leader = cluster.members[position] as RealMember;
-    const id = (await memberList(cluster.endpoints)).find((columns) => columns[2] === leader.name)?.[0] ?? "";
-    done(await etcdctl(`127.0.0.1:${cluster.clientPorts[position]}`, ["member", "remove", id]));
+    const id = (await memberList(cluster)).find((columns) => columns[2] === leader.name)?.[0] ?? "";
+    await whenHealthy(`127.0.0.1:${cluster.clientPorts[position]}`, ["member", "remove", id]);
     const rest = cluster.clientPorts.filter((_port, other) => other !== position).map((port) => `127.0.0.1:${port}`);
     expect(await leader.ended()).toEqual({ exitCode: 0, signal: null });
     // A write that a follower sent to the stopping leader may be lost, so the first one may time out.
@@ -291,7 +310,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     done(await etcdctl(port, ["put", "k", "v"]));
     await (cluster.members[position] as RealMember).end("SIGKILL");
     await asked.logged("lost TCP streaming connection with remote peer");
-    // Within etcdctl's default timeout and without a retry.
+    // The member holds the write, so etcdctl needs no retry.
     done(await etcdctl(port, ["put", "k", "w"]));
   });
 
@@ -299,7 +318,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     const cluster = await start(3);
     const position = await leaderOf(cluster);
     const other = (position + 1) % 3;
-    const id = (await memberList(cluster.endpoints)).find((columns) => columns[2] === `m${other + 1}`)?.[0] ?? "";
+    const id = (await memberList(cluster)).find((columns) => columns[2] === `m${other + 1}`)?.[0] ?? "";
     expect(done(await etcdctl(cluster.endpoints, ["move-leader", id]))).toMatch(
       new RegExp(`^Leadership transferred from [0-9a-f]+ to ${id}$`, "m"),
     );

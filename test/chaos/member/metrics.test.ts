@@ -3,7 +3,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { exposed, histogram, labelled, Tally } from "../../../chaos/member/metrics/exposition.ts";
-import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { type RealCluster, startCluster, withoutElections } from "../../kit/real-members.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
@@ -39,7 +39,7 @@ describe("metrics of a member of three", () => {
   let cluster: RealCluster;
 
   beforeAll(async () => {
-    cluster = await startCluster(3, ["--warning-apply-duration=1ns"]);
+    cluster = await startCluster(3, ["--warning-apply-duration=1ns", withoutElections]);
     await cluster.ready();
   });
   afterAll(() => cluster.close());
@@ -155,9 +155,10 @@ describe("metrics of a member of three", () => {
   });
 
   test("traffic with other members is counted for each of them", async () => {
+    // A follower can serve before it has connected to the other follower.
+    await expect.poll(async () => (await scrape())("etcd_network_active_peers")).toBe(2);
     const now = await scrape();
     expect(now("etcd_network_known_peers")).toBe(3);
-    expect(now("etcd_network_active_peers")).toBe(2);
     expect(now("etcd_network_peer_sent_bytes_total")).toBeGreaterThan(0);
     expect(now("etcd_network_peer_received_bytes_total")).toBeGreaterThan(0);
     expect(now("etcd_network_peer_round_trip_time_seconds_count")).toBeGreaterThan(0);

@@ -185,9 +185,9 @@ describe("links", () => {
     again.number = number;
     ends.push(again);
     await again.start(new Map([[first, "127.0.0.1:1"]]));
-    const from = Date.now();
-    await waitUntil(() => one.connected === 1, "connection");
-    expect(Date.now() - from).toBeLessThan(1_000);
+    // A stall of this process counts as one short step of this wait.
+    await sleep(1_000, () => one.connected === 1);
+    expect(one.connected).toBe(1);
     one.send(heartbeat(9));
     await waitUntil(() => again.received.length === 1, "message");
   });

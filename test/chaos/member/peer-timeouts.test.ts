@@ -113,15 +113,17 @@ test("a connection without answers is replaced at growing intervals, because a b
   await new Promise<void>((resolve) => listening.listen(0, "127.0.0.1", resolve));
   const address = listening.address();
   await begin({}, `127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`);
+  const beganMs = performance.now();
   network?.start();
   await waitUntil(
     () => acceptedMs.length === 6,
     () => `three pairs of connections, not ${acceptedMs.length} connections`,
   );
   listening.close();
-  const [first = 0, , second = 0, , third = 0] = acceptedMs;
-  expect(second - first).toBeGreaterThan(1_900);
-  expect(third - second).toBeGreaterThan(3_900);
+  // Both times count from the start, because a connection that is accepted late would shorten the next interval.
+  const [, , second = 0, , third = 0] = acceptedMs;
+  expect(second - beganMs).toBeGreaterThan(2_000);
+  expect(third - beganMs).toBeGreaterThan(2_000 + 4_000);
 });
 
 test("timeouts below five seconds are raised to five seconds with a warning, as in etcd", () => {

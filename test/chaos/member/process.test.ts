@@ -458,10 +458,10 @@ describe("ends", () => {
     await Promise.all([memberAt(1).end("SIGKILL"), memberAt(2).end("SIGKILL")]);
     // A serializable read needs no other member.
     expect(await client.get("k", true)).toBe("v");
-    await waitUntil(
-      () => memberAt(0).log.includes("lost leader"),
-      () => memberAt(0).log,
-    );
+    // The log may show a lost leader from before the kills.
+    const metrics = async () => (await fetch(`http://127.0.0.1:${cluster.clientPorts[0]}/metrics`)).text();
+    await expect.poll(metrics).toContain("etcd_server_has_leader 0");
+    await memberAt(0).logged("lost leader");
     await expect(client.call(rangeOf("k", false), { hasleader: "true" })).rejects.toMatchObject({
       code: 14,
       details: "etcdserver: no leader",

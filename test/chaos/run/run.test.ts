@@ -9,10 +9,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { builtProgram } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
+import { isAlive } from "../cluster/is-alive.ts";
 import { node, once, oneMember, oneSeed, start } from "./kit.ts";
-
-const isAlive = (pid: number): boolean =>
-  existsSync(`/proc/${pid}`) && !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
 
 test("a lost update fails by the command of --then, and the report has the calls and output of both instances", async () => {
   const options = [...oneMember, "--instances", "2", "--json", "--then", `'${node}' expect-two.mjs`];

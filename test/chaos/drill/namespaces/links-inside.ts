@@ -89,6 +89,7 @@ try {
   seen["one way: b hears a"] = has("b", { from: hostOf("a"), heard: "one way" });
   tell("c", { dial: hostOf("b") });
   await until("c", { connected: hostOf("b") });
+  await until("b", { accepted: hostOf("c") });
   seen["one way: c reaches b"] = true;
   await links.heal();
   await until("b", { from: hostOf("a"), heard: "one way" });
@@ -100,6 +101,7 @@ try {
   ]);
   tell("a", { write: "into the void" });
   tell("b", { speak: "also lost" });
+  await until("c", { answered: "also lost" });
   await quiet();
   seen["both ways: b hears a"] = has("b", { from: hostOf("a"), heard: "into the void" });
   seen["both ways: a hears b"] = has("a", { answered: "also lost" });
