@@ -8,7 +8,7 @@ import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/dr
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { probeMachine } from "./chaos/drill/targets/target.ts";
 import { tableLines } from "./core/text.ts";
-import { Progress, runVerb } from "./reports/cli/command.ts";
+import { newCommand, Progress, runVerb } from "./reports/cli/command.ts";
 import { defaultOut, flag } from "./reports/cli/flags.ts";
 import { chooseRuns, countOf, rangeText, requireAtMost, type SeedRange } from "./reports/cli/seeds.ts";
 import { UsageError } from "./reports/exit-code.ts";
@@ -46,23 +46,21 @@ const seedsMax = 1_000_000;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline all", argv, (program, setExit) => {
-    program
-      .description(
-        "Simulates every scenario, then runs three drills on real processes: a killed leader, a leader that is " +
-          "cut off, and a member that starts from an old copy of its disk. Writes one report.",
-      )
-      .addOption(
-        flag("--seeds", "they are simulated, spread over the scenarios").default(seedsDefault, rangeText(seedsDefault)),
-      )
-      .addOption(
-        flag("--seed", "the drills use it, and a count of --seeds begins with it (default: the first of --seeds)"),
-      )
-      .addOption(flag("--shrink-s", `for each cause (default: ${shrinkSDefault})`))
-      .addOption(flag("--no-shrink"))
-      .addOption(flag("--out").default(defaultOut))
-      .action(async (flags: Flags) => setExit(await mainJob(flags)));
-  });
+  const program = newCommand("faultline all")
+    .description(
+      "Simulates every scenario, then runs three drills on real processes: a killed leader, a leader that is " +
+        "cut off, and a member that starts from an old copy of its disk. Writes one report.",
+    )
+    .addOption(
+      flag("--seeds", "they are simulated, spread over the scenarios").default(seedsDefault, rangeText(seedsDefault)),
+    )
+    .addOption(
+      flag("--seed", "the drills use it, and a count of --seeds begins with it (default: the first of --seeds)"),
+    )
+    .addOption(flag("--shrink-s", `for each cause (default: ${shrinkSDefault})`))
+    .addOption(flag("--no-shrink"))
+    .addOption(flag("--out").default(defaultOut));
+  return runVerb(program, argv, mainJob);
 }
 
 /** @throws UsageError */

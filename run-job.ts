@@ -8,7 +8,7 @@ import { Interruption } from "./chaos/cluster/process/interruption.ts";
 import { Supervisor } from "./chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { Campaign, type CampaignOptions } from "./chaos/program/campaign.ts";
-import { type RunFlags, realKindsOf, seedsDefault, withRunOptions } from "./chaos/program/commands/options.ts";
+import { type RunFlags, realKindsOf, runCommand, seedsDefault } from "./chaos/program/commands/options.ts";
 import { RunPrinter } from "./chaos/program/commands/printer.ts";
 import { nameOf } from "./chaos/program/processes/commands.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
@@ -39,11 +39,7 @@ const jobsDefaultMax = 8;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline run", argv, (program, setExit) => {
-    withRunOptions(program).action(async (words: readonly string[], flags: RunFlags) =>
-      setExit(await runJob(words, flags, argv)),
-    );
-  });
+  return runVerb(runCommand(), argv, (words: readonly string[], flags: RunFlags) => runJob(words, flags, argv));
 }
 
 async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {

@@ -6,7 +6,8 @@ import { serve } from "./member/main.ts";
 /** @returns the exit code */
 export async function run(argv: readonly string[]): Promise<number> {
   if (argv[0] === "join" || argv[0] === "leave") {
-    return (await import("./cluster/commands/membership-command.ts")).run(argv, serve);
+    const { runJoin, runLeave } = await import("./cluster/commands/membership-command.ts");
+    return argv[0] === "join" ? runJoin(argv.slice(1), serve) : runLeave(argv.slice(1));
   }
   if (argv.some((word) => /^--?members(=|$)/.test(word))) {
     return (await import("./cluster/commands/members-command.ts")).run(argv);

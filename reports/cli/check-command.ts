@@ -14,7 +14,7 @@ import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
 import { replaceTextFile, requireOutputFile } from "../files/output.ts";
-import { runVerb, wholeNumber } from "./command.ts";
+import { newCommand, runVerb, wholeNumber } from "./command.ts";
 import { flag } from "./flags.ts";
 
 /**
@@ -46,44 +46,43 @@ interface Options {
 }
 
 /** @param argv after the command @returns the exit code of the process */
-export async function runCheck(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline check", argv, (program, setExit) => {
-    program
-      .description("Checks a history file: does one order of the operations explain every answer?")
-      .argument(
-        "[HISTORY]",
-        "history file, or directory of a run or of an etcd robustness report; - is standard input",
-        "-",
-      )
-      .option("--format <FORMAT>", `${formatNames.join(", ")} (default: recognized by the beginning of the file)`)
-      .option(
-        "--workload <WORKLOAD>",
-        `of a Jepsen history: ${workloadNames.join(", ")} (default: recognized by its values)`,
-      )
-      .option("--initial-value <EDN>", "of every register of a Jepsen history, for example 0 (default: nil)")
-      .option(
-        "--budget-s <SECONDS>",
-        `stop an undecided check after this much work, ${stepsPerSecond} steps a second (default: ${runBudget.steps / stepsPerSecond}, the budget of every run; ${otherFormatsSteps / stepsPerSecond} for other formats)`,
-        wholeNumber({ min: 1, max: 1_000_000 }),
-      )
-      .option("--report <FILE>", "also write a page with the picture and the timeline of the history")
-      .addOption(flag("--json"))
-      .addHelpText("after", examples)
-      .action(async (path: string, options: Options) => {
-        if (path === "-" && process.stdin.isTTY)
-          throw new UsageError("give a history file, or pipe one into this command");
-        if (options.report !== undefined) requireOutputFile("--report", options.report, inputsOf(path));
-        const history = await readHistory(path, {
-          format: formatOf(options.format),
-          workload: workloadOf(options.workload),
-        });
-        const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
-        const verdict = checkHistory(history, { steps, initialValue: options.initialValue });
-        process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict, history));
-        if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
-        setExit(exitCodeOfVerdict(verdict.verdict));
-      });
+export function runCheck(argv: readonly string[]): Promise<number> {
+  const program = newCommand("faultline check")
+    .description("Checks a history file: does one order of the operations explain every answer?")
+    .argument(
+      "[HISTORY]",
+      "history file, or directory of a run or of an etcd robustness report; - is standard input",
+      "-",
+    )
+    .option("--format <FORMAT>", `${formatNames.join(", ")} (default: recognized by the beginning of the file)`)
+    .option(
+      "--workload <WORKLOAD>",
+      `of a Jepsen history: ${workloadNames.join(", ")} (default: recognized by its values)`,
+    )
+    .option("--initial-value <EDN>", "of every register of a Jepsen history, for example 0 (default: nil)")
+    .option(
+      "--budget-s <SECONDS>",
+      `stop an undecided check after this much work, ${stepsPerSecond} steps a second (default: ${runBudget.steps / stepsPerSecond}, the budget of every run; ${otherFormatsSteps / stepsPerSecond} for other formats)`,
+      wholeNumber({ min: 1, max: 1_000_000 }),
+    )
+    .option("--report <FILE>", "also write a page with the picture and the timeline of the history")
+    .addOption(flag("--json"))
+    .addHelpText("after", examples);
+  return runVerb(program, argv, (path: string, options: Options) => check(path, options, argv));
+}
+
+async function check(path: string, options: Options, argv: readonly string[]): Promise<number> {
+  if (path === "-" && process.stdin.isTTY) throw new UsageError("give a history file, or pipe one into this command");
+  if (options.report !== undefined) requireOutputFile("--report", options.report, inputsOf(path));
+  const history = await readHistory(path, {
+    format: formatOf(options.format),
+    workload: workloadOf(options.workload),
   });
+  const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
+  const verdict = checkHistory(history, { steps, initialValue: options.initialValue });
+  process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict, history));
+  if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
+  return exitCodeOfVerdict(verdict.verdict);
 }
 
 /** The files that a page must not replace: all data of a directory, or the history and the plan beside it. */

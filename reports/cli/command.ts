@@ -3,7 +3,7 @@
  * standard output, everything else to standard error.
  */
 import { Command, InvalidArgumentError } from "commander";
-import { exitCodeOf, exitCodes } from "../exit-code.ts";
+import { exitCodeOf } from "../exit-code.ts";
 
 /** A command that throws after its help or an error, instead of ending the process. */
 export function newCommand(name: string): Command {
@@ -13,23 +13,17 @@ export function newCommand(name: string): Command {
 /**
  * Runs one command.
  *
- * @param name as in the usage line, for example `faultline check`
- * @param build adds options and an action; the action calls `setExit` unless the exit code is 0
+ * @param act receives each argument that the command declares, and then its flags
  * @returns the exit code of the process
  */
 export async function runVerb(
-  name: string,
+  program: Command,
   argv: readonly string[],
-  build: (program: Command, setExit: (code: number) => void) => void,
+  act: (...args: never[]) => number | Promise<number>,
 ): Promise<number> {
-  let exitCode: number = exitCodes.passed;
-  const program = newCommand(name);
-  build(program, (code) => {
-    exitCode = code;
-  });
   try {
-    await program.parseAsync([...argv], { from: "user" });
-    return exitCode;
+    program.parse([...argv], { from: "user" });
+    return await Reflect.apply(act, undefined, [...program.processedArgs, program.opts()]);
   } catch (error) {
     return exitCodeOf(error);
   }

@@ -17,7 +17,7 @@ import { tellCi } from "../files/ci.ts";
 import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/output.ts";
 import { amountText } from "../html.ts";
-import { runVerb } from "./command.ts";
+import { newCommand, runVerb } from "./command.ts";
 import { flag } from "./flags.ts";
 
 interface Flags {
@@ -37,17 +37,15 @@ Example:
 
 /** @param argv after the command @returns the exit code of the process */
 export function runMerge(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline merge", argv, (program, setExit) => {
-    program
-      .description("Merges the results of all shards of a campaign into one report and one exit code.")
-      .argument("<PATH...>", "result files of faultline sim or drill with --shard, or directories that contain them")
-      .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
-      .addOption(flag("--known", "as given to the shards"))
-      .addOption(flag("--excuse", "as given to the shards").conflicts("known"))
-      .addOption(flag("--json"))
-      .addHelpText("after", help)
-      .action((paths: string[], flags: Flags) => setExit(merge(paths, flags)));
-  });
+  const program = newCommand("faultline merge")
+    .description("Merges the results of all shards of a campaign into one report and one exit code.")
+    .argument("<PATH...>", "result files of faultline sim or drill with --shard, or directories that contain them")
+    .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
+    .addOption(flag("--known", "as given to the shards"))
+    .addOption(flag("--excuse", "as given to the shards").conflicts("known"))
+    .addOption(flag("--json"))
+    .addHelpText("after", help);
+  return runVerb(program, argv, merge);
 }
 
 function merge(paths: readonly string[], flags: Flags): number {

@@ -7,7 +7,7 @@
 import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
-import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
@@ -42,45 +42,43 @@ interface Flags {
 const shrinkSDefault = 3;
 
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline bugs", argv, (program, setExit) => {
-    program
-      .description(
-        "Plants known bugs, one at a time, in a copy of the sources and runs simulations until a check finds the bug.\n" +
-          "Needs a source checkout. Exits with 1 when a bug is not found.",
-      )
-      .argument("[name...]", "bugs to plant, as listed by `faultline list bugs` (default: all that can be simulated)")
-      .option(
-        "--budget-s <n>",
-        "time limit for each bug and search, in seconds",
-        wholeNumber({ min: 1, max: 86_400 }),
-        60,
-      )
-      .option(
-        "--budget-cpu-s <n>",
-        "also limit the CPU seconds of random seeds for each bug, and count --shrink-s in CPU seconds, for comparable results on a busy machine",
-        wholeNumber({ min: 1, max: 86_400 }),
-      )
-      .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
-      .addOption(flag("--shrink-s", "for each bug").default(shrinkSDefault))
-      .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
-      .addOption(flag("--seed", "the search begins with it").default(1))
-      .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
-      .addOption(
-        new Option(
-          "--by <search>",
-          "one kind of search (default: seeds and exhaustive); drills: the bugs of the real member",
-        ).choices(["seeds", "exhaustive", "drills"]),
-      )
-      .addOption(flag("--without-invariants", "implies --by seeds"))
-      .addOption(flag("--out", "it gets bugs.md"))
-      .option("--report <dir>", "write the page of each failure below <dir>/<name>; its replay has the bug")
-      .addOption(flag("--json", "one object for each bug"))
-      .addHelpText(
-        "after",
-        "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n  faultline bugs --by drills --budget-s 300\n",
-      )
-      .action(async (names: readonly string[], flags: Flags) => setExit(await search(names, flags, argv)));
-  });
+  const program = newCommand("faultline bugs")
+    .description(
+      "Plants known bugs, one at a time, in a copy of the sources and runs simulations until a check finds the bug.\n" +
+        "Needs a source checkout. Exits with 1 when a bug is not found.",
+    )
+    .argument("[name...]", "bugs to plant, as listed by `faultline list bugs` (default: all that can be simulated)")
+    .option(
+      "--budget-s <n>",
+      "time limit for each bug and search, in seconds",
+      wholeNumber({ min: 1, max: 86_400 }),
+      60,
+    )
+    .option(
+      "--budget-cpu-s <n>",
+      "also limit the CPU seconds of random seeds for each bug, and count --shrink-s in CPU seconds, for comparable results on a busy machine",
+      wholeNumber({ min: 1, max: 86_400 }),
+    )
+    .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
+    .addOption(flag("--shrink-s", "for each bug").default(shrinkSDefault))
+    .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
+    .addOption(flag("--seed", "the search begins with it").default(1))
+    .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
+    .addOption(
+      new Option(
+        "--by <search>",
+        "one kind of search (default: seeds and exhaustive); drills: the bugs of the real member",
+      ).choices(["seeds", "exhaustive", "drills"]),
+    )
+    .addOption(flag("--without-invariants", "implies --by seeds"))
+    .addOption(flag("--out", "it gets bugs.md"))
+    .option("--report <dir>", "write the page of each failure below <dir>/<name>; its replay has the bug")
+    .addOption(flag("--json", "one object for each bug"))
+    .addHelpText(
+      "after",
+      "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n  faultline bugs --by drills --budget-s 300\n",
+    );
+  return runVerb(program, argv, (names: readonly string[], flags: Flags) => search(names, flags, argv));
 }
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {

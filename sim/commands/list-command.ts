@@ -4,9 +4,9 @@
  */
 
 import { tableLines } from "../../core/text.ts";
-import { runVerb } from "../../reports/cli/command.ts";
+import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
-import { UsageError } from "../../reports/exit-code.ts";
+import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
 import { searchScenarios } from "../../scenarios/catalog/search/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
@@ -117,19 +117,18 @@ Example:
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline list", argv, (program) => {
-    program
-      .description("Lists scenarios, faults, checks or planted bugs.")
-      .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
-      .addOption(flag("--json", "one object a line"))
-      .addHelpText("after", help)
-      .action((kind: string | undefined, flags: { readonly json?: boolean }) => {
-        if (kind !== undefined && !Object.hasOwn(kinds, kind)) {
-          throw new UsageError(`there is no list of ${kind}; give one of ${Object.keys(kinds).join(", ")}`);
-        }
-        const chosen = kind === undefined ? Object.keys(kinds) : [kind];
-        for (const name of chosen) print(name, kinds[name]?.() ?? [], flags.json === true, chosen.length > 1);
-      });
+  const program = newCommand("faultline list")
+    .description("Lists scenarios, faults, checks or planted bugs.")
+    .argument("[KIND]", `${Object.keys(kinds).join(", ")} (default: all)`)
+    .addOption(flag("--json", "one object a line"))
+    .addHelpText("after", help);
+  return runVerb(program, argv, (kind: string | undefined, flags: { readonly json?: boolean }) => {
+    if (kind !== undefined && !Object.hasOwn(kinds, kind)) {
+      throw new UsageError(`there is no list of ${kind}; give one of ${Object.keys(kinds).join(", ")}`);
+    }
+    const chosen = kind === undefined ? Object.keys(kinds) : [kind];
+    for (const name of chosen) print(name, kinds[name]?.() ?? [], flags.json === true, chosen.length > 1);
+    return exitCodes.passed;
   });
 }
 

@@ -4,7 +4,7 @@
 
 import { join } from "node:path";
 import { Option } from "commander";
-import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
@@ -38,27 +38,25 @@ interface Flags {
 const shownEvents = 30;
 
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline replay", argv, (program, setExit) => {
-    program
-      .description("Runs a plan again. Exits with 1 when a check is violated or, with --verify, when two runs differ.")
-      .argument("<path>", "a plan file, or the directory of a run")
-      .addOption(flag("--verify"))
-      .option(
-        "--until-ms <n>",
-        "stop at this simulated time, and print the last events and the state of each member",
-        wholeNumber({ min: 0, max: 2 ** 40 }),
-      )
-      .option("--goroutines <member>", "with --until-ms: also print the stacks of this etcd member")
-      .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
-      .option("--trace", "print every event instead of a report")
-      .addOption(flag("--without-invariants"))
-      .addOption(flag("--shrink-s", `(default: ${shrinkSDefault} in a small scope, 0 for a cluster)`))
-      .addOption(flag("--no-shrink"))
-      .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
-      .addOption(flag("--json"))
-      .addOption(new Option("--repeat-as <command>").hideHelp())
-      .action(async (path: string, flags: Flags) => setExit(await replay(path, flags)));
-  });
+  const program = newCommand("faultline replay")
+    .description("Runs a plan again. Exits with 1 when a check is violated or, with --verify, when two runs differ.")
+    .argument("<path>", "a plan file, or the directory of a run")
+    .addOption(flag("--verify"))
+    .option(
+      "--until-ms <n>",
+      "stop at this simulated time, and print the last events and the state of each member",
+      wholeNumber({ min: 0, max: 2 ** 40 }),
+    )
+    .option("--goroutines <member>", "with --until-ms: also print the stacks of this etcd member")
+    .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
+    .option("--trace", "print every event instead of a report")
+    .addOption(flag("--without-invariants"))
+    .addOption(flag("--shrink-s", `(default: ${shrinkSDefault} in a small scope, 0 for a cluster)`))
+    .addOption(flag("--no-shrink"))
+    .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
+    .addOption(flag("--json"))
+    .addOption(new Option("--repeat-as <command>").hideHelp());
+  return runVerb(program, argv, replay);
 }
 
 async function replay(path: string, flags: Flags): Promise<number> {

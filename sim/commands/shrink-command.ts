@@ -5,7 +5,7 @@
 
 import { existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
@@ -29,17 +29,15 @@ interface Flags {
 }
 
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline shrink", argv, (program, setExit) => {
-    program
-      .description(
-        "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
-      )
-      .argument("<path>", "the directory of a failed run, or a plan file")
-      .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
-      .addOption(flag("--without-invariants"))
-      .addOption(flag("--json"))
-      .action(async (path: string, flags: Flags) => setExit(await shrink(path, flags)));
-  });
+  const program = newCommand("faultline shrink")
+    .description(
+      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
+    )
+    .argument("<path>", "the directory of a failed run, or a plan file")
+    .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
+    .addOption(flag("--without-invariants"))
+    .addOption(flag("--json"));
+  return runVerb(program, argv, shrink);
 }
 
 const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);

@@ -3,7 +3,7 @@
  */
 
 import { Option } from "commander";
-import { runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { newCommand, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
@@ -28,81 +28,78 @@ interface Flags extends CampaignFlags {
 }
 
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline sim", argv, (program, setExit) => {
-    program
-      .description(
-        "Runs scenarios in the deterministic simulator. Exits with 1 when a check is violated.\n" +
-          "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
-      )
-      .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all)")
-      .addOption(
-        new Option(
-          "--scope <scope>",
-          `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
-        ).choices(scopeNames),
-      )
-      .addOption(flag("--search-s", "it is guided by coverage, and follows the runs of --seeds"))
-      .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
-      .option("--points", "list all coverage points, with the number of runs that reached each")
-      .addOption(flag("--from"))
-      .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
-      .addOption(flag("--seeds"))
-      .addOption(flag("--jobs", "(default: one for each core, within a container's limits)"))
-      .addOption(flag("--shard"))
-      .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
-      .addOption(flag("--known", "they run first, and new ones are added"))
-      .addOption(flag("--excuse", "a new cause fails it, and is added").conflicts("known"))
-      .addOption(
-        flag(
-          "--shrink-s",
-          `for each cause (default: ${shrinkSDefault}, on etcd ${etcdShrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
-        ),
-      )
-      .addOption(flag("--no-shrink"))
-      .option(
-        "--drills <n>",
-        `on etcd: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
-        wholeNumber({ min: 0, max: 100 }),
-      )
-      .addOption(flag("--verify", "also encode and decode every message"))
-      .addOption(flag("--without-invariants"))
-      .addOption(
-        flag(
-          "--out",
-          `it gets the first failed runs of each cause, and a single run in any case (default: ${defaultOut})`,
-        ),
-      )
-      .addOption(flag("--json", "one object for each seed, and for each other run that fails"))
-      .option("--exhaustive", "explore all interleavings of small scenarios (listed below) instead of random seeds")
-      .option(
-        "--depth <n>",
-        "with --exhaustive: maximum number of steps of a path",
-        wholeNumber({ min: 1, max: 1_000_000 }),
-      )
-      .option(
-        "--states-max <n>",
-        `with --exhaustive: maximum number of states, about 60 bytes each (default: ${statesMaxDefault})`,
-        wholeNumber({ min: 1, max: 1_000_000_000 }),
-      )
-      .option(
-        "--budget-s <n>",
-        "with --exhaustive: time limit for each scenario, in seconds",
-        wholeNumber({ min: 1, max: 1_000_000 }),
-      )
-      .addHelpText(
-        "after",
-        () =>
-          `\nSmall scenarios, for --exhaustive:\n${smallScenarioHelp()}` +
-          "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
-          "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
-          "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
-          "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
-      )
-      .action(async (names: readonly string[], flags: Flags) => {
-        if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
-        const command = flags.exhaustive ? exhaustive : campaign;
-        setExit(await command(names, flags));
-      });
+  const program = newCommand("faultline sim")
+    .description(
+      "Runs scenarios in the deterministic simulator. Exits with 1 when a check is violated.\n" +
+        "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
+    )
+    .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all)")
+    .addOption(
+      new Option(
+        "--scope <scope>",
+        `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
+      ).choices(scopeNames),
+    )
+    .addOption(flag("--search-s", "it is guided by coverage, and follows the runs of --seeds"))
+    .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
+    .option("--points", "list all coverage points, with the number of runs that reached each")
+    .addOption(flag("--from"))
+    .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
+    .addOption(flag("--seeds"))
+    .addOption(flag("--jobs", "(default: one for each core, within a container's limits)"))
+    .addOption(flag("--shard"))
+    .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
+    .addOption(flag("--known", "they run first, and new ones are added"))
+    .addOption(flag("--excuse", "a new cause fails it, and is added").conflicts("known"))
+    .addOption(
+      flag(
+        "--shrink-s",
+        `for each cause (default: ${shrinkSDefault}, on etcd ${etcdShrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
+      ),
+    )
+    .addOption(flag("--no-shrink"))
+    .option(
+      "--drills <n>",
+      `on etcd: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
+      wholeNumber({ min: 0, max: 100 }),
+    )
+    .addOption(flag("--verify", "also encode and decode every message"))
+    .addOption(flag("--without-invariants"))
+    .addOption(
+      flag(
+        "--out",
+        `it gets the first failed runs of each cause, and a single run in any case (default: ${defaultOut})`,
+      ),
+    )
+    .addOption(flag("--json", "one object for each seed, and for each other run that fails"))
+    .option("--exhaustive", "explore all interleavings of small scenarios (listed below) instead of random seeds")
+    .option(
+      "--depth <n>",
+      "with --exhaustive: maximum number of steps of a path",
+      wholeNumber({ min: 1, max: 1_000_000 }),
+    )
+    .option(
+      "--states-max <n>",
+      `with --exhaustive: maximum number of states, about 60 bytes each (default: ${statesMaxDefault})`,
+      wholeNumber({ min: 1, max: 1_000_000_000 }),
+    )
+    .option(
+      "--budget-s <n>",
+      "with --exhaustive: time limit for each scenario, in seconds",
+      wholeNumber({ min: 1, max: 1_000_000 }),
+    )
+    .addHelpText(
+      "after",
+      () =>
+        `\nSmall scenarios, for --exhaustive:\n${smallScenarioHelp()}` +
+        "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
+        "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
+        "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
+        "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
+    );
+  return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
+    if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
+    return flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags);
   });
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { newCommand, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import type { Cluster, ClusterMember } from "../cluster.ts";
@@ -23,20 +23,18 @@ interface Flags {
 export function run(argv: readonly string[]): Promise<number> {
   // etcd's flags may have one dash.
   const words = argv.map((word) => word.replace(/^-(?=[a-z]{2})/, "--"));
-  return runVerb("faultline etcd", words, (program, setExit) => {
-    program
-      .description("run a temporary cluster on free ports and print its endpoints; Ctrl-C ends it and deletes its data")
-      .argument("[flags...]", "flags of etcd, for every member")
-      .requiredOption("--members <n>", "number of members", wholeNumber({ min: 1, max: 9 }))
-      .addOption(targetFlag(localTargets).default("faultline"))
-      .addOption(flag("--tls"))
-      .option("--root-password <password>", "enable authentication, with this password for the user root")
-      .allowUnknownOption()
-      .action(async (memberFlags: string[], flags: Flags) => setExit(await serve(flags, memberFlags)));
-  });
+  const program = newCommand("faultline etcd")
+    .description("run a temporary cluster on free ports and print its endpoints; Ctrl-C ends it and deletes its data")
+    .argument("[flags...]", "flags of etcd, for every member")
+    .requiredOption("--members <n>", "number of members", wholeNumber({ min: 1, max: 9 }))
+    .addOption(targetFlag(localTargets).default("faultline"))
+    .addOption(flag("--tls"))
+    .option("--root-password <password>", "enable authentication, with this password for the user root")
+    .allowUnknownOption();
+  return runVerb(program, words, serve);
 }
 
-async function serve({ rootPassword: password, ...options }: Flags, flags: readonly string[]): Promise<number> {
+async function serve(flags: readonly string[], { rootPassword: password, ...options }: Flags): Promise<number> {
   const interruption = new Interruption();
   const { signal } = interruption;
   const interrupted = once(signal, "abort");

@@ -3,7 +3,7 @@
  */
 import { type Command, Option } from "commander";
 import { hexOf } from "../../../core/index.ts";
-import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { newCommand, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { endpointsOf } from "../../client/endpoints.ts";
 import { findMember } from "../../client/member-names.ts";
@@ -38,39 +38,40 @@ Examples:
     --listen-client-urls http://10.0.0.2:2379 --advertise-client-urls http://10.0.0.2:2379
 `;
 
-/** @param argv begins with `join` or `leave` */
-export function run(argv: readonly string[], serve: Serve): Promise<number> {
-  return runVerb("faultline etcd", argv, (program, setExit) => {
-    withClientOptions(program.command("join"))
-      .description("run a member in a running cluster: it joins as a learner and is promoted when it has caught up")
-      .argument("<url>", "client URLs of the cluster, separated by commas")
-      .argument("[flags...]", "flags of the member; see faultline etcd --help")
-      .option("--learner", "stay a learner")
-      .allowUnknownOption()
-      .addHelpText("after", joinHelp)
-      .action(async (urls: string, memberFlags: string[], flags: Flags) => {
-        if (urls.startsWith("-")) throw new UsageError(`give the URL first: faultline etcd join URL ${urls} …`);
-        const joined = (client: AdminClient) =>
-          serve(memberFlags, (setup) => join(setup, { client, endpoints: endpointsOf(urls) }, flags));
-        setExit(await withClient(flags, joined));
-      });
-    withClientOptions(program.command("leave"))
-      .description("remove a member from its cluster; its process ends, and its data directory stays")
-      .argument("[member]", "its client URL, name or id (default: the member at --endpoints)")
-      .addOption(new Option("--endpoints <list>", "client URLs").default("127.0.0.1:2379").env("ETCDCTL_ENDPOINTS"))
-      .action(async (member: string | undefined, flags: Flags & { readonly endpoints: string }) => {
-        const [name, urls] = member?.includes(":") ? [undefined, member] : [member, flags.endpoints];
-        const left = (client: AdminClient) =>
-          within({ timeoutMs: flags.timeout * 1_000 }, (signal) =>
-            leave(name, { client, endpoints: endpointsOf(urls), signal }),
-          );
-        setExit(await withClient(flags, left));
-      });
+/** @param argv after `join` */
+export function runJoin(argv: readonly string[], serve: Serve): Promise<number> {
+  const program = clientCommand("join")
+    .description("run a member in a running cluster: it joins as a learner and is promoted when it has caught up")
+    .argument("<url>", "client URLs of the cluster, separated by commas")
+    .argument("[flags...]", "flags of the member; see faultline etcd --help")
+    .option("--learner", "stay a learner")
+    .allowUnknownOption()
+    .addHelpText("after", joinHelp);
+  return runVerb(program, argv, (urls: string, memberFlags: string[], flags: Flags) => {
+    if (urls.startsWith("-")) throw new UsageError(`give the URL first: faultline etcd join URL ${urls} …`);
+    return withClient(flags, (client) =>
+      serve(memberFlags, (setup) => join(setup, { client, endpoints: endpointsOf(urls) }, flags)),
+    );
   });
 }
 
-function withClientOptions(command: Command): Command {
-  return command
+/** @param argv after `leave` */
+export function runLeave(argv: readonly string[]): Promise<number> {
+  const program = clientCommand("leave")
+    .description("remove a member from its cluster; its process ends, and its data directory stays")
+    .argument("[member]", "its client URL, name or id (default: the member at --endpoints)")
+    .addOption(new Option("--endpoints <list>", "client URLs").default("127.0.0.1:2379").env("ETCDCTL_ENDPOINTS"));
+  return runVerb(program, argv, (member: string | undefined, flags: Flags & { readonly endpoints: string }) => {
+    const [name, urls] = member?.includes(":") ? [undefined, member] : [member, flags.endpoints];
+    const limit = { timeoutMs: flags.timeout * 1_000 };
+    return withClient(flags, (client) =>
+      within(limit, (signal) => leave(name, { client, endpoints: endpointsOf(urls), signal })),
+    );
+  });
+}
+
+function clientCommand(name: string): Command {
+  return newCommand(`faultline etcd ${name}`)
     .addOption(new Option("--cacert <file>", "certificate authority of the cluster").env("ETCDCTL_CACERT"))
     .addOption(new Option("--cert <file>", "client certificate").env("ETCDCTL_CERT"))
     .addOption(new Option("--key <file>", "key of the client certificate").env("ETCDCTL_KEY"))

@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Option } from "commander";
 import { shellWord } from "../../../core/text.ts";
-import { repeated, runVerb } from "../../../reports/cli/command.ts";
+import { newCommand, repeated, runVerb } from "../../../reports/cli/command.ts";
 import { defaultOut, drilledTargets, flag, targetFlag } from "../../../reports/cli/flags.ts";
 import {
   chooseRuns,
@@ -67,42 +67,37 @@ type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
  * @returns the exit code: 0 all checks hold, 1 a check failed, 2 wrong usage, 3 the drill itself failed
  */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline drill", argv, (program, setExit) => {
-    program
-      .description("run scenarios on real processes and check what their clients observed")
-      .argument(
-        "[scenario...]",
-        "scenario names (default: all that run on real processes; see faultline list scenarios)",
-      )
-      .addOption(targetFlag(drilledTargets).default("faultline"))
-      .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
-      .addOption(flag("--seeds", "seed s runs scenario s mod count").conflicts("plan"))
-      .addOption(flag("--from"))
-      .addOption(flag("--search-s", "the findings are grouped by cause"))
-      .addOption(flag("--excuse", "a new cause fails it, and is added"))
-      .addOption(new Option("--known <dir>", "the earlier name of --excuse").conflicts("excuse"))
-      .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
-      .addOption(flag("--shard", "with --search-s"))
-      .addOption(flag("--jobs", "with --search-s (default: 2, or 1 on one core or with netns)"))
-      .option("--plan <file>", "run this plan.json instead of a scenario")
-      .option(
-        "--network <kind>",
-        "proxy (a TCP proxy per member), netns (a network namespace per member), or auto (netns if possible) (default: proxy, or auto for a store with several nodes)",
-      )
-      .addOption(flag("--tls"))
-      .addOption(flag("--member-flag"))
-      .option(
-        "--release <binary>",
-        "another etcd, to which members are upgraded or downgraded; may be repeated",
-        repeated,
-      )
-      .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
-      .option("--probe", "list the faults this machine supports, then exit")
-      .addOption(flag("--out").default(defaultOut))
-      .addOption(flag("--json", "one object for each run, or one for a whole search"))
-      .addHelpText("after", help)
-      .action(async (names: string[], flags: GivenFlags) => setExit(await drill(names, flags)));
-  });
+  const program = newCommand("faultline drill")
+    .description("run scenarios on real processes and check what their clients observed")
+    .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")
+    .addOption(targetFlag(drilledTargets).default("faultline"))
+    .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
+    .addOption(flag("--seeds", "seed s runs scenario s mod count").conflicts("plan"))
+    .addOption(flag("--from"))
+    .addOption(flag("--search-s", "the findings are grouped by cause"))
+    .addOption(flag("--excuse", "a new cause fails it, and is added"))
+    .addOption(new Option("--known <dir>", "the earlier name of --excuse").conflicts("excuse"))
+    .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
+    .addOption(flag("--shard", "with --search-s"))
+    .addOption(flag("--jobs", "with --search-s (default: 2, or 1 on one core or with netns)"))
+    .option("--plan <file>", "run this plan.json instead of a scenario")
+    .option(
+      "--network <kind>",
+      "proxy (a TCP proxy per member), netns (a network namespace per member), or auto (netns if possible) (default: proxy, or auto for a store with several nodes)",
+    )
+    .addOption(flag("--tls"))
+    .addOption(flag("--member-flag"))
+    .option(
+      "--release <binary>",
+      "another etcd, to which members are upgraded or downgraded; may be repeated",
+      repeated,
+    )
+    .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
+    .option("--probe", "list the faults this machine supports, then exit")
+    .addOption(flag("--out").default(defaultOut))
+    .addOption(flag("--json", "one object for each run, or one for a whole search"))
+    .addHelpText("after", help);
+  return runVerb(program, argv, drill);
 }
 
 const help = `

@@ -4,7 +4,7 @@
 
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
-import { repeated, wholeNumber } from "../../../reports/cli/command.ts";
+import { newCommand, repeated, wholeNumber } from "../../../reports/cli/command.ts";
 import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import type { SeedRange } from "../../../reports/cli/seeds.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
@@ -88,9 +88,9 @@ Examples:
   faultline run --checks all --server --instances 3 -- ./api --etcd {endpoints}
   faultline run --checks all --server --instances 3 --seeds 100 -- ./cmd/api --etcd {endpoints}`;
 
-export function withRunOptions(program: Command): Command {
+export function runCommand(): Command {
   const seconds = (min: number) => wholeNumber({ min, max: 36_000 });
-  return program
+  return newCommand("faultline run")
     .description(
       "Runs a program in any language against real members, makes faults, and checks the history of its calls.",
     )

@@ -6,9 +6,9 @@
 import { spawn } from "node:child_process";
 import { existsSync, rmdirSync } from "node:fs";
 import { resolve } from "node:path";
-import { type Command, Option } from "commander";
+import { Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
-import { runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { newCommand, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
 import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../../reports/files/output.ts";
@@ -43,16 +43,9 @@ interface RunbookFlags extends PageFlags {
 
 /** @param argv the arguments after `runbook` @returns the exit code */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb("faultline runbook", argv, (program, setExit) => {
-    addOptions(program);
-    program.action(async (name: string | undefined, flags: RunbookFlags) => setExit(await act(name, flags, argv)));
-  });
-}
-
-function addOptions(program: Command): void {
   const ofRun = ["etcdctl", "seed", "stepTimeout", "keep", "out", "json"];
   const ofStart = [...ofRun, "target", "tls", "print"];
-  program
+  const program = newCommand("faultline runbook")
     .description("run an operator's procedure on local members under load, or print it as a page")
     .argument("[runbook]", "without a name, list all runbooks")
     .addOption(targetFlag(localTargets, "(default: faultline)"))
@@ -80,6 +73,7 @@ function addOptions(program: Command): void {
     .addOption(new Option("--stop <dir>", "end the members and delete their files").conflicts(ofStart))
     .addOption(new Option("--background").hideHelp())
     .addHelpText("after", examples);
+  return runVerb(program, argv, (name: string | undefined, flags: RunbookFlags) => act(name, flags, argv));
 }
 
 const examples = `
