@@ -103,47 +103,27 @@ export function run(argv: readonly string[]): Promise<number> {
   });
 }
 
-const exhaustiveFlags = ["depth", "statesMax", "budgetS"] as const;
-const randomFlags = [
-  "scope",
-  "target",
-  "searchS",
-  "points",
-  "seed",
-  "seeds",
-  "from",
-  "known",
-  "excuse",
-  "shrinkS",
-  "drills",
-  "jobs",
-  "shard",
-  "blob",
-  "verify",
-  "withoutInvariants",
-] as const;
+const exhaustiveFlags = ["depth", "statesMax", "budgetS"];
+/** All other flags apply only to random seeds. */
+const flagsOfBoth = ["exhaustive", "out", "json", "shrink"];
 
-/** @throws UsageError if one of these flags is given */
-function refuse(flags: Flags, names: readonly (keyof Flags)[], text: (flag: string) => string): void {
-  const given = names.find((name) => flags[name] !== undefined);
-  if (given !== undefined) throw new UsageError(text(`--${given.replace(/[A-Z]/g, "-$&").toLowerCase()}`));
+/** The first of the given flags with such a name, as the user writes it. */
+function givenFlag(flags: Flags, isMeant: (name: string) => boolean): string | undefined {
+  const name = Object.keys(flags).find(isMeant);
+  return name && `--${name.replace(/[A-Z]/g, "-$&").toLowerCase()}`;
 }
 
 function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
-  refuse(
-    flags,
-    randomFlags,
-    (flag) => `${flag} applies to random seeds and cannot be combined with --exhaustive: leave one of them out`,
+  const given = givenFlag(flags, (name) => !exhaustiveFlags.includes(name) && !flagsOfBoth.includes(name));
+  if (given === undefined) return exhaust(names, { ...flags, out: flags.out ?? defaultOut });
+  throw new UsageError(
+    `${given} applies to random seeds and cannot be combined with --exhaustive: leave one of them out`,
   );
-  return exhaust(names, { ...flags, out: flags.out ?? defaultOut });
 }
 
 async function campaign(names: readonly string[], flags: Flags): Promise<number> {
-  refuse(
-    flags,
-    exhaustiveFlags,
-    (flag) =>
-      `${flag} needs --exhaustive: add it, or ${flag === "--budget-s" ? "use --search-s" : `leave ${flag} out`}`,
-  );
-  return runCampaign(await chooseCampaign(names, flags));
+  const given = givenFlag(flags, (name) => exhaustiveFlags.includes(name));
+  if (given === undefined) return runCampaign(await chooseCampaign(names, flags));
+  const other = given === "--budget-s" ? "use --search-s" : `leave ${given} out`;
+  throw new UsageError(`${given} needs --exhaustive: add it, or ${other}`);
 }
