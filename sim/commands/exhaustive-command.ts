@@ -6,7 +6,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { unreachable } from "../../core/index.ts";
 import { tableLines } from "../../core/text.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
@@ -18,6 +17,7 @@ import { smallScenarioNamed, smallScenarios } from "../../scenarios/catalog/smal
 import type { SmallScenario } from "../../scenarios/catalog/small/small-scenario.ts";
 import { ownMember, type Tested, testedText } from "../../scenarios/history/tested.ts";
 import { didYouMean } from "../../scenarios/similar-names.ts";
+import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { type Ending, Explorer } from "../raft/exhaustive/explorer.ts";
 import { describePath } from "../raft/exhaustive/path.ts";
 
@@ -64,24 +64,19 @@ interface ExhaustiveReport {
  */
 export async function exhaust(names: readonly string[], flags: ExhaustiveFlags): Promise<number> {
   const chosen = chosenBy(names);
-  const stop = new AbortController();
-  const interrupt = (): void => stop.abort();
-  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
-  const ends: ExhaustiveReport[] = [];
-  try {
+  return withAbortSignal(async (signal) => {
+    const ends: ExhaustiveReport[] = [];
     for (const scenario of chosen) {
-      if (stop.signal.aborted) break;
-      const report = await explore(scenario, flags, stop.signal);
+      if (signal.aborted) break;
+      const report = await explore(scenario, flags, signal);
       ends.push(report);
       if (flags.json) process.stdout.write(`${JSON.stringify(report)}\n`);
       process.stderr.write(`${linesOf(report, flags).join("\n")}\n`);
     }
-  } finally {
-    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
-  }
-  if (ends.some(({ verdict }) => verdict === "violated")) return exitCodes.failed;
-  if (stop.signal.aborted) return exitCodes.interrupted;
-  return ends.every(({ end }) => end === "exhausted" || isAskedFor(end, flags)) ? exitCodes.passed : exitCodes.failed;
+    if (ends.some(({ verdict }) => verdict === "violated")) return exitCodes.failed;
+    if (signal.aborted) return exitCodes.interrupted;
+    return ends.every(({ end }) => isExpected(end, flags)) ? exitCodes.passed : exitCodes.failed;
+  });
 }
 
 /** The small scenarios as lines for `--help`. */
@@ -102,11 +97,8 @@ function chosenBy(names: readonly string[]): readonly SmallScenario[] {
 }
 
 /** A limit from the command line is an expected end. The default limit of states only protects memory. */
-function isAskedFor(end: End, flags: ExhaustiveFlags): boolean {
-  if (end === "depth") return true;
-  if (end === "states") return flags.statesMax !== undefined;
-  return end === "time";
-}
+const isExpected = (end: End, { statesMax }: ExhaustiveFlags): boolean =>
+  end === "exhausted" || end === "depth" || end === "time" || (end === "states" && statesMax !== undefined);
 
 async function explore(scenario: SmallScenario, flags: ExhaustiveFlags, stop: AbortSignal): Promise<ExhaustiveReport> {
   const progress = new Progress();
@@ -180,22 +172,13 @@ function linesOf(report: ExhaustiveReport, flags: ExhaustiveFlags): readonly str
 
 function endText({ end, waiting }: ExhaustiveReport, flags: ExhaustiveFlags): string {
   const open = `not exhausted: ${countText(waiting)} states not expanded`;
-  switch (end) {
-    case "exhausted":
-      return "exhausted";
-    case "violated":
-      return "a rule was broken";
-    case "states":
-      return flags.statesMax === undefined
-        ? `stopped at ${countText(statesMaxDefault)} states, to limit memory (--states-max raises the limit), ${open}`
-        : `stopped at --states-max, ${open}`;
-    case "depth":
-      return `stopped at --depth, ${open}`;
-    case "time":
-      return `stopped at --budget-s, ${open}`;
-    case "interrupted":
-      return `interrupted, ${open}`;
-    default:
-      return unreachable(end);
-  }
+  const inMemory = `${countText(statesMaxDefault)} states, to limit memory (--states-max raises the limit)`;
+  return {
+    exhausted: "exhausted",
+    violated: "a rule was broken",
+    states: `stopped at ${flags.statesMax === undefined ? inMemory : "--states-max"}, ${open}`,
+    depth: `stopped at --depth, ${open}`,
+    time: `stopped at --budget-s, ${open}`,
+    interrupted: `interrupted, ${open}`,
+  }[end];
 }
