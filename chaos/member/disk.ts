@@ -160,11 +160,6 @@ export class LogDisk {
     this.#running ??= this.#run();
   }
 
-  /** Number of writes that are not on disk yet. */
-  get queuedWrites(): number {
-    return this.#queue.length;
-  }
-
   /** Resolves when all writes are on disk, or the disk has failed. */
   async settle(): Promise<void> {
     while (this.#running !== undefined) await this.#running;

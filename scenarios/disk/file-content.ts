@@ -21,20 +21,14 @@ interface Write {
 type Change = Write | { readonly type: "resize"; readonly size: number };
 
 export class FileContent {
-  #cached: Pages;
-  readonly #durable: Pages;
+  #cached = new Pages();
+  readonly #durable = new Pages();
   /** Oldest first. */
   readonly #unsynced: Change[] = [];
   #unsyncedPages = 0;
   #changes = 0;
   /** For each page that a failed sync dropped, the number of written bytes that the disk lacks. */
   readonly #droppedBytes = new Map<number, number>();
-
-  /** @param original its present bytes become the durable content; the two share their memory */
-  constructor(original?: FileContent) {
-    this.#cached = new Pages(original === undefined ? undefined : original.#cached);
-    this.#durable = new Pages(this.#cached);
-  }
 
   get size(): number {
     return this.#cached.size;

@@ -93,28 +93,6 @@ export class FileTree {
     return { inode: this.#options.nextInode(), bornMs: nowMs, modifiedMs: nowMs, permissions };
   }
 
-  /** Returns a tree with the present files, all durable. The two share the bytes, so the cost is one entry for each page. */
-  clone(): FileTree {
-    const tree = new FileTree(this.#options);
-    const copies = new Map<TreeNode, TreeNode>();
-    const copyEntries = (from: DirectoryNode, directory: DirectoryNode): void => {
-      for (const [name, node] of from.entries) {
-        const copy: TreeNode =
-          copies.get(node) ??
-          (node.type === "file"
-            ? { ...tree.newFile(node.permissions), content: new FileContent(node.content) }
-            : tree.newDirectory(node.permissions));
-        copies.set(node, copy);
-        copy.place = { directory, name };
-        directory.entries.set(name, copy);
-        directory.durableEntries.set(name, copy);
-        if (node.type === "directory" && copy.type === "directory") copyEntries(node, copy);
-      }
-    };
-    copyEntries(this.root, tree.root);
-    return tree;
-  }
-
   /** Gives a name to a new node, or a further name to a file. */
   add(place: Place, node: TreeNode): TreeError | undefined {
     if (nodeAt(place) !== undefined) return "EEXIST";

@@ -3,10 +3,10 @@
  * moment lasts less than a millisecond, so a fault at a random time rarely meets it. Each world reports the moments that
  * it can see.
  */
-import { type FileCall, matches, type Trap } from "../disk/call-faults.ts";
+import type { Trap } from "../disk/call-faults.ts";
 import type { Fault, Interrupt } from "../plan/faults.ts";
 import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
-import { type CriticalMoment, criticalMoments, type DiskMoment, isDiskMoment } from "../plan/moments.ts";
+import { type CriticalMoment, criticalMoments, type DiskMoment } from "../plan/moments.ts";
 import type { FaultWorld } from "./paced-faults.ts";
 
 export interface InterruptWorld extends Pick<FaultWorld, "nowMs" | "later" | "makeFault"> {
@@ -74,18 +74,7 @@ export class Interrupts {
 
   /** Counts a moment. Returns the interrupt that is due, which the caller must `begin`. One moment begins at most one. */
   count(moment: CriticalMoment): Interrupt | undefined {
-    return this.#takeDue((after) => after === moment);
-  }
-
-  /** The same for a member's call to its disk. */
-  countCall(call: FileCall, when: Trap["when"]): Interrupt | undefined {
-    return this.#takeDue(
-      (after) => isDiskMoment(after) && diskTraps[after].when === when && matches(diskTraps[after], call),
-    );
-  }
-
-  #takeDue(hasCome: (moment: CriticalMoment) => boolean): Interrupt | undefined {
-    const position = this.#waiting.findIndex((each) => hasCome(each.interrupt.after) && --each.momentsLeft <= 0);
+    const position = this.#waiting.findIndex((each) => each.interrupt.after === moment && --each.momentsLeft <= 0);
     return position < 0 ? undefined : this.#waiting.splice(position, 1)[0]?.interrupt;
   }
 

@@ -140,10 +140,6 @@ export class CallBridge {
     this.#options = options;
   }
 
-  /** Number of calls in progress. */
-  get waitingCalls(): number {
-    return this.#waiting.size;
-  }
   get openStreams(): number {
     return this.#streams.size;
   }

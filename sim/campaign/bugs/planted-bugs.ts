@@ -2,10 +2,10 @@
  * Reads the planted bugs: small changes of the sources, one `*.change` file each, that break the product on purpose. They
  * exist in a source checkout only. Nothing in the product can switch one on.
  */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { applyCodeChange, type CodeChange, parseCodeChange } from "./code-change.ts";
+import { type CodeChange, parseCodeChange } from "./code-change.ts";
 
 /** The source checkout: the parent of `sim`, or of `dist` when this file runs compiled. */
 export const checkout =
@@ -57,14 +57,4 @@ function readBug(folder: string, name: string): PlantedBug {
     isHeldOut: /^Held out: yes$/m.test(about),
     change,
   };
-}
-
-/**
- * Changes the sources below `folder`, which must be a copy.
- *
- * @throws Error when the code to replace is missing or ambiguous
- */
-export function plant({ change }: PlantedBug, folder: string): void {
-  const files = applyCodeChange(change, (path) => readFileSync(join(folder, path), "utf8"));
-  for (const [path, content] of files) writeFileSync(join(folder, path), content);
 }

@@ -166,15 +166,6 @@ test("on ext4, a replaced file holds its old or its new content after any power 
   expect(new Set(texts)).toEqual(new Set(["old", "new"]));
 });
 
-test("a clone is durable, and does not change with its original", () => {
-  const tree = newTree("posix");
-  const file = addFile(tree, "file", "first");
-  const clone = tree.clone();
-  tree.write(file, 0, Buffer.from("other"));
-  clone.losePower(worstCase);
-  expect([textOf(file.content), textOf(fileOf(clone, "file").content)]).toEqual(["other", "first"]);
-});
-
 test("a change of names is refused with the errno of Linux", () => {
   const tree = newTree("posix");
   const [directory, inner] = [tree.root, tree.newDirectory(0o700)];

@@ -54,7 +54,7 @@ test("healing drops faults and repairs, but not the repair of a slow disk", () =
   expect(eventsOf({ by: "stallDisk" }, 50)).toEqual(["0 slowFile", "30 released", "130 mendDisk"]);
 });
 
-test("an interrupt is due at its counted call, and one that is never due is reported", () => {
+test("an interrupt is due at its counted moment, and one that is never due is reported", () => {
   const unused = (): void => expect.fail("nothing begins");
   const interrupts = new Interrupts({ ...virtualClock(), nameOf: unused, record: unused, makeFault: unused });
   const [second, never] = [
@@ -63,8 +63,7 @@ test("an interrupt is due at its counted call, and one that is never due is repo
   ];
   interrupts.arm(second);
   interrupts.arm(never);
-  const sync = { member: "n1", call: "sync", file: "log" } as const;
-  const due = (["after", "before", "after", "after"] as const).map((when) => interrupts.countCall(sync, when));
+  const due = (["logSynced", "logSyncStarted", "logSynced", "logSynced"] as const).map((it) => interrupts.count(it));
   expect(due).toEqual([undefined, undefined, second, undefined]);
   expect(interrupts.cancel()).toEqual([{ interrupt: never, detail: expect.stringMatching(/in vain.* 3 times$/) }]);
 });
