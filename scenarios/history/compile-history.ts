@@ -11,6 +11,7 @@ import {
   closedByClient,
   type HistoryEvent,
   type HistoryMeta,
+  isKv,
   type KvOperation,
   type Operation,
   type TxnOperation,
@@ -210,12 +211,12 @@ function sortedKeys(events: readonly HistoryEvent[]): string[] {
   const found = new Set<string>();
   for (let at = 0; at < events.length; at++) {
     const event = events[at] as HistoryEvent;
-    if (event.type === "call") collectKeys(event.operation, found);
+    if (event.type === "call" && isKv(event.operation)) collectKeys(event.operation, found);
   }
   return [...found].sort(compareText);
 }
 
-function collectKeys(operation: Operation, into: Set<string>): void {
+function collectKeys(operation: KvOperation, into: Set<string>): void {
   switch (operation.op) {
     case "range":
     case "deleteRange":
@@ -228,16 +229,6 @@ function collectKeys(operation: Operation, into: Set<string>): void {
       for (const compare of operation.compares) if (compare.rangeEnd === undefined) into.add(compare.key);
       for (const inner of operation.success) collectKeys(inner, into);
       for (const inner of operation.failure) collectKeys(inner, into);
-      return;
-    case "auth":
-    case "compact":
-    case "leaseGrant":
-    case "leaseRevoke":
-    case "leaseTimeToLive":
-    case "hashKv":
-    case "leaseKeepAlive":
-    case "look":
-    case "login":
       return;
     default:
       unreachable(operation);

@@ -123,6 +123,10 @@ export type Operation =
   | AuthOperation
   | LoginOperation;
 
+/** Whether an operation, a planned one or an answer reads or writes keys. */
+export const isKv = <Of extends { readonly op: string }>(item: Of): item is Extract<Of, { op: KvOperation["op"] }> =>
+  item.op === "range" || item.op === "put" || item.op === "deleteRange" || item.op === "txn";
+
 /** Bodies of replies. Each inner reply of a transaction has the `revision` of its own header. */
 export type OperationAnswer =
   | { readonly op: "range"; readonly kvs: readonly HistoryKeyValue[]; readonly count: number; readonly more: boolean }

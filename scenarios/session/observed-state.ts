@@ -3,7 +3,14 @@
  * compare that fails for this reason is as useful a test as one that succeeds.
  */
 import { unreachable } from "../../core/index.ts";
-import type { CompareOperation, HistoryKeyValue, KvOperation, Operation, OperationAnswer } from "../history/history.ts";
+import {
+  type CompareOperation,
+  type HistoryKeyValue,
+  isKv,
+  type KvOperation,
+  type Operation,
+  type OperationAnswer,
+} from "../history/history.ts";
 import type { LastSeen, PlannedCompare, PlannedKvOperation, PlannedOperation } from "../plan/plan.ts";
 
 interface Seen {
@@ -26,28 +33,9 @@ export class ObservedState {
 
   /** Returns the operation with its placeholders filled in. Revisions are at least 1. */
   resolve(planned: PlannedOperation): Operation {
-    switch (planned.op) {
-      case "compact":
-        return planned.physical === true
-          ? { op: "compact", revision: this.#back(planned.revisionBack), physical: true }
-          : { op: "compact", revision: this.#back(planned.revisionBack) };
-      case "range":
-      case "put":
-      case "deleteRange":
-      case "txn":
-        return this.#resolveKv(planned);
-      case "auth":
-      case "leaseGrant":
-      case "leaseRevoke":
-      case "leaseTimeToLive":
-      case "hashKv":
-      case "leaseKeepAlive":
-      case "look":
-      case "login":
-        return planned;
-      default:
-        return unreachable(planned);
-    }
+    if (planned.op !== "compact") return isKv(planned) ? this.#resolveKv(planned) : planned;
+    const revision = this.#back(planned.revisionBack);
+    return planned.physical === true ? { op: "compact", revision, physical: true } : { op: "compact", revision };
   }
 
   #resolveKv(planned: PlannedKvOperation): KvOperation {

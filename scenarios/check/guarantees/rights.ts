@@ -9,7 +9,7 @@
  * attached and that no later operation may have detached.
  */
 import { unreachable } from "../../../core/index.ts";
-import type { KvOperation } from "../../history/history.ts";
+import { isKv, type KvOperation } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
 import {
@@ -43,8 +43,7 @@ export function checkRights(context: CheckContext): CheckResult {
   let judged = 0;
   for (const op of history.ops) {
     const { source } = op.step;
-    const isKv = source.op === "range" || source.op === "put" || source.op === "deleteRange" || source.op === "txn";
-    if (!isKv || op.role !== "ordered" || op.user === undefined || op.outcome === "unknown") continue;
+    if (!isKv(source) || op.role !== "ordered" || op.user === undefined || op.outcome === "unknown") continue;
     const window = windowOf(op);
     const leases = leasesOf(source);
     let needs = requiredRights(source);

@@ -3,7 +3,9 @@
  * member had meanwhile; a linearizable one also contains every entry that any member had applied before the request.
  * Source: etcd v3 API, guarantees; Auth, permission check.
  */
+
 import { type RefusalName, type Reply, refusals } from "../../../core/index.ts";
+import { isKv } from "../../../scenarios/history/history.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
 import { applyCommand, refusalOfAlarms } from "../../store/model/state.ts";
 import { invalidityOf } from "../../store/model/validity.ts";
@@ -186,8 +188,7 @@ function fits(expected: Expected, actual: Expected): boolean {
 
 function invalidityOfCall(sent: Sent, operationsMax: number): RefusalName | undefined {
   if (sent.op === "filteredRange" || sent.op === "loggedRange") return invalidityOf(sent.range, operationsMax);
-  const hasKeys = sent.op === "range" || sent.op === "put" || sent.op === "deleteRange" || sent.op === "txn";
-  return hasKeys ? invalidityOf(sent, operationsMax) : undefined;
+  return isKv(sent) ? invalidityOf(sent, operationsMax) : undefined;
 }
 
 /** An operation of the model that needs the same permission. */

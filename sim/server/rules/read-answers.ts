@@ -2,7 +2,7 @@
  * What the model answers to a read in one state, and the same part of a member's answer.
  */
 import { type Answer, type RefusalName, textOfBytes } from "../../../core/index.ts";
-import type { StatusTopic } from "../../../scenarios/history/history.ts";
+import { isKv, type StatusTopic } from "../../../scenarios/history/history.ts";
 import { applyKv, type KvResult, keysOfLease } from "../../../scenarios/model/kv.ts";
 import { answerOf, type UnaryOperation } from "../../../scenarios/session/convert.ts";
 import { HistoryKeyValues } from "../../../scenarios/session/history-key-values.ts";
@@ -91,8 +91,7 @@ export function fieldsOf(sent: Sent, revision: number, answer: Answer): { readon
   const firstOf = (txn: Answer | undefined) => (txn?.type === "txn" ? txn.responses[0]?.answer : undefined);
   if (sent.op === "filteredRange") return bodyOf(sent.range, answer);
   if (sent.op === "loggedRange") return bodyOf(sent.range, firstOf(firstOf(answer)));
-  if (sent.op === "range" || sent.op === "put" || sent.op === "deleteRange" || sent.op === "txn")
-    return bodyOf(sent, answer);
+  if (isKv(sent)) return bodyOf(sent, answer);
   const fields = { ...answer, revision };
   switch (answer.type) {
     case "status": {

@@ -2,7 +2,9 @@
  * Fits a plan to a server: its calls, watches and checks to the features of the server, and its members and faults to a
  * single process if the server forms no cluster.
  */
+
 import { rareCommits } from "../../../../scenarios/catalog/search/search-scenario.ts";
+import { isKv } from "../../../../scenarios/history/history.ts";
 import { abilitiesOf, type Fault, isRepair } from "../../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedKvOperation, PlannedOperation, PlannedWatch } from "../../../../scenarios/plan/plan.ts";
 import { guardedWrite, has, needsOf, needsOfCheck, type ServerApi } from "./features.ts";
@@ -64,9 +66,7 @@ function faultOn(fault: Fault, api: ServerApi, sole: string | undefined): Fault[
 
 /** A write that the server lacks becomes one that it has, so that the load still changes the same keys. */
 function operationOn(operation: PlannedOperation, api: ServerApi): PlannedOperation[] {
-  const isKv =
-    operation.op === "range" || operation.op === "put" || operation.op === "deleteRange" || operation.op === "txn";
-  const candidates = [operation, ...(isKv ? simplerThan(operation) : [])];
+  const candidates = [operation, ...(isKv(operation) ? simplerThan(operation) : [])];
   return candidates.filter((candidate) => has(api, ...needsOf(candidate))).slice(0, 1);
 }
 

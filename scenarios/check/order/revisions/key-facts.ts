@@ -2,7 +2,7 @@
  * Collects the facts about each key that answers, watches and serializable reads contain (key-constraints.ts uses them).
  */
 import { unreachable } from "../../../../core/index.ts";
-import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
+import { type HistoryKeyValue, isKv, type OperationAnswer } from "../../../history/history.ts";
 import { answerWrote, type CompactHistory, type Op, type Step, unreported } from "../../../history/operations.ts";
 
 /** A certain fact about one key in the state right after `revision`. */
@@ -170,6 +170,7 @@ function collect(
   revision: number,
   wrote: boolean,
 ): void {
+  if (!isKv(answer)) return;
   const facts = step.high === step.low + 1 ? keys[step.low] : undefined;
   switch (answer.op) {
     case "range":
@@ -203,16 +204,6 @@ function collect(
       if (step.txn === undefined || step.txn.nested) return;
       if (answer.succeeded) collectCompares(keys, op, step.txn, wrote ? revision - 1 : revision);
       collectBranch(keys, op, answer.succeeded ? step.txn.success : step.txn.failure, answer, revision);
-      return;
-    case "auth":
-    case "compact":
-    case "leaseGrant":
-    case "leaseRevoke":
-    case "leaseTimeToLive":
-    case "hashKv":
-    case "leaseKeepAlive":
-    case "look":
-    case "login":
       return;
     default:
       unreachable(answer);

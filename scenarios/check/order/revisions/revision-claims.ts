@@ -8,7 +8,7 @@ import { unreachable } from "../../../../core/index.ts";
 import { firstIndex } from "../../../binary-search.ts";
 import { ColumnBuffer } from "../../../history/columns.ts";
 import { keyInterval } from "../../../history/compile-history.ts";
-import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
+import { type HistoryKeyValue, isKv, type OperationAnswer } from "../../../history/history.ts";
 import { type CompactHistory, effects, never, type Op, type Step, type Watch } from "../../../history/operations.ts";
 import { stateOf } from "../../stale-reads.ts";
 
@@ -192,6 +192,7 @@ function collectFacts(history: CompactHistory, { writers, maxRevision }: Writers
     add(kv.modRevision, kv.key, { kv, firm, source: sourceText(seen) });
   };
   const learnAnswer = (answer: OperationAnswer, step: Step, firm: boolean, source: Op): void => {
+    if (!isKv(answer)) return;
     switch (answer.op) {
       case "range":
         if (step.source.op === "range" && step.source.keysOnly === true) return;
@@ -211,16 +212,6 @@ function collectFacts(history: CompactHistory, { writers, maxRevision }: Writers
         });
         return;
       }
-      case "auth":
-      case "compact":
-      case "leaseGrant":
-      case "leaseRevoke":
-      case "leaseTimeToLive":
-      case "hashKv":
-      case "leaseKeepAlive":
-      case "look":
-      case "login":
-        return;
       default:
         unreachable(answer);
     }
