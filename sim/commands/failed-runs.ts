@@ -51,20 +51,12 @@ interface Group {
 }
 
 export class FailedRuns {
-  readonly #out: string;
-  readonly #mode: RunMode;
-  readonly #jobs: number;
-  readonly #progress: Progress;
-  readonly #excused: KnownCauses | undefined;
+  readonly #options: FailedRunsOptions;
   readonly #groups = new Map<string, Group>();
   readonly runs: ListedRun[] = [];
 
-  constructor({ out, mode, jobs = 1, progress, excused }: FailedRunsOptions) {
-    this.#out = out;
-    this.#mode = mode;
-    this.#jobs = jobs;
-    this.#progress = progress;
-    this.#excused = excused;
+  constructor(options: FailedRunsOptions) {
+    this.#options = options;
   }
 
   /** @param isLast no run follows, so the failure needs no early notice */
@@ -79,7 +71,7 @@ export class FailedRuns {
   }
 
   #withCauses(run: RunResult<AnyPlan>): RunResult<AnyPlan> {
-    const excused = this.#excused;
+    const { excused } = this.#options;
     // A bug that shows in most runs must not hide a rare one.
     const rankOf = (cause: string): number => this.#groups.get(cause)?.count ?? 0;
     if (excused === undefined) return scopeOf(run.plan).focus?.(run, rankOf) ?? run;
@@ -87,10 +79,11 @@ export class FailedRuns {
   }
 
   #addNew(failed: RunResult<AnyPlan>, isLast: boolean): ListedRun {
-    const path = join(this.#out, runNameOf(failed));
+    const { out, mode, progress } = this.#options;
+    const path = join(out, runNameOf(failed));
     // The seed does not repeat a plan that was shrunk or varied.
     const needsFile = failed.known !== undefined || failed.varied === true;
-    const run = needsFile ? { ...failed, repeat: replayLine(path, this.#mode) } : failed;
+    const run = needsFile ? { ...failed, repeat: replayLine(path, mode) } : failed;
     const count = this.#count(run);
     const isKept = needsFile || count <= directoriesPerCauseMax;
     const position = this.runs.push({ summary: summaryOf(run), directory: undefined }) - 1;
@@ -100,23 +93,21 @@ export class FailedRuns {
     this.runs[position] = listed;
     this.#storeCauses(run);
     if (count === 1 && !isLast) {
-      this.#progress.print([
-        `found    ${explanationOf(listed.summary)?.name ?? "an undecided run"}: ${repeatLine(run)}`,
-      ]);
+      progress.print([`found    ${explanationOf(listed.summary)?.name ?? "an undecided run"}: ${repeatLine(run)}`]);
     }
     return listed;
   }
 
   /** Adds the new causes of the run to those of `--excuse`, or gives them a smaller plan. */
   #storeCauses(run: RunResult<AnyPlan>): void {
-    const excused = this.#excused;
+    const { excused } = this.#options;
     if (excused === undefined) return;
     for (const finding of findingsOf(run)) if (excused.nameOf(finding) === undefined) excused.offer(finding, run.plan);
   }
 
   /** Prints each cause. It writes nothing, so it also works on a full disk. */
   tell(): void {
-    this.#progress.print(causesOf(this.runs).flatMap(linesOfCause));
+    this.#options.progress.print(causesOf(this.runs).flatMap(linesOfCause));
   }
 
   /** Shrinks and prints each cause. After an abort it keeps the smallest plans so far. */
@@ -126,7 +117,7 @@ export class FailedRuns {
     for (const { smallest } of this.#groups.values()) {
       const { summary, directory: path } = this.runs[smallest.position] ?? {};
       if (summary === undefined || path === undefined) continue;
-      const drill = await tryAsDrill({ path, attemptsMax: limits.drills, progress: this.#progress, signal });
+      const drill = await tryAsDrill({ path, attemptsMax: limits.drills, progress: this.#options.progress, signal });
       if (drill === undefined) continue;
       rewriteReport(path, simulatorScript(), { drill });
       this.runs[smallest.position] = { summary: { ...summary, drill }, directory: path };
@@ -136,24 +127,18 @@ export class FailedRuns {
 
   /** An attempt on etcd takes seconds, so several of its causes are shrunk at a time. */
   async #shrinkAll({ causeMs, totalMs }: ShrinkLimits, signal: AbortSignal): Promise<void> {
-    const mode = this.#mode;
+    const { out, mode, jobs: jobsMax = 1, progress, excused } = this.#options;
     const waiting = [...this.#groups.values()].map(({ smallest }) => smallest);
-    const jobs = waiting.every(({ run }) => isEtcdPlan(run.plan)) ? Math.min(this.#jobs, waiting.length) : 1;
+    const jobs = waiting.every(({ run }) => isEtcdPlan(run.plan)) ? Math.min(jobsMax, waiting.length) : 1;
     const pool = jobs > 1 ? new Pool({ jobs, mode, signal, plannedRuns: 0, areRunsLong: true }) : undefined;
     const endMs = performance.now() + totalMs;
     const shrinkInTurn = async (): Promise<void> => {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
         const shrinkMs = Math.min(causeMs, (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs));
-        const directory = join(this.#out, runNameOf(next.run));
-        const summary = await explainRun(directory, next.run, {
-          mode,
-          shrinkMs,
-          progress: this.#progress,
-          signal,
-          pool,
-        });
+        const directory = join(out, runNameOf(next.run));
+        const summary = await explainRun(directory, next.run, { mode, shrinkMs, progress, signal, pool });
         this.runs[next.position] = { summary, directory };
-        const shrunk = this.#excused && readShrunk(directory);
+        const shrunk = excused && readShrunk(directory);
         if (shrunk !== undefined) this.#storeCauses(shrunk);
       }
     };
