@@ -2,26 +2,23 @@
  * `faultline etcdctl`: the command-line client of etcd 3.7 with the same commands, flags, environment variables, texts
  * and exit codes. This file parses the global flags and selects the command; the commands are in `etcdctl/`.
  */
-import { newCommand } from "../../reports/cli/command.ts";
 import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
 import { addAuthVerbs, addRoleVerbs, addUserVerbs } from "./etcdctl/access.ts";
 import { runTool } from "./etcdctl/arguments.ts";
 import { addCheckVerbs } from "./etcdctl/checks.ts";
-import type { CommandContext } from "./etcdctl/command-context.ts";
+import { CtlCommand } from "./etcdctl/command.ts";
 import { addEndpointVerbs, addMaintenanceVerbs, addSnapshotVerb } from "./etcdctl/endpoints.ts";
-import { addGlobalFlags, transportOf, variablesText } from "./etcdctl/global-flags.ts";
+import { addGlobalFlags } from "./etcdctl/global-flags.ts";
 import { addKeyVerbs } from "./etcdctl/keys.ts";
 import { addLeaseVerbs } from "./etcdctl/leases.ts";
 import { addLockVerbs } from "./etcdctl/locks.ts";
 import { addMemberVerbs, addMoveLeaderVerb } from "./etcdctl/members.ts";
 import { addMirrorVerb } from "./etcdctl/mirror.ts";
-import { type GlobalFlags, Session } from "./etcdctl/session.ts";
-import { endpointsFrom } from "./etcdctl/srv-endpoints.ts";
 import { addTxnVerb } from "./etcdctl/txn.ts";
 import { addWatchVerb } from "./etcdctl/watch.ts";
 import { arrangeHelp } from "./etcdctl-help.ts";
-import { CtlError, ctlExit } from "./failure.ts";
+import { CtlError } from "./failure.ts";
 import { originalArguments } from "./raw-text.ts";
 
 const examples = `
@@ -45,35 +42,21 @@ export async function run(typed: readonly string[]): Promise<number> {
     process.stderr.write(`Error: ${error.message}\n`);
     return error.exitCode;
   }
-  let exitCode = 0;
   const dashes = argv.indexOf("--");
-  const program = newCommand("faultline etcdctl").description("read and change a cluster of Faultline or etcd");
+  const program = new CtlCommand("faultline etcdctl")
+    .exitOverride()
+    .description("read and change a cluster of Faultline or etcd");
   addGlobalFlags(program);
   program.addHelpText("after", examples);
-  const act: CommandContext["act"] = async (body) => {
-    const transport = transportOf(program);
-    const flags = program.opts<GlobalFlags & Parameters<typeof endpointsFrom>[0]>();
-    const session = new Session({ ...flags, endpoints: await endpointsFrom(flags) }, transport);
-    if (flags.debug === true) process.stderr.write(variablesText(program));
-    exitCode = ctlExit.error;
-    try {
-      const ended = await body(session);
-      exitCode = typeof ended === "number" ? ended : 0;
-    } finally {
-      session.close();
-      if (exitCode !== 0) await session.printCauses();
-    }
-  };
-  const context: CommandContext = { program, act, afterDashes: dashes < 0 ? undefined : argv.slice(dashes + 1) };
-  for (const add of commandGroups) add(context);
+  for (const add of commandGroups) add(program, dashes < 0 ? undefined : argv.slice(dashes + 1));
   arrangeHelp(program);
   const own = dashes < 0 || !takesCommand(argv) ? argv : argv.slice(0, dashes);
   const v2 = process.env["ETCDCTL_API"] === "2" ? await import("./v2/etcdctl.ts") : undefined;
   const hint = async () => (await import("./v2/hints.ts")).todaysCommand(program, argv);
-  return (await v2?.runV2(program, argv)) ?? runTool(program, own, () => exitCode, hint);
+  return (await v2?.runV2(program, argv)) ?? runTool(program, own, () => program.exitCode, hint);
 }
 
-const commandGroups: readonly ((context: CommandContext) => void)[] = [
+const commandGroups: readonly ((program: CtlCommand, afterDashes: readonly string[] | undefined) => void)[] = [
   addKeyVerbs,
   addTxnVerb,
   addWatchVerb,
@@ -90,10 +73,10 @@ const commandGroups: readonly ((context: CommandContext) => void)[] = [
   addUserVerbs,
   addRoleVerbs,
   addVersion,
-  ({ program }) => addCompletionVerb(program, "etcdctl"),
+  (program) => addCompletionVerb(program, "etcdctl"),
 ];
 
-function addVersion({ program }: CommandContext): void {
+function addVersion(program: CtlCommand): void {
   const [major, minor] = etcdVersion.split(".");
   program
     .command("version")

@@ -6,56 +6,50 @@ import { type Permission, Permission_Type as PermissionType } from "../../../cor
 import { Auth, type AuthRoleGetResponse, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { badArguments, CtlError } from "../failure.ts";
 import { rawText } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { readPassword } from "./input.ts";
 import { afterPrefix, type RangeFlags, rangeOf } from "./operands.ts";
 import { fieldLine, goQuote, headerFields, print, write } from "./print.ts";
 import type { Answered, Session } from "./session.ts";
 
-export function addAuthVerbs({ program, act }: CommandContext): void {
+export function addAuthVerbs(program: CtlCommand): void {
   const auth = program.command("auth").description("enable or disable authentication");
   auth
     .command("enable")
     .description("enable authentication; grants the role root to the user root if it lacks it")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.authEnable, {}).catch(async (error: unknown) => {
-          if (!(error instanceof CtlError) || error.message !== "etcdserver: root user does not have root role")
-            throw error;
-          await ensureRootRole(session);
-          return session.call(Auth.method.authEnable, {});
-        });
-        print(session.flags.writeOut, answer, {
-          simple: () => "Authentication Enabled\n",
-          fields: () => headerFields(answer.message.header),
-        });
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Auth.method.authEnable, {}).catch(async (error: unknown) => {
+        if (!(error instanceof CtlError) || error.message !== "etcdserver: root user does not have root role")
+          throw error;
+        await ensureRootRole(session);
+        return session.call(Auth.method.authEnable, {});
+      });
+      print(session.flags.writeOut, answer, {
+        simple: () => "Authentication Enabled\n",
+        fields: () => headerFields(answer.message.header),
+      });
+    });
   auth
     .command("disable")
     .description("disable authentication")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.authDisable, {});
-        print(session.flags.writeOut, answer, {
-          simple: () => "Authentication Disabled\n",
-          fields: () => headerFields(answer.message.header),
-        });
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Auth.method.authDisable, {});
+      print(session.flags.writeOut, answer, {
+        simple: () => "Authentication Disabled\n",
+        fields: () => headerFields(answer.message.header),
+      });
+    });
   auth
     .command("status")
     .description("print whether authentication is enabled")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.authStatus, {});
-        const { header, enabled, authRevision } = answer.message;
-        print(session.flags.writeOut, answer, {
-          simple: () => `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
-          fields: () => headerFields(header) + fieldLine("Enabled", enabled) + fieldLine("AuthRevision", authRevision),
-        });
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Auth.method.authStatus, {});
+      const { header, enabled, authRevision } = answer.message;
+      print(session.flags.writeOut, answer, {
+        simple: () => `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
+        fields: () => headerFields(header) + fieldLine("Enabled", enabled) + fieldLine("AuthRevision", authRevision),
+      });
+    });
 }
 
 /** Prints the answer to a change, which contains only a header. */
@@ -78,7 +72,7 @@ async function ensureRootRole(session: Session): Promise<void> {
 
 // ---- users -----------------------------------------------------------------------------------------------------
 
-export function addUserVerbs({ program, act }: CommandContext): void {
+export function addUserVerbs(program: CtlCommand): void {
   const user = program.command("user").description("manage users");
   user
     .command("add")
@@ -91,8 +85,8 @@ export function addUserVerbs({ program, act }: CommandContext): void {
     )
     .option("--new-user-password <password>", "password of the new user")
     .option("--no-password", "create a user without a password, who authenticates by certificate")
-    .action((operand: string, flags: { interactive: string; newUserPassword?: string; password: boolean }) =>
-      act(async (session) => {
+    .withSession(
+      async (session, operand: string, flags: { interactive: string; newUserPassword?: string; password: boolean }) => {
         const colon = operand.indexOf(":");
         const name = colon < 0 ? operand : operand.slice(0, colon);
         const noPassword = flags.password === false;
@@ -103,54 +97,48 @@ export function addUserVerbs({ program, act }: CommandContext): void {
         if (name === "") throw badArguments("empty user name is not allowed");
         const answer = await session.call(Auth.method.userAdd, { name, password, options: { noPassword } });
         printChange(session, answer, `User ${name} created\n`);
-      }),
+      },
     );
   user
     .command("get")
     .description("print the roles of a user")
     .argument("<user>")
     .option("--detail", "also print the permissions of the roles")
-    .action((name: string, { detail }: { readonly detail?: boolean }) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.userGet, { name });
-        const { header, roles } = answer.message;
-        if (detail === true) {
-          write(`User: ${name}\n`);
-          for (const role of roles) {
-            const found = await session.call(Auth.method.roleGet, { role });
-            write("\n");
-            printRole(session, role, found);
-          }
-          return;
+    .withSession(async (session, name: string, { detail }: { readonly detail?: boolean }) => {
+      const answer = await session.call(Auth.method.userGet, { name });
+      const { header, roles } = answer.message;
+      if (detail === true) {
+        write(`User: ${name}\n`);
+        for (const role of roles) {
+          const found = await session.call(Auth.method.roleGet, { role });
+          write("\n");
+          printRole(session, role, found);
         }
-        print(session.flags.writeOut, answer, {
-          simple: () => `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join("")}\n`,
-          fields: () => headerFields(header) + roles.map((role) => fieldLine("Role", `"${role}"`)).join(""),
-        });
-      }),
-    );
+        return;
+      }
+      print(session.flags.writeOut, answer, {
+        simple: () => `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join("")}\n`,
+        fields: () => headerFields(header) + roles.map((role) => fieldLine("Role", `"${role}"`)).join(""),
+      });
+    });
   user
     .command("list")
     .description("list all users")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.userList, {});
-        print(session.flags.writeOut, answer, {
-          simple: () => answer.message.users.map((name) => `${name}\n`).join(""),
-          fields: () => `${headerFields(answer.message.header)}"Users" :${quotedList(answer.message.users)}\n`,
-        });
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Auth.method.userList, {});
+      print(session.flags.writeOut, answer, {
+        simple: () => answer.message.users.map((name) => `${name}\n`).join(""),
+        fields: () => `${headerFields(answer.message.header)}"Users" :${quotedList(answer.message.users)}\n`,
+      });
+    });
   user
     .command("delete")
     .description("delete a user")
     .argument("<user>")
-    .action((name: string) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.userDelete, { name });
-        printChange(session, answer, `User ${name} deleted\n`);
-      }),
-    );
+    .withSession(async (session, name: string) => {
+      const answer = await session.call(Auth.method.userDelete, { name });
+      printChange(session, answer, `User ${name} deleted\n`);
+    });
   user
     .command("passwd")
     .description("change the password of a user")
@@ -160,37 +148,31 @@ export function addUserVerbs({ program, act }: CommandContext): void {
       "ask for the password at the terminal; false: read it from standard input",
       "true",
     )
-    .action((name: string, { interactive }: { readonly interactive: string }) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.userChangePassword, {
-          name,
-          password: await passwordOf(name, interactive),
-        });
-        printChange(session, answer, "Password updated\n");
-      }),
-    );
+    .withSession(async (session, name: string, { interactive }: { readonly interactive: string }) => {
+      const answer = await session.call(Auth.method.userChangePassword, {
+        name,
+        password: await passwordOf(name, interactive),
+      });
+      printChange(session, answer, "Password updated\n");
+    });
   user
     .command("grant-role")
     .description("grant a role to a user")
     .argument("<user>")
     .argument("<role>")
-    .action((name: string, role: string) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.userGrantRole, { user: name, role });
-        printChange(session, answer, `Role ${role} is granted to user ${name}\n`);
-      }),
-    );
+    .withSession(async (session, name: string, role: string) => {
+      const answer = await session.call(Auth.method.userGrantRole, { user: name, role });
+      printChange(session, answer, `Role ${role} is granted to user ${name}\n`);
+    });
   user
     .command("revoke-role")
     .description("revoke a role from a user")
     .argument("<user>")
     .argument("<role>")
-    .action((name: string, role: string) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.userRevokeRole, { name, role });
-        printChange(session, answer, `Role ${role} is revoked from user ${name}\n`);
-      }),
-    );
+    .withSession(async (session, name: string, role: string) => {
+      const answer = await session.call(Auth.method.userRevokeRole, { name, role });
+      printChange(session, answer, `Role ${role} is revoked from user ${name}\n`);
+    });
 }
 
 /** Asks twice at a terminal, without echo. Otherwise reads one line of standard input. */
@@ -210,50 +192,42 @@ const permissionTypes: { readonly [word: string]: PermissionType } = {
   readwrite: PermissionType.READWRITE,
 };
 
-export function addRoleVerbs({ program, act }: CommandContext): void {
+export function addRoleVerbs(program: CtlCommand): void {
   const role = program.command("role").description("manage roles and their permissions");
   role
     .command("add")
     .description("add a role")
     .argument("<role>")
-    .action((name: string) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.roleAdd, { name });
-        printChange(session, answer, `Role ${name} created\n`);
-      }),
-    );
+    .withSession(async (session, name: string) => {
+      const answer = await session.call(Auth.method.roleAdd, { name });
+      printChange(session, answer, `Role ${name} created\n`);
+    });
   role
     .command("delete")
     .description("delete a role")
     .argument("<role>")
-    .action((name: string) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.roleDelete, { role: name });
-        printChange(session, answer, `Role ${name} deleted\n`);
-      }),
-    );
+    .withSession(async (session, name: string) => {
+      const answer = await session.call(Auth.method.roleDelete, { role: name });
+      printChange(session, answer, `Role ${name} deleted\n`);
+    });
   role
     .command("get")
     .description("print the permissions of a role")
     .argument("<role>")
-    .action((name: string) =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.roleGet, { role: name });
-        printRole(session, name, answer);
-      }),
-    );
+    .withSession(async (session, name: string) => {
+      const answer = await session.call(Auth.method.roleGet, { role: name });
+      printRole(session, name, answer);
+    });
   role
     .command("list")
     .description("list all roles")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Auth.method.roleList, {});
-        print(session.flags.writeOut, answer, {
-          simple: () => answer.message.roles.map((name) => `${name}\n`).join(""),
-          fields: () => `${headerFields(answer.message.header)}"Roles" :${quotedList(answer.message.roles)}\n`,
-        });
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Auth.method.roleList, {});
+      print(session.flags.writeOut, answer, {
+        simple: () => answer.message.roles.map((name) => `${name}\n`).join(""),
+        fields: () => `${headerFields(answer.message.header)}"Roles" :${quotedList(answer.message.roles)}\n`,
+      });
+    });
   role
     .command("grant-permission")
     .description("grant a role a permission for a key or a range of keys")
@@ -263,8 +237,8 @@ export function addRoleVerbs({ program, act }: CommandContext): void {
     .argument("[range-end]")
     .option("--prefix", "all keys with this prefix")
     .option("--from-key", "all keys greater than or equal to this one")
-    .action((name: string, type: string, key: string, end: string | undefined, flags: RangeFlags) =>
-      act(async (session) => {
+    .withSession(
+      async (session, name: string, type: string, key: string, end: string | undefined, flags: RangeFlags) => {
         const permType = permissionTypes[type.toLowerCase()];
         if (permType === undefined)
           throw badArguments(`invalid permission type: ${type}; use read, write or readwrite`);
@@ -273,7 +247,7 @@ export function addRoleVerbs({ program, act }: CommandContext): void {
           perm: { permType, ...rangeOf(key, end, flags) },
         });
         printChange(session, answer, `Role ${name} updated\n`);
-      }),
+      },
     );
   role
     .command("revoke-permission")
@@ -283,13 +257,11 @@ export function addRoleVerbs({ program, act }: CommandContext): void {
     .argument("[range-end]")
     .option("--prefix", "all keys with this prefix")
     .option("--from-key", "all keys greater than or equal to this one")
-    .action((name: string, key: string, end: string | undefined, flags: RangeFlags) =>
-      act(async (session) => {
-        const range = rangeOf(key, end, flags);
-        const answer = await session.call(Auth.method.roleRevokePermission, { role: name, ...range });
-        printChange(session, answer, `${revokedText(range.key, range.rangeEnd)} is revoked from role ${name}\n`);
-      }),
-    );
+    .withSession(async (session, name: string, key: string, end: string | undefined, flags: RangeFlags) => {
+      const range = rangeOf(key, end, flags);
+      const answer = await session.call(Auth.method.roleRevokePermission, { role: name, ...range });
+      printChange(session, answer, `${revokedText(range.key, range.rangeEnd)} is revoked from role ${name}\n`);
+    });
 }
 
 const isOpen = (rangeEnd: Uint8Array): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;

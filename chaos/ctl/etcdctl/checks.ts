@@ -4,12 +4,11 @@
  * interrupted.
  */
 import { randomBytes } from "node:crypto";
-import type { Command } from "commander";
 import { KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Progress } from "../../../reports/cli/command.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { type LoadResult, runLoad } from "./load.ts";
 import { type RangeFlags, rangeOf } from "./operands.ts";
 import { write } from "./print.ts";
@@ -51,9 +50,9 @@ interface CheckFlags {
   readonly autoDefrag?: boolean;
 }
 
-export function addCheckVerbs({ program, act }: CommandContext): void {
+export function addCheckVerbs(program: CtlCommand): void {
   const check = program.command("check").description("measure whether a cluster can handle a load");
-  const withFlags = (command: Command, prefix: string): Command =>
+  const withFlags = (command: CtlCommand, prefix: string): CtlCommand =>
     command
       .option("--load <size>", "size of the load: s, m, l or xl", "s")
       .option("--prefix <prefix>", "prefix of the keys that the check writes; it must be empty", prefix)
@@ -61,14 +60,12 @@ export function addCheckVerbs({ program, act }: CommandContext): void {
       .option("--auto-defrag", "defragment all endpoints afterwards");
   withFlags(check.command("perf"), "/etcdctl-check-perf/")
     .description("write 150, 1000, 8000 or 15000 keys per second for 60 seconds, then check throughput and latency")
-    .action((flags: CheckFlags) =>
-      act((session) => checkPerf(session, flags, loadOf(perfLoads, flags.load), perfSeconds)),
-    );
+    .withSession((session, flags: CheckFlags) => checkPerf(session, flags, loadOf(perfLoads, flags.load), perfSeconds));
   withFlags(check.command("datascale"), "/etcdctl-check-datascale/")
     .description(
       "write 10,000, 100,000, 1 million or 3 million keys of 1 KiB and print how much memory the member needs for them",
     )
-    .action((flags: CheckFlags) => act((session) => checkDataScale(session, flags, loadOf(dataLoads, flags.load))));
+    .withSession((session, flags: CheckFlags) => checkDataScale(session, flags, loadOf(dataLoads, flags.load)));
 }
 
 function loadOf<Load>(loads: { readonly [name: string]: Load }, name: string): Load {

@@ -15,7 +15,7 @@ import {
 import { sizeText } from "../../client/size-text.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { plain } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { countFrom } from "./operands.ts";
 import { fieldLine, goJson, headerFields, idText, jsonOfValue, print, tableText, unsupported, write } from "./print.ts";
 import { type Answered, type Session, streamErrorText } from "./session.ts";
@@ -25,92 +25,80 @@ interface ClusterFlag {
 }
 const clusterOption = ["--cluster", "use all endpoints that the members advertise"] as const;
 
-export function addEndpointVerbs({ program, act }: CommandContext): void {
+export function addEndpointVerbs(program: CtlCommand): void {
   const endpoint = program.command("endpoint").description("check single endpoints");
   endpoint
     .command("health")
     .description("check whether each endpoint serves requests")
     .option(...clusterOption)
-    .action(({ cluster }: ClusterFlag) =>
-      act(async (session) => printHealth(session, await session.endpointsOf(cluster))),
-    );
+    .withSession(async (session, { cluster }: ClusterFlag) => printHealth(session, await session.endpointsOf(cluster)));
   endpoint
     .command("status")
     .description("print the status of each endpoint")
     .option(...clusterOption)
-    .action(({ cluster }: ClusterFlag) =>
-      act(async (session) => printStatus(session, await session.endpointsOf(cluster))),
-    );
+    .withSession(async (session, { cluster }: ClusterFlag) => printStatus(session, await session.endpointsOf(cluster)));
   endpoint
     .command("hashkv")
     .description("print the hash of the key history of each endpoint")
     .option(...clusterOption)
     .option("--rev <revision>", "hash the history up to this revision; 0: all revisions", "0")
-    .action(({ cluster, rev }: ClusterFlag & { readonly rev: string }) =>
-      act(async (session) => printHashes(session, await session.endpointsOf(cluster), countFrom("revision", rev))),
+    .withSession(async (session, { cluster, rev }: ClusterFlag & { readonly rev: string }) =>
+      printHashes(session, await session.endpointsOf(cluster), countFrom("revision", rev)),
     );
 }
 
-export function addMaintenanceVerbs({ program, act }: CommandContext): void {
+export function addMaintenanceVerbs(program: CtlCommand): void {
   program
     .command("defrag")
     .description("return unused space of the members' backends to the file system")
     .option(...clusterOption)
-    .action(({ cluster }: ClusterFlag) =>
-      act(async (session) => {
-        let failed = false;
-        for (const each of await session.endpointsOf(cluster)) {
-          const began = performance.now();
-          const error = await session.callAt(each, Maintenance.method.defragment, {}, defragmentMs).then(ok, failureOf);
-          if (error === undefined) write(`Finished defragmenting etcd member[${each}]. took ${tookText(began)}\n`);
-          else process.stderr.write(`Failed to defragment etcd member[${each}] (${error})\n`);
-          failed ||= error !== undefined;
-        }
-        return failed ? ctlExit.error : 0;
-      }),
-    );
+    .withSession(async (session, { cluster }: ClusterFlag) => {
+      let failed = false;
+      for (const each of await session.endpointsOf(cluster)) {
+        const began = performance.now();
+        const error = await session.callAt(each, Maintenance.method.defragment, {}, defragmentMs).then(ok, failureOf);
+        if (error === undefined) write(`Finished defragmenting etcd member[${each}]. took ${tookText(began)}\n`);
+        else process.stderr.write(`Failed to defragment etcd member[${each}] (${error})\n`);
+        failed ||= error !== undefined;
+      }
+      return failed ? ctlExit.error : 0;
+    });
 
   const alarm = program.command("alarm").description("list and disarm alarms");
   alarm
     .command("list")
     .description("list all alarms")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Maintenance.method.alarm, { action: AlarmAction.GET });
-        printAlarms(session, answer);
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Maintenance.method.alarm, { action: AlarmAction.GET });
+      printAlarms(session, answer);
+    });
   alarm
     .command("disarm")
     .description("disarm all alarms")
-    .action(() =>
-      act(async (session) => {
-        const { message } = await session.call(Maintenance.method.alarm, { action: AlarmAction.GET });
-        for (const { memberID, alarm: type } of message.alarms) {
-          const answer = await session.call(Maintenance.method.alarm, {
-            action: AlarmAction.DEACTIVATE,
-            memberID,
-            alarm: type,
-          });
-          printAlarms(session, answer);
-        }
-      }),
-    );
+    .withSession(async (session) => {
+      const { message } = await session.call(Maintenance.method.alarm, { action: AlarmAction.GET });
+      for (const { memberID, alarm: type } of message.alarms) {
+        const answer = await session.call(Maintenance.method.alarm, {
+          action: AlarmAction.DEACTIVATE,
+          memberID,
+          alarm: type,
+        });
+        printAlarms(session, answer);
+      }
+    });
 
   const downgrade = program.command("downgrade").description("downgrade a cluster by one minor version");
   for (const [verb, action, description] of downgrades) {
     const command = downgrade.command(verb).description(description);
     if (verb !== "cancel") command.argument("<version>", "for example 3.5");
-    command.action((version: string | object) =>
-      act(async (session) => {
-        const wanted = typeof version === "string" ? version : "";
-        const answer = await session.call(Maintenance.method.downgrade, { action, version: wanted });
-        print(session.flags.writeOut, answer, {
-          simple: () => `Downgrade ${verb} success, cluster version ${answer.message.version}\n`,
-          fields: () => headerFields(answer.message.header) + fieldLine("Version", jsonOfValue(answer.message.version)),
-        });
-      }),
-    );
+    command.withSession(async (session, version: string | object) => {
+      const wanted = typeof version === "string" ? version : "";
+      const answer = await session.call(Maintenance.method.downgrade, { action, version: wanted });
+      print(session.flags.writeOut, answer, {
+        simple: () => `Downgrade ${verb} success, cluster version ${answer.message.version}\n`,
+        fields: () => headerFields(answer.message.header) + fieldLine("Version", jsonOfValue(answer.message.version)),
+      });
+    });
   }
 }
 
@@ -339,31 +327,29 @@ async function printHashes(session: Session, endpoints: readonly string[], revis
 const pageBytes = 512;
 const digestBytes = 32;
 
-export function addSnapshotVerb({ program, act }: CommandContext): void {
+export function addSnapshotVerb(program: CtlCommand): void {
   const snapshot = program.command("snapshot").description("save a snapshot of a member");
   snapshot
     .command("save")
     .description("save the backend of one member to a file; etcdutl snapshot shows and restores such files")
     .argument("<filename>")
-    .action((typed: string) =>
-      act(async (session) => {
-        const path = plain(typed);
-        const { endpoints } = session;
-        if (endpoints.length !== 1) {
-          const text = `snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`;
-          throw new CtlError(text, ctlExit.interrupted);
-        }
-        const { isSameFile } = await outputModule();
-        // A message on standard output would become a part of the snapshot.
-        const tell = isSameFile(path, "/dev/stdout") ? (text: string) => process.stderr.write(text) : write;
-        const version = await save(session, path).catch((error: unknown) => {
-          if (error instanceof Error) throw new CtlError(error.message, ctlExit.interrupted);
-          throw error;
-        });
-        tell(`Snapshot saved at ${path}\n`);
-        if (version !== "") tell(`Server version ${version}\n`);
-      }),
-    );
+    .withSession(async (session, typed: string) => {
+      const path = plain(typed);
+      const { endpoints } = session;
+      if (endpoints.length !== 1) {
+        const text = `snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`;
+        throw new CtlError(text, ctlExit.interrupted);
+      }
+      const { isSameFile } = await outputModule();
+      // A message on standard output would become a part of the snapshot.
+      const tell = isSameFile(path, "/dev/stdout") ? (text: string) => process.stderr.write(text) : write;
+      const version = await save(session, path).catch((error: unknown) => {
+        if (error instanceof Error) throw new CtlError(error.message, ctlExit.interrupted);
+        throw error;
+      });
+      tell(`Snapshot saved at ${path}\n`);
+      if (version !== "") tell(`Server version ${version}\n`);
+    });
 }
 
 const outputModule = () => import("../../../reports/files/output.ts");

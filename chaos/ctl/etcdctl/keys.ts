@@ -18,7 +18,7 @@ import {
 import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { type DecodeFlags, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { bytesOf } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { readInput } from "./input.ts";
 import { countFrom, leaseIdFrom, type RangeFlags, rangeOf } from "./operands.ts";
 import { bytesLine, fieldLine, goJson, goQuote, headerFields, keyValueFields, keyValueLines, print } from "./print.ts";
@@ -88,7 +88,7 @@ export const delOptions: readonly Option[] = [
   new Option("--range", "treat the two keys as a range"),
 ];
 
-export function addKeyVerbs({ program, act }: CommandContext): void {
+export function addKeyVerbs(program: CtlCommand): void {
   const get = program
     .command("get")
     .description("print a key or a range of keys")
@@ -97,27 +97,31 @@ export function addKeyVerbs({ program, act }: CommandContext): void {
   for (const option of getOptions) get.addOption(option);
   get.option("--stream", "receive the keys in several messages; requires etcd 3.7");
   get.addOption(decodeOption());
-  get.action(
-    (key: string, rangeEnd: string | undefined, flags: GetFlags & DecodeFlags & { readonly stream?: boolean }) =>
-      act(async (session) => {
-        const { writeOut, hex } = session.flags;
-        if (flags.countOnly === true && writeOut === "simple")
-          throw badArguments("--count-only is only for `--write-out=fields`");
-        if (flags.printValueOnly === true && flags.keysOnly === true)
-          throw badArguments("only one of --keys-only and --print-value-only may be set");
-        const decoder = await loadDecoder(flags, writeOut);
-        const request = rangeRequest(key, rangeEnd, flags);
-        const answer = await (flags.stream === true
-          ? streamedRange(session, request)
-          : session.call(KV.method.range, request));
-        const { message } = answer;
-        print(writeOut, answer, {
-          simple: () =>
-            rangeLines(decoder ? { ...message, kvs: message.kvs.map(decoder.withYaml) } : message, flags, hex),
-          json: () => goJson(answer.schema, message, decoder?.jsonFields),
-          fields: () => rangeFields(message),
-        });
-      }),
+  get.withSession(
+    async (
+      session,
+      key: string,
+      rangeEnd: string | undefined,
+      flags: GetFlags & DecodeFlags & { readonly stream?: boolean },
+    ) => {
+      const { writeOut, hex } = session.flags;
+      if (flags.countOnly === true && writeOut === "simple")
+        throw badArguments("--count-only is only for `--write-out=fields`");
+      if (flags.printValueOnly === true && flags.keysOnly === true)
+        throw badArguments("only one of --keys-only and --print-value-only may be set");
+      const decoder = await loadDecoder(flags, writeOut);
+      const request = rangeRequest(key, rangeEnd, flags);
+      const answer = await (flags.stream === true
+        ? streamedRange(session, request)
+        : session.call(KV.method.range, request));
+      const { message } = answer;
+      print(writeOut, answer, {
+        simple: () =>
+          rangeLines(decoder ? { ...message, kvs: message.kvs.map(decoder.withYaml) } : message, flags, hex),
+        json: () => goJson(answer.schema, message, decoder?.jsonFields),
+        fields: () => rangeFields(message),
+      });
+    },
   );
 
   const put = program
@@ -126,19 +130,17 @@ export function addKeyVerbs({ program, act }: CommandContext): void {
     .argument("<key>")
     .argument("[value]", "read from standard input if absent");
   for (const option of putOptions) put.addOption(option);
-  put.action((key: string, value: string | undefined, flags: PutFlags) =>
-    act(async (session) => {
-      if (flags.ignoreValue === true && value !== undefined)
-        throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
-      const bytes =
-        flags.ignoreValue === true ? Buffer.alloc(0) : value === undefined ? await readValue() : bytesOf(value);
-      const answer = await session.call(KV.method.put, putRequest(key, bytes, flags));
-      print(session.flags.writeOut, answer, {
-        simple: () => putLines(answer.message, session.flags),
-        fields: () => putFields(answer.message),
-      });
-    }),
-  );
+  put.withSession(async (session, key: string, value: string | undefined, flags: PutFlags) => {
+    if (flags.ignoreValue === true && value !== undefined)
+      throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
+    const bytes =
+      flags.ignoreValue === true ? Buffer.alloc(0) : value === undefined ? await readValue() : bytesOf(value);
+    const answer = await session.call(KV.method.put, putRequest(key, bytes, flags));
+    print(session.flags.writeOut, answer, {
+      simple: () => putLines(answer.message, session.flags),
+      fields: () => putFields(answer.message),
+    });
+  });
 
   const del = program
     .command("del")
@@ -146,17 +148,15 @@ export function addKeyVerbs({ program, act }: CommandContext): void {
     .argument("<key>")
     .argument("[range-end]");
   for (const option of delOptions) del.addOption(option);
-  del.action((key: string, rangeEnd: string | undefined, flags: DelFlags) =>
-    act(async (session) => {
-      const request = deleteRequest(key, rangeEnd, flags);
-      await warnOfRange(key, rangeEnd, flags);
-      const answer = await session.call(KV.method.deleteRange, request);
-      print(session.flags.writeOut, answer, {
-        simple: () => deleteLines(answer.message, session.flags),
-        fields: () => deleteFields(answer.message),
-      });
-    }),
-  );
+  del.withSession(async (session, key: string, rangeEnd: string | undefined, flags: DelFlags) => {
+    const request = deleteRequest(key, rangeEnd, flags);
+    await warnOfRange(key, rangeEnd, flags);
+    const answer = await session.call(KV.method.deleteRange, request);
+    print(session.flags.writeOut, answer, {
+      simple: () => deleteLines(answer.message, session.flags),
+      fields: () => deleteFields(answer.message),
+    });
+  });
 
   program
     .command("compaction")
@@ -164,13 +164,11 @@ export function addKeyVerbs({ program, act }: CommandContext): void {
     .description("discard the history before a revision")
     .argument("<revision>")
     .option("--physical", "wait until the history is deleted from the backend")
-    .action((revision: string, { physical }: { readonly physical?: boolean }) =>
-      act(async (session) => {
-        const number = countFrom("revision", revision);
-        await session.call(KV.method.compact, { revision: number, physical: physical === true });
-        process.stdout.write(`compacted revision ${number}\n`);
-      }),
-    );
+    .withSession(async (session, revision: string, { physical }: { readonly physical?: boolean }) => {
+      const number = countFrom("revision", revision);
+      await session.call(KV.method.compact, { revision: number, physical: physical === true });
+      process.stdout.write(`compacted revision ${number}\n`);
+    });
 }
 
 /** Standard input as a value. An empty input is refused: a failed command in a pipe must not empty the key. */

@@ -11,107 +11,97 @@ import {
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { rawText } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { countFrom, leaseIdFrom } from "./operands.ts";
 import { fieldLine, flatHeaderJson, goQuote, headerFields, leaseText, print } from "./print.ts";
 import { type Session, streamErrorText } from "./session.ts";
 
-export function addLeaseVerbs({ program, act }: CommandContext): void {
+export function addLeaseVerbs(program: CtlCommand): void {
   const lease = program.command("lease").description("manage leases, which delete their keys when they expire");
   lease
     .command("grant")
     .description("grant a lease with this time to live in seconds")
     .argument("<ttl>")
-    .action((ttl: string) =>
-      act(async (session) => {
-        const answer = await session
-          .call(Lease.method.leaseGrant, { TTL: countFrom("TTL", ttl) })
-          .catch(rethrownAs("failed to grant lease"));
-        const { header, ID, TTL, error } = answer.message;
-        print(session.flags.writeOut, answer, {
-          simple: () => `lease ${leaseText(ID)} granted with TTL(${TTL}s)\n`,
-          fields: () => headerFields(header) + fieldLine("ID", ID) + fieldLine("TTL", TTL),
-          json: () => `{${flatHeaderJson(header)},"ID":${ID},"TTL":${TTL},"Error":${JSON.stringify(error)}}`,
-        });
-      }),
-    );
+    .withSession(async (session, ttl: string) => {
+      const answer = await session
+        .call(Lease.method.leaseGrant, { TTL: countFrom("TTL", ttl) })
+        .catch(rethrownAs("failed to grant lease"));
+      const { header, ID, TTL, error } = answer.message;
+      print(session.flags.writeOut, answer, {
+        simple: () => `lease ${leaseText(ID)} granted with TTL(${TTL}s)\n`,
+        fields: () => headerFields(header) + fieldLine("ID", ID) + fieldLine("TTL", TTL),
+        json: () => `{${flatHeaderJson(header)},"ID":${ID},"TTL":${TTL},"Error":${JSON.stringify(error)}}`,
+      });
+    });
   lease
     .command("revoke")
     .description("revoke a lease and delete its keys")
     .argument("<lease-id>")
-    .action((id: string) =>
-      act(async (session) => {
-        const ID = leaseIdFrom(id);
-        const answer = await session.call(Lease.method.leaseRevoke, { ID }).catch(rethrownAs("failed to revoke lease"));
-        print(session.flags.writeOut, answer, {
-          simple: () => `lease ${leaseText(ID)} revoked\n`,
-          fields: () => headerFields(answer.message.header),
-        });
-      }),
-    );
+    .withSession(async (session, id: string) => {
+      const ID = leaseIdFrom(id);
+      const answer = await session.call(Lease.method.leaseRevoke, { ID }).catch(rethrownAs("failed to revoke lease"));
+      print(session.flags.writeOut, answer, {
+        simple: () => `lease ${leaseText(ID)} revoked\n`,
+        fields: () => headerFields(answer.message.header),
+      });
+    });
   lease
     .command("timetolive")
     .description("print the remaining time of a lease")
     .argument("<lease-id>")
     .option("--keys", "also print its keys")
-    .action((id: string, { keys }: { readonly keys?: boolean }) =>
-      act(async (session) => {
-        const answer = await session.call(Lease.method.leaseTimeToLive, { ID: leaseIdFrom(id), keys: keys === true });
-        const { header, ID, TTL, grantedTTL, keys: attached } = answer.message;
-        print(session.flags.writeOut, answer, {
-          simple: () => {
-            if (grantedTTL === 0n && TTL === -1n) return `lease ${leaseText(ID)} already expired\n`;
-            const list = attached.map(rawText).join(" ");
-            const shown = keys === true ? `, attached keys([${list}])` : "";
-            return `lease ${leaseText(ID)} granted with TTL(${grantedTTL}s), remaining(${TTL}s)${shown}\n`;
-          },
-          fields: () =>
-            headerFields(header) +
-            fieldLine("ID", ID) +
-            fieldLine("TTL", TTL) +
-            fieldLine("GrantedTTL", grantedTTL) +
-            attached.map((key) => fieldLine("Key", goQuote(key))).join(""),
-          json: () => {
-            const list = attached.map((key) => `"${Buffer.from(key).toString("base64")}"`).join(",");
-            const shown = attached.length === 0 ? "null" : `[${list}]`;
-            return `{${flatHeaderJson(header)},"id":${ID},"ttl":${TTL},"granted-ttl":${grantedTTL},"keys":${shown}}`;
-          },
-        });
-      }),
-    );
+    .withSession(async (session, id: string, { keys }: { readonly keys?: boolean }) => {
+      const answer = await session.call(Lease.method.leaseTimeToLive, { ID: leaseIdFrom(id), keys: keys === true });
+      const { header, ID, TTL, grantedTTL, keys: attached } = answer.message;
+      print(session.flags.writeOut, answer, {
+        simple: () => {
+          if (grantedTTL === 0n && TTL === -1n) return `lease ${leaseText(ID)} already expired\n`;
+          const list = attached.map(rawText).join(" ");
+          const shown = keys === true ? `, attached keys([${list}])` : "";
+          return `lease ${leaseText(ID)} granted with TTL(${grantedTTL}s), remaining(${TTL}s)${shown}\n`;
+        },
+        fields: () =>
+          headerFields(header) +
+          fieldLine("ID", ID) +
+          fieldLine("TTL", TTL) +
+          fieldLine("GrantedTTL", grantedTTL) +
+          attached.map((key) => fieldLine("Key", goQuote(key))).join(""),
+        json: () => {
+          const list = attached.map((key) => `"${Buffer.from(key).toString("base64")}"`).join(",");
+          const shown = attached.length === 0 ? "null" : `[${list}]`;
+          return `{${flatHeaderJson(header)},"id":${ID},"ttl":${TTL},"granted-ttl":${grantedTTL},"keys":${shown}}`;
+        },
+      });
+    });
   lease
     .command("list")
     .description("list all leases")
-    .action(() =>
-      act(async (session) => {
-        const answer = await session.call(Lease.method.leaseLeases, {});
-        const { header, leases } = answer.message;
-        print(session.flags.writeOut, answer, {
-          simple: () => `found ${leases.length} leases\n${leases.map(({ ID }) => `${leaseText(ID)}\n`).join("")}`,
-          fields: () => headerFields(header) + leases.map(({ ID }) => fieldLine("ID", ID)).join(""),
-          json: () => `{${flatHeaderJson(header)},"leases":[${leases.map(({ ID }) => `{"id":${ID}}`).join(",")}]}`,
-        });
-      }),
-    );
+    .withSession(async (session) => {
+      const answer = await session.call(Lease.method.leaseLeases, {});
+      const { header, leases } = answer.message;
+      print(session.flags.writeOut, answer, {
+        simple: () => `found ${leases.length} leases\n${leases.map(({ ID }) => `${leaseText(ID)}\n`).join("")}`,
+        fields: () => headerFields(header) + leases.map(({ ID }) => fieldLine("ID", ID)).join(""),
+        json: () => `{${flatHeaderJson(header)},"leases":[${leases.map(({ ID }) => `{"id":${ID}}`).join(",")}]}`,
+      });
+    });
   lease
     .command("keep-alive")
     .description("renew a lease until interrupted")
     .argument("<lease-id>")
     .option("--once", "renew it once")
-    .action((id: string, { once }: { readonly once?: boolean }) =>
-      act(async (session) => {
-        const ID = leaseIdFrom(id);
-        if (once === true) {
-          const renewed = await renewOnce(session, ID);
-          if (renewed.TTL <= 0n) throw new CtlError("etcdserver: requested lease not found", ctlExit.badConnection);
-          printRenewed(session, renewed);
-          return undefined;
-        }
-        await keepAlive(session, ID, (renewed) => printRenewed(session, renewed));
-        process.stdout.write(`lease ${leaseText(ID)} expired or revoked.\n`);
+    .withSession(async (session, id: string, { once }: { readonly once?: boolean }) => {
+      const ID = leaseIdFrom(id);
+      if (once === true) {
+        const renewed = await renewOnce(session, ID);
+        if (renewed.TTL <= 0n) throw new CtlError("etcdserver: requested lease not found", ctlExit.badConnection);
+        printRenewed(session, renewed);
         return undefined;
-      }),
-    );
+      }
+      await keepAlive(session, ID, (renewed) => printRenewed(session, renewed));
+      process.stdout.write(`lease ${leaseText(ID)} expired or revoked.\n`);
+      return undefined;
+    });
 }
 
 /** Rethrows an error with the failed action in front. */

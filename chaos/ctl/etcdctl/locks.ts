@@ -10,7 +10,7 @@ import { Election, LeaderResponseSchema } from "../../../core/wire/gen/v3electio
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
 import { badArguments, CtlError } from "../failure.ts";
 import { bytesOf, plain } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { keepAlive } from "./leases.ts";
 import { countFrom } from "./operands.ts";
 import { bytesLine, keyValueLines, write } from "./print.ts";
@@ -20,38 +20,37 @@ import { type Session, streamErrorText } from "./session.ts";
 const patienceMs = Number.POSITIVE_INFINITY;
 const electionTtlSeconds = 60;
 
-export function addLockVerbs({ program, act, afterDashes }: CommandContext): void {
+/** @param afterDashes the words after a bare `--` on the command line */
+export function addLockVerbs(program: CtlCommand, afterDashes: readonly string[] | undefined): void {
   program
     .command("lock")
     .description("hold a lock until interrupted, or while a command runs")
     .argument("<name>")
     .argument("[command...]", "command to run, with ETCD_LOCK_KEY and ETCD_LOCK_REV set")
     .option("--ttl <seconds>", "time to live of the lease that holds the lock", "10")
-    .action((name: string, typed: readonly string[], { ttl }: { readonly ttl: string }) =>
-      act(async (session) => {
-        const command = [...typed, ...(afterDashes ?? [])];
-        const lease = await holdLease(session, countFrom("TTL", ttl), "session expired");
-        try {
-          const asked = session.callAt(
-            first(session),
-            Lock.method.lock,
-            { name: bytesOf(name), lease: lease.id },
-            patienceMs,
-          );
-          const granted = await lease.during(asked);
-          if (granted === undefined) throw new CtlError("context canceled");
-          const { key, header } = granted.message;
-          if (command.length === 0) {
-            write(Buffer.concat([bytesLine(key, session.flags.hex), Buffer.from("\n")]));
-            await lease.until;
-            return undefined;
-          }
-          return await lease.during(runHolding(command, { key, revision: header?.revision ?? 0n }));
-        } finally {
-          await lease.giveUp();
+    .withSession(async (session, name: string, typed: readonly string[], { ttl }: { readonly ttl: string }) => {
+      const command = [...typed, ...(afterDashes ?? [])];
+      const lease = await holdLease(session, countFrom("TTL", ttl), "session expired");
+      try {
+        const asked = session.callAt(
+          first(session),
+          Lock.method.lock,
+          { name: bytesOf(name), lease: lease.id },
+          patienceMs,
+        );
+        const granted = await lease.during(asked);
+        if (granted === undefined) throw new CtlError("context canceled");
+        const { key, header } = granted.message;
+        if (command.length === 0) {
+          write(Buffer.concat([bytesLine(key, session.flags.hex), Buffer.from("\n")]));
+          await lease.until;
+          return undefined;
         }
-      }),
-    );
+        return await lease.during(runHolding(command, { key, revision: header?.revision ?? 0n }));
+      } finally {
+        await lease.giveUp();
+      }
+    });
 
   program
     .command("elect")
@@ -59,8 +58,8 @@ export function addLockVerbs({ program, act, afterDashes }: CommandContext): voi
     .argument("<name>")
     .argument("[proposal]")
     .option("-l, --listen", "print each new leader")
-    .action((name: string, proposal: string | undefined, { listen }: { readonly listen?: boolean }) =>
-      act(async (session) => {
+    .withSession(
+      async (session, name: string, proposal: string | undefined, { listen }: { readonly listen?: boolean }) => {
         if (listen === true) {
           await observe(session, name);
           return;
@@ -85,7 +84,7 @@ export function addLockVerbs({ program, act, afterDashes }: CommandContext): voi
         } finally {
           await lease.giveUp();
         }
-      }),
+      },
     );
 }
 

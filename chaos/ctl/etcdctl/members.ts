@@ -6,38 +6,40 @@ import { Cluster, Maintenance, type Member, type ResponseHeader } from "../../..
 import { findMember, isMemberId } from "../../client/member-names.ts";
 import { listOf } from "../../member/flags/urls.ts";
 import { badArguments, CtlError } from "../failure.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { memberIdFrom } from "./operands.ts";
 import { fieldLine, goJson, headerFields, idText, paddedId, print, tableText } from "./print.ts";
 import type { Answered, Session } from "./session.ts";
 
-export function addMemberVerbs({ program, act }: CommandContext): void {
+export function addMemberVerbs(program: CtlCommand): void {
   const member = program.command("member").description("manage the members of the cluster");
   member
     .command("list")
     .description("list all members")
     .option("--consistency <mode>", "l (linearizable) or s (serializable)", "l")
-    .action(({ consistency }: { readonly consistency: string }) =>
-      act(async (session) => {
-        const answer = await session.call(Cluster.method.memberList, { linearizable: consistency !== "s" });
-        const { header, members } = answer.message;
-        const rows = members.map(rowOf);
-        print(session.flags.writeOut, answer, {
-          simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
-          fields: () => headerFields(header) + members.map(fieldsOf).join(""),
-          json: () => membersJson(session, answer),
-          table: () => tableText(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], rows),
-        });
-      }),
-    );
+    .withSession(async (session, { consistency }: { readonly consistency: string }) => {
+      const answer = await session.call(Cluster.method.memberList, { linearizable: consistency !== "s" });
+      const { header, members } = answer.message;
+      const rows = members.map(rowOf);
+      print(session.flags.writeOut, answer, {
+        simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
+        fields: () => headerFields(header) + members.map(fieldsOf).join(""),
+        json: () => membersJson(session, answer),
+        table: () => tableText(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], rows),
+      });
+    });
   member
     .command("add")
     .description("add a member; start it afterwards with --initial-cluster-state existing")
     .argument("<name>")
     .option("--peer-urls <list>", "comma-separated peer URLs of the member", "")
     .option("--learner", "add it as a learner, which has no vote until it is promoted")
-    .action((name: string, { peerUrls, learner }: { readonly peerUrls: string; readonly learner?: boolean }) =>
-      act(async (session) => {
+    .withSession(
+      async (
+        session,
+        name: string,
+        { peerUrls, learner }: { readonly peerUrls: string; readonly learner?: boolean },
+      ) => {
         const peerURLs = urlsOf(peerUrls);
         const answer = await session.call(Cluster.method.memberAdd, { peerURLs, isLearner: learner === true });
         const { header, member: added, members } = answer.message;
@@ -60,42 +62,36 @@ export function addMemberVerbs({ program, act }: CommandContext): void {
           json: () => membersJson(session, answer),
           fields: () => headerFields(header) + (added === undefined ? "" : fieldsOf(added)),
         });
-      }),
+      },
     );
   member
     .command("remove")
     .description("remove a member permanently")
     .argument("<member>", "its ID or unique name")
-    .action((id: string) =>
-      act(async (session) => {
-        const ID = await idOfMember(session, id);
-        const answer = await session.call(Cluster.method.memberRemove, { ID });
-        printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} removed from`);
-      }),
-    );
+    .withSession(async (session, id: string) => {
+      const ID = await idOfMember(session, id);
+      const answer = await session.call(Cluster.method.memberRemove, { ID });
+      printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} removed from`);
+    });
   member
     .command("update")
     .description("change the peer URLs of a member")
     .argument("<member>", "its ID or unique name")
     .option("--peer-urls <list>", "comma-separated new peer URLs", "")
-    .action((id: string, { peerUrls }: { readonly peerUrls: string }) =>
-      act(async (session) => {
-        const ID = await idOfMember(session, id);
-        const answer = await session.call(Cluster.method.memberUpdate, { ID, peerURLs: urlsOf(peerUrls) });
-        printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} updated in`);
-      }),
-    );
+    .withSession(async (session, id: string, { peerUrls }: { readonly peerUrls: string }) => {
+      const ID = await idOfMember(session, id);
+      const answer = await session.call(Cluster.method.memberUpdate, { ID, peerURLs: urlsOf(peerUrls) });
+      printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} updated in`);
+    });
   member
     .command("promote")
     .description("promote a learner to a voting member")
     .argument("<member>", "its ID or unique name")
-    .action((id: string) =>
-      act(async (session) => {
-        const ID = await idOfMember(session, id);
-        const answer = await session.call(Cluster.method.memberPromote, { ID });
-        printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} promoted in`);
-      }),
-    );
+    .withSession(async (session, id: string) => {
+      const ID = await idOfMember(session, id);
+      const answer = await session.call(Cluster.method.memberPromote, { ID });
+      printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} promoted in`);
+    });
 }
 
 /** A text with so many hexadecimal digits is an id and needs no member list. Names of containers have 12. */
@@ -132,22 +128,20 @@ function membersJson<Output extends DescMessage>(session: Session, { schema, mes
   return json.replace(/(?<="(?:cluster_id|member_id|ID)":)\d+/g, (id) => `"${idText(BigInt(id))}"`);
 }
 
-export function addMoveLeaderVerb({ program, act }: CommandContext): void {
+export function addMoveLeaderVerb(program: CtlCommand): void {
   program
     .command("move-leader")
     .description("transfer leadership to another member; --endpoints must include the leader")
     .argument("<member>", "its ID or unique name")
-    .action((id: string) =>
-      act(async (session) => {
-        const targetID = await idOfMember(session, id);
-        const { endpoint, leader } = await leaderOf(session);
-        const answer = await session.callAt(endpoint, Maintenance.method.moveLeader, { targetID });
-        print(session.flags.writeOut, answer, {
-          simple: () => `Leadership transferred from ${idText(leader)} to ${idText(targetID)}\n`,
-          fields: () => headerFields(answer.message.header),
-        });
-      }),
-    );
+    .withSession(async (session, id: string) => {
+      const targetID = await idOfMember(session, id);
+      const { endpoint, leader } = await leaderOf(session);
+      const answer = await session.callAt(endpoint, Maintenance.method.moveLeader, { targetID });
+      print(session.flags.writeOut, answer, {
+        simple: () => `Leadership transferred from ${idText(leader)} to ${idText(targetID)}\n`,
+        fields: () => headerFields(answer.message.header),
+      });
+    });
 }
 
 async function leaderOf(session: Session): Promise<{ readonly endpoint: string; readonly leader: bigint }> {

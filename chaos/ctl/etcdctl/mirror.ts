@@ -16,7 +16,7 @@ import { type Event, Event_EventType as EventType } from "../../../core/wire/gen
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, rawText } from "../raw-text.ts";
 import { switchOf } from "./arguments.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { newTransport } from "./global-flags.ts";
 import { countFrom, rangeOf } from "./operands.ts";
 import { write } from "./print.ts";
@@ -38,7 +38,7 @@ interface MirrorFlags {
 const pageKeys = 1000n;
 const totalEveryMs = 30_000;
 
-export function addMirrorVerb({ program, act }: CommandContext): void {
+export function addMirrorVerb(program: CtlCommand): void {
   program
     .command("make-mirror")
     .description("copy keys to another cluster and keep them up to date; prints the number of copied keys every 30 s")
@@ -54,34 +54,32 @@ export function addMirrorVerb({ program, act }: CommandContext): void {
     .option("--dest-insecure-transport <bool>", "use plain text for a destination without a scheme", "true")
     .option("--dest-user <user>", "user name at the destination, or name:password")
     .option("--dest-password <password>", "password of the user at the destination")
-    .action((destination: string, flags: MirrorFlags) =>
-      act(async (source) => {
-        const tls = {
-          ...given("cacert", flags.destCacert),
-          ...given("cert", flags.destCert),
-          ...given("key", flags.destKey),
-          insecureTransport: String(switchOf("--dest-insecure-transport", flags.destInsecureTransport)),
-        };
-        const target = new Session(
-          {
-            endpoints: [destination],
-            writeOut: "simple",
-            commandTimeout: source.flags.commandTimeout,
-            ...given("user", flags.destUser),
-            ...given("password", flags.destPassword),
-          },
-          newTransport(tls),
-        );
-        const mirror = new Mirror(source, target, flags);
-        const timer = setInterval(() => write(`${mirror.total}\n`), totalEveryMs);
-        try {
-          await mirror.run();
-        } finally {
-          clearInterval(timer);
-          target.close();
-        }
-      }),
-    );
+    .withSession(async (source, destination: string, flags: MirrorFlags) => {
+      const tls = {
+        ...given("cacert", flags.destCacert),
+        ...given("cert", flags.destCert),
+        ...given("key", flags.destKey),
+        insecureTransport: String(switchOf("--dest-insecure-transport", flags.destInsecureTransport)),
+      };
+      const target = new Session(
+        {
+          endpoints: [destination],
+          writeOut: "simple",
+          commandTimeout: source.flags.commandTimeout,
+          ...given("user", flags.destUser),
+          ...given("password", flags.destPassword),
+        },
+        newTransport(tls),
+      );
+      const mirror = new Mirror(source, target, flags);
+      const timer = setInterval(() => write(`${mirror.total}\n`), totalEveryMs);
+      try {
+        await mirror.run();
+      } finally {
+        clearInterval(timer);
+        target.close();
+      }
+    });
 }
 
 const given = <Name extends string>(name: Name, value: string | undefined): { readonly [name in Name]?: string } =>

@@ -18,7 +18,7 @@ import {
 } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { InputLines } from "./input.ts";
 import {
   deleteFields,
@@ -42,32 +42,30 @@ type CompareInit = MessageInitShape<typeof CompareSchema>;
 type OperationInit = MessageInitShape<typeof RequestOpSchema>;
 const invalid = (text: string): CtlError => new CtlError(text, ctlExit.invalidInput);
 
-export function addTxnVerb({ program, act }: CommandContext): void {
+export function addTxnVerb(program: CtlCommand): void {
   program
     .command("txn")
     .description("run a transaction: comparisons, then operations")
     .option("-i, --interactive", "print a prompt before each part")
-    .action(({ interactive }: { readonly interactive?: boolean }) =>
-      act(async (session) => {
-        const prompt = (text: string): void => void (interactive === true && process.stdout.write(`${text}\n`));
-        const lines = new InputLines();
-        try {
-          prompt("compares:");
-          const compare = await partOf(lines, compareOf);
-          prompt("success requests (get, put, del):");
-          const success = await partOf(lines, operationOf);
-          prompt("failure requests (get, put, del):");
-          const failure = await partOf(lines, operationOf);
-          const answer = await session.call(KV.method.txn, { compare, success, failure });
-          print(session.flags.writeOut, answer, {
-            simple: () => simple(answer.message, session.flags.hex),
-            fields: () => fields(answer.message),
-          });
-        } finally {
-          await lines.close();
-        }
-      }),
-    );
+    .withSession(async (session, { interactive }: { readonly interactive?: boolean }) => {
+      const prompt = (text: string): void => void (interactive === true && process.stdout.write(`${text}\n`));
+      const lines = new InputLines();
+      try {
+        prompt("compares:");
+        const compare = await partOf(lines, compareOf);
+        prompt("success requests (get, put, del):");
+        const success = await partOf(lines, operationOf);
+        prompt("failure requests (get, put, del):");
+        const failure = await partOf(lines, operationOf);
+        const answer = await session.call(KV.method.txn, { compare, success, failure });
+        print(session.flags.writeOut, answer, {
+          simple: () => simple(answer.message, session.flags.hex),
+          fields: () => fields(answer.message),
+        });
+      } finally {
+        await lines.close();
+      }
+    });
 }
 
 /** Reads lines up to an empty one, and parses each as soon as it is complete. */

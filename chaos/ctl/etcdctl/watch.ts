@@ -19,7 +19,7 @@ import { type Event, EventSchema, Event_EventType as EventType } from "../../../
 import { badArguments, CtlError, ctlExit } from "../failure.ts";
 import { type DecodeFlags, type Decoder, decodeOption, loadDecoder } from "../kubernetes/option.ts";
 import { plain } from "../raw-text.ts";
-import type { CommandContext } from "./command-context.ts";
+import type { CtlCommand } from "./command.ts";
 import { InputLines } from "./input.ts";
 import { countFrom, type RangeFlags, rangeOf, wordsOf } from "./operands.ts";
 import {
@@ -50,7 +50,8 @@ const watchOptions: readonly Option[] = [
   new OptionOf("--progress-notify", "print the revision periodically while there are no changes"),
 ];
 
-export function addWatchVerb({ program, act, afterDashes }: CommandContext): void {
+/** @param afterDashes the words after a bare `--` on the command line */
+export function addWatchVerb(program: CtlCommand, afterDashes: readonly string[] | undefined): void {
   const watch = program
     .command("watch")
     .description("print the changes of a key or a range of keys; a command after -- runs for each change")
@@ -62,17 +63,15 @@ export function addWatchVerb({ program, act, afterDashes }: CommandContext): voi
     );
   for (const option of watchOptions) watch.addOption(option);
   watch.addOption(decodeOption());
-  watch.action((key: string | undefined, rangeEnd: string | undefined, flags: WatchFlags) =>
-    act(async (session) => {
-      const operands = [key, rangeEnd].filter((each) => each !== undefined);
-      const watched = flags.interactive === true ? undefined : watchedRange(operands);
-      const decoder = await loadDecoder(flags, session.flags.writeOut);
-      const stream = new WatchStream(session, decoder, await session.bidi(Watch.method.watch, { requireLeader: true }));
-      if (watched === undefined) return interactive(stream);
-      stream.add(watched.key, watched.rangeEnd, flags, afterDashes);
-      return stream.ended;
-    }),
-  );
+  watch.withSession(async (session, key: string | undefined, rangeEnd: string | undefined, flags: WatchFlags) => {
+    const operands = [key, rangeEnd].filter((each) => each !== undefined);
+    const watched = flags.interactive === true ? undefined : watchedRange(operands);
+    const decoder = await loadDecoder(flags, session.flags.writeOut);
+    const stream = new WatchStream(session, decoder, await session.bidi(Watch.method.watch, { requireLeader: true }));
+    if (watched === undefined) return interactive(stream);
+    stream.add(watched.key, watched.rangeEnd, flags, afterDashes);
+    return stream.ended;
+  });
 }
 
 /** Returns the range of the operands. Without operands, variables set it. @throws CtlError if both are missing */
