@@ -1,9 +1,8 @@
 /*
  * The commands auth, user and role. Passwords come from a flag, from standard input, or from the terminal without echo.
  */
-import type { DescMessage } from "@bufbuild/protobuf";
 import { type Permission, Permission_Type as PermissionType } from "../../../core/wire/gen/authpb/auth_pb.ts";
-import { Auth, type AuthRoleGetResponse, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { Auth, type AuthRoleGetResponse } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { badArguments, CtlError } from "../failure.ts";
 import { rawText } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
@@ -24,20 +23,14 @@ export function addAuthVerbs(program: CtlCommand): void {
         await ensureRootRole(session);
         return session.call(Auth.method.authEnable, {});
       });
-      print(session.flags.writeOut, answer, {
-        simple: () => "Authentication Enabled\n",
-        fields: () => headerFields(answer.message.header),
-      });
+      print(session, answer, { simple: () => "Authentication Enabled\n" });
     });
   auth
     .command("disable")
     .description("disable authentication")
     .withSession(async (session) => {
       const answer = await session.call(Auth.method.authDisable, {});
-      print(session.flags.writeOut, answer, {
-        simple: () => "Authentication Disabled\n",
-        fields: () => headerFields(answer.message.header),
-      });
+      print(session, answer, { simple: () => "Authentication Disabled\n" });
     });
   auth
     .command("status")
@@ -45,20 +38,11 @@ export function addAuthVerbs(program: CtlCommand): void {
     .withSession(async (session) => {
       const answer = await session.call(Auth.method.authStatus, {});
       const { header, enabled, authRevision } = answer.message;
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
         fields: () => headerFields(header) + fieldLine("Enabled", enabled) + fieldLine("AuthRevision", authRevision),
       });
     });
-}
-
-/** Prints the answer to a change, which contains only a header. */
-function printChange<Output extends DescMessage>(
-  session: Session,
-  answer: Answered<Output> & { readonly message: { readonly header?: ResponseHeader | undefined } },
-  simple: string,
-): void {
-  print(session.flags.writeOut, answer, { simple: () => simple, fields: () => headerFields(answer.message.header) });
 }
 
 const quotedList = (names: readonly string[]): string => names.map((name) => ` ${goQuote(Buffer.from(name))}`).join("");
@@ -96,7 +80,7 @@ export function addUserVerbs(program: CtlCommand): void {
             (colon < 0 ? await passwordOf(name, flags.interactive) : operand.slice(colon + 1)));
         if (name === "") throw badArguments("empty user name is not allowed");
         const answer = await session.call(Auth.method.userAdd, { name, password, options: { noPassword } });
-        printChange(session, answer, `User ${name} created\n`);
+        print(session, answer, { simple: () => `User ${name} created\n` });
       },
     );
   user
@@ -116,7 +100,7 @@ export function addUserVerbs(program: CtlCommand): void {
         }
         return;
       }
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => `User: ${name}\nRoles:${roles.map((role) => ` ${role}`).join("")}\n`,
         fields: () => headerFields(header) + roles.map((role) => fieldLine("Role", `"${role}"`)).join(""),
       });
@@ -126,7 +110,7 @@ export function addUserVerbs(program: CtlCommand): void {
     .description("list all users")
     .withSession(async (session) => {
       const answer = await session.call(Auth.method.userList, {});
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => answer.message.users.map((name) => `${name}\n`).join(""),
         fields: () => `${headerFields(answer.message.header)}"Users" :${quotedList(answer.message.users)}\n`,
       });
@@ -137,7 +121,7 @@ export function addUserVerbs(program: CtlCommand): void {
     .argument("<user>")
     .withSession(async (session, name: string) => {
       const answer = await session.call(Auth.method.userDelete, { name });
-      printChange(session, answer, `User ${name} deleted\n`);
+      print(session, answer, { simple: () => `User ${name} deleted\n` });
     });
   user
     .command("passwd")
@@ -153,7 +137,7 @@ export function addUserVerbs(program: CtlCommand): void {
         name,
         password: await passwordOf(name, interactive),
       });
-      printChange(session, answer, "Password updated\n");
+      print(session, answer, { simple: () => "Password updated\n" });
     });
   user
     .command("grant-role")
@@ -162,7 +146,7 @@ export function addUserVerbs(program: CtlCommand): void {
     .argument("<role>")
     .withSession(async (session, name: string, role: string) => {
       const answer = await session.call(Auth.method.userGrantRole, { user: name, role });
-      printChange(session, answer, `Role ${role} is granted to user ${name}\n`);
+      print(session, answer, { simple: () => `Role ${role} is granted to user ${name}\n` });
     });
   user
     .command("revoke-role")
@@ -171,7 +155,7 @@ export function addUserVerbs(program: CtlCommand): void {
     .argument("<role>")
     .withSession(async (session, name: string, role: string) => {
       const answer = await session.call(Auth.method.userRevokeRole, { name, role });
-      printChange(session, answer, `Role ${role} is revoked from user ${name}\n`);
+      print(session, answer, { simple: () => `Role ${role} is revoked from user ${name}\n` });
     });
 }
 
@@ -200,7 +184,7 @@ export function addRoleVerbs(program: CtlCommand): void {
     .argument("<role>")
     .withSession(async (session, name: string) => {
       const answer = await session.call(Auth.method.roleAdd, { name });
-      printChange(session, answer, `Role ${name} created\n`);
+      print(session, answer, { simple: () => `Role ${name} created\n` });
     });
   role
     .command("delete")
@@ -208,7 +192,7 @@ export function addRoleVerbs(program: CtlCommand): void {
     .argument("<role>")
     .withSession(async (session, name: string) => {
       const answer = await session.call(Auth.method.roleDelete, { role: name });
-      printChange(session, answer, `Role ${name} deleted\n`);
+      print(session, answer, { simple: () => `Role ${name} deleted\n` });
     });
   role
     .command("get")
@@ -223,7 +207,7 @@ export function addRoleVerbs(program: CtlCommand): void {
     .description("list all roles")
     .withSession(async (session) => {
       const answer = await session.call(Auth.method.roleList, {});
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => answer.message.roles.map((name) => `${name}\n`).join(""),
         fields: () => `${headerFields(answer.message.header)}"Roles" :${quotedList(answer.message.roles)}\n`,
       });
@@ -246,7 +230,7 @@ export function addRoleVerbs(program: CtlCommand): void {
           name,
           perm: { permType, ...rangeOf(key, end, flags) },
         });
-        printChange(session, answer, `Role ${name} updated\n`);
+        print(session, answer, { simple: () => `Role ${name} updated\n` });
       },
     );
   role
@@ -260,7 +244,9 @@ export function addRoleVerbs(program: CtlCommand): void {
     .withSession(async (session, name: string, key: string, end: string | undefined, flags: RangeFlags) => {
       const range = rangeOf(key, end, flags);
       const answer = await session.call(Auth.method.roleRevokePermission, { role: name, ...range });
-      printChange(session, answer, `${revokedText(range.key, range.rangeEnd)} is revoked from role ${name}\n`);
+      print(session, answer, {
+        simple: () => `${revokedText(range.key, range.rangeEnd)} is revoked from role ${name}\n`,
+      });
     });
 }
 
@@ -277,7 +263,7 @@ const typeName = (type: PermissionType): string =>
 
 function printRole(session: Session, name: string, answer: Answered<typeof Auth.method.roleGet.output>): void {
   const { header, perm } = answer.message;
-  print(session.flags.writeOut, answer, {
+  print(session, answer, {
     simple: () => roleLines(name, answer.message),
     // etcdctl prints two spaces after "PermType".
     fields: () =>

@@ -1,7 +1,7 @@
 /*
  * Commands for single endpoints: health, status, hash, defragmentation, alarms, downgrades and snapshots.
  */
-import { fromBinary } from "@bufbuild/protobuf";
+import { type DescMessage, fromBinary } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -17,7 +17,7 @@ import { CtlError, ctlExit } from "../failure.ts";
 import { plain } from "../raw-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { countFrom } from "./operands.ts";
-import { fieldLine, goJson, headerFields, idText, jsonOfValue, print, tableText, unsupported, write } from "./print.ts";
+import { fieldLine, goJson, headerFields, idText, jsonOfValue, print, printAs, tableText, write } from "./print.ts";
 import { type Answered, type Session, streamErrorText } from "./session.ts";
 
 interface ClusterFlag {
@@ -94,7 +94,7 @@ export function addMaintenanceVerbs(program: CtlCommand): void {
     command.withSession(async (session, version: string | object) => {
       const wanted = typeof version === "string" ? version : "";
       const answer = await session.call(Maintenance.method.downgrade, { action, version: wanted });
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => `Downgrade ${verb} success, cluster version ${answer.message.version}\n`,
         fields: () => headerFields(answer.message.header) + fieldLine("Version", jsonOfValue(answer.message.version)),
       });
@@ -123,7 +123,7 @@ const alarmName = (type: AlarmType): string =>
 
 function printAlarms(session: Session, answer: Answered<typeof Maintenance.method.alarm.output>): void {
   const { header, alarms } = answer.message;
-  print(session.flags.writeOut, answer, {
+  print(session, answer, {
     simple: () => alarms.map(alarmLine).join(""),
     fields: () =>
       headerFields(header) +
@@ -150,31 +150,28 @@ interface Health {
 
 async function printHealth(session: Session, endpoints: readonly string[]): Promise<number> {
   const all = await Promise.all(endpoints.map((endpoint) => healthOf(session, endpoint)));
-  const { writeOut } = session.flags;
-  if (writeOut === "json") {
-    const items = all.map(({ endpoint, isHealthy, took, error }) => {
-      const tail = error === "" ? "" : `,"error":${JSON.stringify(error)}`;
-      return `{"endpoint":${JSON.stringify(endpoint)},"health":${isHealthy},"took":"${took}"${tail}}`;
+  const rows = all.map(({ endpoint, isHealthy, took, error }) => [endpoint, String(isHealthy), took, error]);
+  if (session.flags.writeOut === "simple") for (const health of all) printHealthLine(health);
+  else
+    printAs(session.flags.writeOut, {
+      json: () => `[${all.map(healthJson).join(",")}]\n`,
+      table: () => tableText(["ENDPOINT", "HEALTH", "TOOK", "ERROR"], rows),
+      fields: () => all.map(healthFields).join(""),
     });
-    write(`[${items.join(",")}]\n`);
-  } else if (writeOut === "table") {
-    const rows = all.map(({ endpoint, isHealthy, took, error }) => [endpoint, String(isHealthy), took, error]);
-    write(tableText(["ENDPOINT", "HEALTH", "TOOK", "ERROR"], rows));
-  } else if (writeOut === "fields") {
-    for (const { endpoint, isHealthy, took, error } of all) {
-      write(
-        `${fieldLine("Endpoint", jsonOfValue(endpoint))}${fieldLine("Health", isHealthy)}${fieldLine("Took", took)}${fieldLine("Error", error)}\n`,
-      );
-    }
-  } else if (writeOut === "simple") {
-    for (const { endpoint, isHealthy, took, error } of all) {
-      if (isHealthy) write(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`);
-      else process.stderr.write(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
-    }
-  } else throw unsupported(writeOut);
   if (all.every(({ isHealthy }) => isHealthy)) return 0;
   throw new CtlError("unhealthy cluster");
 }
+
+function printHealthLine({ endpoint, isHealthy, took, error }: Health): void {
+  if (isHealthy) write(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`);
+  else process.stderr.write(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
+}
+
+const healthJson = ({ endpoint, isHealthy: health, took, error }: Health): string =>
+  JSON.stringify({ endpoint, health, took, ...(error !== "" && { error }) });
+
+const healthFields = ({ endpoint, isHealthy, took, error }: Health): string =>
+  `${fieldLine("Endpoint", jsonOfValue(endpoint))}${fieldLine("Health", isHealthy)}${fieldLine("Took", took)}${fieldLine("Error", error)}\n`;
 
 /**
  * An endpoint is healthy if a linearizable read succeeds and no alarm is active. A read that fails only for lack of
@@ -195,7 +192,15 @@ async function healthOf(session: Session, endpoint: string): Promise<Health> {
 
 // ---- status ----------------------------------------------------------------------------------------------------
 
-type Status = Answered<typeof Maintenance.method.status.output>;
+type AnswerOf<Output extends DescMessage> = Answered<Output> & { readonly endpoint: string };
+type Status = AnswerOf<typeof Maintenance.method.status.output>;
+
+function endpointsJson<Output extends DescMessage>(name: string, answers: readonly AnswerOf<Output>[]): string {
+  const itemOf = ({ endpoint, schema, message }: AnswerOf<Output>): string =>
+    `{"Endpoint":${JSON.stringify(endpoint)},"${name}":${goJson(schema, message)}}`;
+  return `[${answers.map(itemOf).join(",")}]\n`;
+}
+
 const statusTitles = [
   "ENDPOINT",
   "ID",
@@ -216,33 +221,22 @@ const statusTitles = [
 ];
 
 async function printStatus(session: Session, endpoints: readonly string[]): Promise<number> {
-  const found: { readonly endpoint: string; readonly status: Status }[] = [];
+  const found: Status[] = [];
   for (const endpoint of endpoints) {
     const status = await session.callAt(endpoint, Maintenance.method.status, {}).catch(failureOf);
-    if (typeof status !== "string") found.push({ endpoint, status });
+    if (typeof status !== "string") found.push({ ...status, endpoint });
     else process.stderr.write(`Failed to get the status of endpoint ${endpoint} (${status})\n`);
   }
-  const { writeOut } = session.flags;
-  if (writeOut === "json") {
-    const items = found.map(
-      ({ endpoint, status }) =>
-        `{"Endpoint":${JSON.stringify(endpoint)},"Status":${goJson(status.schema, status.message)}}`,
-    );
-    write(`[${items.join(",")}]\n`);
-  } else if (writeOut === "simple") write(found.map((each) => `${statusRow(each).join(", ")}\n`).join(""));
-  else if (writeOut === "table") write(tableText(statusTitles, found.map(statusRow)));
-  else if (writeOut === "fields") write(found.map(statusFields).join(""));
-  else throw unsupported(writeOut);
+  printAs(session.flags.writeOut, {
+    json: () => endpointsJson("Status", found),
+    simple: () => found.map((each) => `${statusRow(each).join(", ")}\n`).join(""),
+    table: () => tableText(statusTitles, found.map(statusRow)),
+    fields: () => found.map(statusFields).join(""),
+  });
   return found.length === endpoints.length ? 0 : ctlExit.error;
 }
 
-function statusRow({
-  endpoint,
-  status: { message },
-}: {
-  readonly endpoint: string;
-  readonly status: Status;
-}): string[] {
+function statusRow({ endpoint, message }: Status): string[] {
   const id = message.header?.memberId ?? 0n;
   const [size, inUse] = [Number(message.dbSize), Number(message.dbSizeInUse)];
   const unused = size === 0 ? 0 : 100 - Math.floor((inUse * 100) / size);
@@ -266,13 +260,7 @@ function statusRow({
   ];
 }
 
-function statusFields({
-  endpoint,
-  status: { message },
-}: {
-  readonly endpoint: string;
-  readonly status: Status;
-}): string {
+function statusFields({ endpoint, message }: Status): string {
   const quoted = (text: string): string => jsonOfValue(text);
   return [
     headerFields(message.header),
@@ -295,32 +283,23 @@ function statusFields({
 
 // ---- hashes ----------------------------------------------------------------------------------------------------
 
+type Hash = AnswerOf<typeof Maintenance.method.hashKV.output>;
+
 async function printHashes(session: Session, endpoints: readonly string[], revision: bigint): Promise<void> {
-  const found: { readonly endpoint: string; readonly hash: Answered<typeof Maintenance.method.hashKV.output> }[] = [];
+  const found: Hash[] = [];
   for (const endpoint of endpoints)
-    found.push({ endpoint, hash: await session.callAt(endpoint, Maintenance.method.hashKV, { revision }) });
-  const { writeOut } = session.flags;
-  const rows = found.map(({ endpoint, hash }) => [
-    endpoint,
-    String(hash.message.hash),
-    String(hash.message.hashRevision),
-  ]);
-  if (writeOut === "json") {
-    const items = found.map(
-      ({ endpoint, hash }) => `{"Endpoint":${JSON.stringify(endpoint)},"HashKV":${goJson(hash.schema, hash.message)}}`,
-    );
-    write(`[${items.join(",")}]\n`);
-  } else if (writeOut === "table") write(tableText(["ENDPOINT", "HASH", "HASH REVISION"], rows));
-  else if (writeOut === "simple") write(rows.map((row) => `${row.join(", ")}\n`).join(""));
-  else if (writeOut === "fields") {
-    for (const { endpoint, hash } of found) {
-      const { header, hash: value, compactRevision } = hash.message;
-      write(
-        `${headerFields(header)}${fieldLine("Endpoint", jsonOfValue(endpoint))}${fieldLine("Hash", value)}${fieldLine("CompactRevision", compactRevision)}\n`,
-      );
-    }
-  } else throw unsupported(writeOut);
+    found.push({ ...(await session.callAt(endpoint, Maintenance.method.hashKV, { revision })), endpoint });
+  const rows = found.map(({ endpoint, message }) => [endpoint, String(message.hash), String(message.hashRevision)]);
+  printAs(session.flags.writeOut, {
+    json: () => endpointsJson("HashKV", found),
+    simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
+    table: () => tableText(["ENDPOINT", "HASH", "HASH REVISION"], rows),
+    fields: () => found.map(hashFields).join(""),
+  });
 }
+
+const hashFields = ({ endpoint, message: { header, hash, compactRevision } }: Hash): string =>
+  `${headerFields(header)}${fieldLine("Endpoint", jsonOfValue(endpoint))}${fieldLine("Hash", hash)}${fieldLine("CompactRevision", compactRevision)}\n`;
 
 // ---- snapshot --------------------------------------------------------------------------------------------------
 

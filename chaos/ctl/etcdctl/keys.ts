@@ -115,7 +115,7 @@ export function addKeyVerbs(program: CtlCommand): void {
         ? streamedRange(session, request)
         : session.call(KV.method.range, request));
       const { message } = answer;
-      print(writeOut, answer, {
+      print(session, answer, {
         simple: () =>
           rangeLines(decoder ? { ...message, kvs: message.kvs.map(decoder.withYaml) } : message, flags, hex),
         json: () => goJson(answer.schema, message, decoder?.jsonFields),
@@ -136,7 +136,7 @@ export function addKeyVerbs(program: CtlCommand): void {
     const bytes =
       flags.ignoreValue === true ? Buffer.alloc(0) : value === undefined ? await readValue() : bytesOf(value);
     const answer = await session.call(KV.method.put, putRequest(key, bytes, flags));
-    print(session.flags.writeOut, answer, {
+    print(session, answer, {
       simple: () => putLines(answer.message, session.flags),
       fields: () => putFields(answer.message),
     });
@@ -152,7 +152,7 @@ export function addKeyVerbs(program: CtlCommand): void {
     const request = deleteRequest(key, rangeEnd, flags);
     await warnOfRange(key, rangeEnd, flags);
     const answer = await session.call(KV.method.deleteRange, request);
-    print(session.flags.writeOut, answer, {
+    print(session, answer, {
       simple: () => deleteLines(answer.message, session.flags),
       fields: () => deleteFields(answer.message),
     });

@@ -27,7 +27,7 @@ export function addLeaseVerbs(program: CtlCommand): void {
         .call(Lease.method.leaseGrant, { TTL: countFrom("TTL", ttl) })
         .catch(rethrownAs("failed to grant lease"));
       const { header, ID, TTL, error } = answer.message;
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => `lease ${leaseText(ID)} granted with TTL(${TTL}s)\n`,
         fields: () => headerFields(header) + fieldLine("ID", ID) + fieldLine("TTL", TTL),
         json: () => `{${flatHeaderJson(header)},"ID":${ID},"TTL":${TTL},"Error":${JSON.stringify(error)}}`,
@@ -40,10 +40,7 @@ export function addLeaseVerbs(program: CtlCommand): void {
     .withSession(async (session, id: string) => {
       const ID = leaseIdFrom(id);
       const answer = await session.call(Lease.method.leaseRevoke, { ID }).catch(rethrownAs("failed to revoke lease"));
-      print(session.flags.writeOut, answer, {
-        simple: () => `lease ${leaseText(ID)} revoked\n`,
-        fields: () => headerFields(answer.message.header),
-      });
+      print(session, answer, { simple: () => `lease ${leaseText(ID)} revoked\n` });
     });
   lease
     .command("timetolive")
@@ -53,7 +50,7 @@ export function addLeaseVerbs(program: CtlCommand): void {
     .withSession(async (session, id: string, { keys }: { readonly keys?: boolean }) => {
       const answer = await session.call(Lease.method.leaseTimeToLive, { ID: leaseIdFrom(id), keys: keys === true });
       const { header, ID, TTL, grantedTTL, keys: attached } = answer.message;
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => {
           if (grantedTTL === 0n && TTL === -1n) return `lease ${leaseText(ID)} already expired\n`;
           const list = attached.map(rawText).join(" ");
@@ -79,7 +76,7 @@ export function addLeaseVerbs(program: CtlCommand): void {
     .withSession(async (session) => {
       const answer = await session.call(Lease.method.leaseLeases, {});
       const { header, leases } = answer.message;
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => `found ${leases.length} leases\n${leases.map(({ ID }) => `${leaseText(ID)}\n`).join("")}`,
         fields: () => headerFields(header) + leases.map(({ ID }) => fieldLine("ID", ID)).join(""),
         json: () => `{${flatHeaderJson(header)},"leases":[${leases.map(({ ID }) => `{"id":${ID}}`).join(",")}]}`,
@@ -116,7 +113,7 @@ function printRenewed(session: Session, message: LeaseKeepAliveResponse): void {
   const { header, ID, TTL } = message;
   const bytes = toBinary(LeaseKeepAliveResponseSchema, message);
   print(
-    session.flags.writeOut,
+    session,
     { schema: LeaseKeepAliveResponseSchema, message, bytes },
     {
       simple: () => `lease ${leaseText(ID)} keepalived with TTL(${TTL})\n`,

@@ -21,7 +21,7 @@ export function addMemberVerbs(program: CtlCommand): void {
       const answer = await session.call(Cluster.method.memberList, { linearizable: consistency !== "s" });
       const { header, members } = answer.message;
       const rows = members.map(rowOf);
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => rows.map((row) => `${row.join(", ")}\n`).join(""),
         fields: () => headerFields(header) + members.map(fieldsOf).join(""),
         json: () => membersJson(session, answer),
@@ -44,7 +44,7 @@ export function addMemberVerbs(program: CtlCommand): void {
         const answer = await session.call(Cluster.method.memberAdd, { peerURLs, isLearner: learner === true });
         const { header, member: added, members } = answer.message;
         const addedId = added?.ID ?? 0n;
-        print(session.flags.writeOut, answer, {
+        print(session, answer, {
           simple: () => {
             const cluster = members.flatMap((each) =>
               each.peerURLs.map((url) => `${each.ID === addedId ? name : each.name}=${url}`),
@@ -71,7 +71,7 @@ export function addMemberVerbs(program: CtlCommand): void {
     .withSession(async (session, id: string) => {
       const ID = await idOfMember(session, id);
       const answer = await session.call(Cluster.method.memberRemove, { ID });
-      printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} removed from`);
+      printChange(session, answer, `Member ${paddedId(ID)} removed from`);
     });
   member
     .command("update")
@@ -81,7 +81,7 @@ export function addMemberVerbs(program: CtlCommand): void {
     .withSession(async (session, id: string, { peerUrls }: { readonly peerUrls: string }) => {
       const ID = await idOfMember(session, id);
       const answer = await session.call(Cluster.method.memberUpdate, { ID, peerURLs: urlsOf(peerUrls) });
-      printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} updated in`);
+      printChange(session, answer, `Member ${paddedId(ID)} updated in`);
     });
   member
     .command("promote")
@@ -90,7 +90,7 @@ export function addMemberVerbs(program: CtlCommand): void {
     .withSession(async (session, id: string) => {
       const ID = await idOfMember(session, id);
       const answer = await session.call(Cluster.method.memberPromote, { ID });
-      printChange(session, answer, answer.message.header, `Member ${paddedId(ID)} promoted in`);
+      printChange(session, answer, `Member ${paddedId(ID)} promoted in`);
     });
 }
 
@@ -110,13 +110,11 @@ async function idOfMember(session: Session, text: string): Promise<bigint> {
 
 function printChange<Output extends DescMessage>(
   session: Session,
-  answer: Answered<Output>,
-  header: ResponseHeader | undefined,
+  answer: Answered<Output> & { readonly message: { readonly header?: ResponseHeader | undefined } },
   what: string,
 ): void {
-  print(session.flags.writeOut, answer, {
-    simple: () => `${what} cluster ${paddedId(header?.clusterId ?? 0n)}\n`,
-    fields: () => headerFields(header),
+  print(session, answer, {
+    simple: () => `${what} cluster ${paddedId(answer.message.header?.clusterId ?? 0n)}\n`,
     json: () => membersJson(session, answer),
   });
 }
@@ -137,9 +135,8 @@ export function addMoveLeaderVerb(program: CtlCommand): void {
       const targetID = await idOfMember(session, id);
       const { endpoint, leader } = await leaderOf(session);
       const answer = await session.callAt(endpoint, Maintenance.method.moveLeader, { targetID });
-      print(session.flags.writeOut, answer, {
+      print(session, answer, {
         simple: () => `Leadership transferred from ${idText(leader)} to ${idText(targetID)}\n`,
-        fields: () => headerFields(answer.message.header),
       });
     });
 }

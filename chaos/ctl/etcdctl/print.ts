@@ -9,47 +9,38 @@ import type { ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.
 import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
 import { CtlError, ctlExit } from "../failure.ts";
 import { bytesOf, characterBytes } from "../raw-text.ts";
-import type { Answered, Format } from "./session.ts";
+import type { Answered, Format, Session } from "./session.ts";
 
-/** The text of one answer in each format. An absent format is printed generically, or refused. */
-export interface AnswerFormats {
+/** Prints the text for the requested format. @throws CtlError if there is none */
+export function printAs(format: Format, texts: { readonly [Name in Format]?: () => string | Buffer }): void {
+  const text = texts[format];
+  if (text === undefined) throw new CtlError(`${format} not supported as output format`, ctlExit.badFeature);
+  write(text());
+}
+
+/** The text of one answer in each format. */
+interface AnswerFormats {
   readonly simple: () => string | Buffer;
+  /** Absent: only the header. */
   readonly fields?: () => string;
+  /** Absent: the message, as Go encodes it. */
   readonly json?: () => string;
   readonly table?: () => string;
 }
 
-/** Prints one answer in the requested format. */
+/** Prints one answer in the format of the session. */
 export function print<Output extends DescMessage>(
-  format: Format,
-  answer: Answered<Output>,
-  looks: AnswerFormats,
+  { flags }: Session,
+  answer: Answered<Output> & { readonly message: { readonly header?: ResponseHeader | undefined } },
+  { json = () => goJson(answer.schema, answer.message), ...texts }: AnswerFormats,
 ): void {
-  switch (format) {
-    case "simple":
-      write(looks.simple());
-      return;
-    case "json":
-      write(`${looks.json === undefined ? goJson(answer.schema, answer.message) : looks.json()}\n`);
-      return;
-    case "protobuf":
-      write(Buffer.from(answer.bytes));
-      return;
-    case "fields":
-      if (looks.fields === undefined) throw unsupported(format);
-      write(looks.fields());
-      return;
-    case "table":
-      if (looks.table === undefined) throw unsupported(format);
-      write(looks.table());
-      return;
-    default:
-      unreachable(format);
-  }
+  printAs(flags.writeOut, {
+    fields: () => headerFields(answer.message.header),
+    json: () => `${json()}\n`,
+    protobuf: () => Buffer.from(answer.bytes),
+    ...texts,
+  });
 }
-
-export const unsupported = (format: Format): CtlError =>
-  new CtlError(`${format} not supported as output format`, ctlExit.badFeature);
 
 export function write(text: string | Buffer): void {
   if (text.length > 0) process.stdout.write(typeof text === "string" ? bytesOf(text) : text);

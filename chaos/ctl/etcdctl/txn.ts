@@ -58,7 +58,7 @@ export function addTxnVerb(program: CtlCommand): void {
         prompt("failure requests (get, put, del):");
         const failure = await partOf(lines, operationOf);
         const answer = await session.call(KV.method.txn, { compare, success, failure });
-        print(session.flags.writeOut, answer, {
+        print(session, answer, {
           simple: () => simple(answer.message, session.flags.hex),
           fields: () => fields(answer.message),
         });

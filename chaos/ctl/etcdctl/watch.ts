@@ -6,7 +6,6 @@ import { spawn } from "node:child_process";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ClientDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { Command, type Option, Option as OptionOf } from "commander";
-import { unreachable } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import {
   ResponseHeaderSchema,
@@ -31,8 +30,7 @@ import {
   jsonOfValue,
   keyValueFields,
   keyValueLines,
-  unsupported,
-  write,
+  printAs,
 } from "./print.ts";
 import { type Session, streamErrorText } from "./session.ts";
 
@@ -178,25 +176,15 @@ class WatchStream {
 
   #print(response: WatchResponse): void {
     const { writeOut, hex } = this.#session.flags;
-    switch (writeOut) {
-      case "simple":
-        if (response.events.length === 0) write(`progress notify: ${response.header?.revision ?? 0n}\n`);
-        write(Buffer.concat(response.events.map((event) => eventLines(event, hex, this.#decoder))));
-        return;
-      case "fields":
-        write(headerFields(response.header) + response.events.map(eventFields).join(""));
-        return;
-      case "json":
-        write(`${responseJson(response, this.#decoder)}\n`);
-        return;
-      case "protobuf":
-        write(Buffer.from(toBinary(WatchResponseSchema, response)));
-        return;
-      case "table":
-        throw unsupported(writeOut);
-      default:
-        unreachable(writeOut);
-    }
+    printAs(writeOut, {
+      simple: () =>
+        response.events.length === 0
+          ? `progress notify: ${response.header?.revision ?? 0n}\n`
+          : Buffer.concat(response.events.map((event) => eventLines(event, hex, this.#decoder))),
+      fields: () => headerFields(response.header) + response.events.map(eventFields).join(""),
+      json: () => `${responseJson(response, this.#decoder)}\n`,
+      protobuf: () => Buffer.from(toBinary(WatchResponseSchema, response)),
+    });
   }
 
   #canceled(reason: string): void {
