@@ -39,7 +39,6 @@ import { hashKvOf, type SnapshotStatus, statusOf } from "./snapshot-status.ts";
 import { copyOwner, requireOutside } from "./staging.ts";
 import type { ConvertFlags } from "./stock/convert.ts";
 
-const exitError = 1;
 const formats = ["simple", "json", "fields", "table"] as const;
 type Format = (typeof formats)[number];
 
@@ -48,7 +47,6 @@ type Format = (typeof formats)[number];
  * @returns etcdutl's exit code
  */
 export function run(argv: readonly string[]): Promise<number> {
-  let exitCode = 0;
   const program = newCommand("faultline etcdutl");
   program
     .description("work on snapshot files and data directories while no member uses them")
@@ -62,20 +60,17 @@ export function run(argv: readonly string[]): Promise<number> {
       "after",
       "\nExamples:\n  faultline etcdutl snapshot status backup.db -w json\n  faultline etcdutl snapshot restore backup.db --data-dir m1.etcd\n",
     );
-  const done = (body: () => void | Promise<void>): Promise<void> =>
-    guarded(body, (code) => {
-      exitCode = code;
-    });
+  const format = (): Format => program.opts<{ writeOut: Format }>().writeOut;
   const snapshot = program.command("snapshot").description("show and restore snapshot files");
-  addStatus(snapshot, () => program.opts<{ writeOut: Format }>().writeOut, done);
-  addRestore(snapshot, done);
-  addConvert(program, done);
+  addStatus(snapshot, format);
+  addRestore(snapshot);
+  addConvert(program);
   program
     .command("defrag")
     .description("rewrite the backend of a data directory without unused space")
     .requiredOption("--data-dir <directory>", "data directory of a stopped member")
     .action(({ dataDir }: { readonly dataDir: string }) =>
-      done(() => defragmentOffline(dataDir, program.opts<{ timeout: number }>().timeout)),
+      defragmentOffline(dataDir, program.opts<{ timeout: number }>().timeout),
     );
   program
     .command("hashkv")
@@ -87,9 +82,7 @@ export function run(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
       0,
     )
-    .action((path: string, { rev }: { readonly rev: number }) =>
-      done(() => printHash(path, rev, program.opts<{ writeOut: Format }>().writeOut)),
-    );
+    .action((path: string, { rev }: { readonly rev: number }) => printHash(path, rev, format()));
   program
     .command("migrate")
     .description("check the storage version of a data directory; 3.6 and 3.7 need no migration")
@@ -97,7 +90,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .requiredOption("--target-version <version>", "major and minor version, for example 3.6")
     .option("--force", "accepted for compatibility; has no effect")
     .action(({ dataDir, targetVersion }: { readonly dataDir: string; readonly targetVersion: string }) =>
-      done(() => migrate(dataDir, targetVersion)),
+      migrate(dataDir, targetVersion),
     );
   program
     .command("version")
@@ -106,30 +99,24 @@ export function run(argv: readonly string[]): Promise<number> {
       const [major, minor] = etcdVersion.split(".");
       process.stdout.write(`etcdutl version: ${etcdVersion}\nAPI version: ${major}.${minor}\n`);
     });
-  addInspectVerbs(program, done);
+  addInspectVerbs(program);
   addCompletionVerb(program, "etcdutl");
-  return runTool(program, argv, () => exitCode);
+  return runTool(program, argv, () => 0).catch(reportExpected);
 }
 
-type Done = (body: () => void | Promise<void>) => Promise<void>;
-
-/** Prints errors that the user can fix as one line and sets exit code 1. Other errors are bugs and are thrown. */
-async function guarded(body: () => void | Promise<void>, setExit: (code: number) => void): Promise<void> {
-  try {
-    await body();
-  } catch (error) {
-    const expected =
-      error instanceof SnapshotError ||
-      error instanceof BboltError ||
-      error instanceof ProtoError ||
-      error instanceof BackendError ||
-      error instanceof UsageError ||
-      (error instanceof Error && "syscall" in error);
-    if (!expected && !(error instanceof InvariantViolation)) throw error;
-    const text = expected ? error.message : `the snapshot has invalid content: ${error.message}`;
-    process.stderr.write(`Error: ${text}\n`);
-    setExit(exitError);
-  }
+/** Prints an error that the user can fix as one line, and returns the exit code. Other errors are bugs and are thrown. */
+function reportExpected(error: unknown): number {
+  const expected =
+    error instanceof SnapshotError ||
+    error instanceof BboltError ||
+    error instanceof ProtoError ||
+    error instanceof BackendError ||
+    error instanceof UsageError ||
+    (error instanceof Error && "syscall" in error);
+  if (!expected && !(error instanceof InvariantViolation)) throw error;
+  const text = expected ? error.message : `the snapshot has invalid content: ${error.message}`;
+  process.stderr.write(`Error: ${text}\n`);
+  return ctlExit.error;
 }
 
 function printHash(path: string, revision: number, format: Format): void {
@@ -164,22 +151,20 @@ function migrate(directory: string, target: string): void {
 
 // ---- snapshot status -----------------------------------------------------------------------------------------
 
-function addStatus(snapshot: Command, format: () => Format, done: Done): void {
+function addStatus(snapshot: Command, format: () => Format): void {
   snapshot
     .command("status")
     .description("check a snapshot file, then print its hash, revision, number of keys, size and storage version")
     .argument("<filename>")
-    .action((path: string) =>
-      done(() => {
-        const file = openSnapshot(path);
-        try {
-          file.checkIntegrity();
-          process.stdout.write(statusText(statusOf(file.database), format()));
-        } finally {
-          file.close();
-        }
-      }),
-    );
+    .action((path: string) => {
+      const file = openSnapshot(path);
+      try {
+        file.checkIntegrity();
+        process.stdout.write(statusText(statusOf(file.database), format()));
+      } finally {
+        file.close();
+      }
+    });
 }
 
 function statusText(status: SnapshotStatus, format: Format): string {
@@ -221,7 +206,7 @@ interface RestoreFlags {
   readonly markCompacted?: boolean;
 }
 
-function addRestore(snapshot: Command, done: Done): void {
+function addRestore(snapshot: Command): void {
   snapshot
     .command("restore")
     .description(
@@ -238,7 +223,7 @@ function addRestore(snapshot: Command, done: Done): void {
     .option("--bump-revision <n>", "increase the revision by this number", wholeNumber({ min: 0, max: 2 ** 52 }), 0)
     .option("--mark-compacted", "mark all revisions up to the new one as compacted; requires --bump-revision")
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility; has no effect")
-    .action((path: string, flags: RestoreFlags) => done(() => restoreFile(path, flags)));
+    .action((path: string, flags: RestoreFlags) => restoreFile(path, flags));
 }
 
 async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
@@ -283,7 +268,7 @@ async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
   log.info("restored snapshot", fields);
 }
 
-function addConvert(program: Command, done: Done): void {
+function addConvert(program: Command): void {
   program
     .command("convert")
     .description("convert the data directory of a stopped stock etcd for Faultline; etcd's files are kept")
@@ -292,12 +277,10 @@ function addConvert(program: Command, done: Done): void {
     .option("--name <name>", "name of the member (default: the one that wrote the directory)")
     .option("--initial-cluster <list>", "all members of the converted cluster (default: etcd's voters)")
     .option("--dry-run", "print the result, to compare the members, and leave the directory to etcd")
-    .action((flags: ConvertFlags) =>
-      done(async () => {
-        const { convert } = await import("./stock/convert.ts");
-        process.stdout.write(await convert(flags));
-      }),
-    );
+    .action(async (flags: ConvertFlags) => {
+      const { convert } = await import("./stock/convert.ts");
+      process.stdout.write(await convert(flags));
+    });
 }
 
 // ---- defrag --------------------------------------------------------------------------------------------------

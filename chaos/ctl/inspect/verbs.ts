@@ -23,8 +23,7 @@ type SpaceFlags = { readonly depth: number; readonly limit: number; readonly htm
 
 const count = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
-/** @param done runs the body of a command and reports its errors */
-export function addInspectVerbs(program: Command, done: (body: () => Promise<void>) => Promise<void>): void {
+export function addInspectVerbs(program: Command): void {
   const inspect = program.command("inspect").description("show the contents of a data directory or snapshot file");
   const format = (): Format => program.opts<{ writeOut: Format }>().writeOut;
   const print = (limit: number, produce: (emit: Emit) => void): void => printRows({ format: format(), limit }, produce);
@@ -45,40 +44,34 @@ export function addInspectVerbs(program: Command, done: (body: () => Promise<voi
       .argument("[key]", "default: all keys")
       .option("--prefix", "all keys with this prefix")
       .option("--rev <revision>", revision, count, 0)
-      .action((path: string, key: string | undefined, flags: KeyFlags) =>
-        done(async () => {
-          const contents = await import("./contents.ts");
-          const query = { matches: matcherOf(key, flags), revision: flags.rev, shownValue: await shownValueOf(flags) };
-          print(flags.limit, (emit) => withSource(path, (source) => contents[list](source, query, emit)));
-        }),
-      );
+      .action(async (path: string, key: string | undefined, flags: KeyFlags) => {
+        const contents = await import("./contents.ts");
+        const query = { matches: matcherOf(key, flags), revision: flags.rev, shownValue: await shownValueOf(flags) };
+        print(flags.limit, (emit) => withSource(path, (source) => contents[list](source, query, emit)));
+      });
   }
   verbWithValues("log", "list the requests in the Raft log, including refused and uncommitted ones")
     .option("--start-index <index>", "start at this entry", count, 0)
     .option("--wal-dir <directory>", "the separate directory of the log, if the member has one")
-    .action((path: string, flags: LogFlags) =>
-      done(async () => {
-        const { listLog } = await import("./log.ts");
-        const shownValue = await shownValueOf(flags);
-        print(flags.limit, (emit) => listLog(path, { ...flags, shownValue }, emit));
-      }),
-    );
+    .action(async (path: string, flags: LogFlags) => {
+      const { listLog } = await import("./log.ts");
+      const shownValue = await shownValueOf(flags);
+      print(flags.limit, (emit) => listLog(path, { ...flags, shownValue }, emit));
+    });
   verb("buckets", "list the buckets of the backend, or the stored entries of one")
     .argument("[bucket]")
-    .action((path: string, bucket: string | undefined, { limit }: ListFlags) =>
-      done(async () => {
-        const { listBucket, listBuckets } = await import("./contents.ts");
-        withSource(path, (source) =>
-          print(limit, (emit) => (bucket === undefined ? listBuckets(source, emit) : listBucket(source, bucket, emit))),
-        );
-      }),
-    );
+    .action(async (path: string, bucket: string | undefined, { limit }: ListFlags) => {
+      const { listBucket, listBuckets } = await import("./contents.ts");
+      withSource(path, (source) =>
+        print(limit, (emit) => (bucket === undefined ? listBuckets(source, emit) : listBucket(source, bucket, emit))),
+      );
+    });
   verb("space", "show which prefixes use the space, and how much a compaction would free", 30)
     .argument("[prefix]", "count only keys with this prefix", "")
     .option("--depth <n>", "group by so many path segments after the prefix", wholeNumber({ min: 1, max: 100 }), 2)
     .option("--html <file>", "also write the table and its picture as a page")
     .action((path: string, prefix: string, flags: SpaceFlags) =>
-      done(() => showSpace({ path, prefix, format: format(), ...flags })),
+      showSpace({ path, prefix, format: format(), ...flags }),
     );
 }
 
