@@ -74,6 +74,6 @@ export { finish, type Sliced } from "./sliced.ts";
 export { type MemberStart, type MemberStarted, startMember } from "./start.ts";
 export { readLog } from "./storage/log-reader.ts";
 export type { DoubtfulBytes } from "./storage/log-store.ts";
-export { frameEnd } from "./storage/record.ts";
+export { frameEnd, hasEmptySector } from "./storage/record.ts";
 export { installedAtName } from "./storage/snapshot.ts";
 export { withFields } from "./with-fields.ts";

@@ -226,7 +226,7 @@ function seedOf(sequence: number, offset: number, kind: number, owner: number): 
 }
 
 /** Whether any part of from ≤ offset < to within one sector is zero. */
-function hasEmptySector(bytes: Uint8Array, from: number, to: number): boolean {
+export function hasEmptySector(bytes: Uint8Array, from: number, to: number): boolean {
   for (let start = from; start < to; ) {
     const end = Math.min(to, start - (start % sectorBytes) + sectorBytes);
     if (allZero(bytes, start, end)) return true;

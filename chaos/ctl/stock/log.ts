@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { crc32c } from "../../../core/index.ts";
+import { crc32c, hasEmptySector } from "../../../core/index.ts";
 import { ProtoFields } from "../proto-fields.ts";
 import { SnapshotError } from "../snapshot-file.ts";
 
@@ -28,7 +28,6 @@ export interface StockLog {
 }
 
 const recordTypes = { metadata: 1, entry: 2, checksum: 4, snapshot: 5 } as const;
-const sectorBytes = 512;
 
 /**
  * @param entries receives the entries, so that the caller has those before a damaged place too
@@ -70,7 +69,7 @@ function* recordsOf(path: string, isLast: boolean): Generator<ProtoFields> {
     const end = at + 8 + length + (bytes.readUInt8(at + 7) & 7);
     const record = length === 0 ? undefined : validRecord(bytes.subarray(at + 8, at + 8 + length), checksum);
     if (record === undefined) {
-      if (length === 0 || (isLast && hasUnwrittenSector(bytes, at + 8, end))) return;
+      if (length === 0 || (isLast && hasEmptySector(bytes, at + 8, end))) return;
       throw new SnapshotError(`${path} is damaged at byte ${at}; use the directory of another member, or a snapshot`);
     }
     checksum = record.count(2);
@@ -89,14 +88,4 @@ function validRecord(bytes: Uint8Array, previousChecksum: number): ProtoFields |
     // The bytes are no message. The caller decides whether they are torn or damaged.
     return undefined;
   }
-}
-
-/** Segments are filled with zeros in advance, and a disk writes whole sectors. */
-function hasUnwrittenSector(bytes: Buffer, from: number, to: number): boolean {
-  for (let at = from; at < to; ) {
-    const end = Math.min(to, at - (at % sectorBytes) + sectorBytes);
-    if (bytes.subarray(at, end).every((byte) => byte === 0)) return true;
-    at = end;
-  }
-  return false;
 }

@@ -140,10 +140,6 @@ export class CallBridge {
     this.#options = options;
   }
 
-  get openStreams(): number {
-    return this.#streams.size;
-  }
-
   // ---- from the transport ----------------------------------------------------------------------------------------
 
   /**

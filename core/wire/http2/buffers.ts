@@ -32,10 +32,3 @@ export function copyOf(bytes: Uint8Array, allocate = newBytes): Uint8Array {
 export const uint16At = (bytes: Uint8Array, at: number): number => ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
 export const uint32At = (bytes: Uint8Array, at: number): number =>
   uint16At(bytes, at) * 0x1_0000 + uint16At(bytes, at + 2);
-
-export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 24;
-  bytes[at + 1] = value >>> 16;
-  bytes[at + 2] = value >>> 8;
-  bytes[at + 3] = value;
-}

@@ -1,8 +1,9 @@
 /*
  * Encodes HTTP/2 frames. Source: RFC 9113 §4.1, §6, §7.
  */
+import { write32 } from "../../bytes/byte-io.ts";
 import { bytesOfText } from "../../bytes/bytes.ts";
-import { joined, newBytes, writeUint32 } from "./buffers.ts";
+import { joined, newBytes } from "./buffers.ts";
 
 /** The first bytes of a client. */
 export const preface = bytesOfText("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
@@ -62,7 +63,7 @@ export function writeFrameHead(bytes: Uint8Array, at: number, { length, type, fl
   bytes[at + 2] = length;
   bytes[at + 3] = type;
   bytes[at + 4] = flags;
-  writeUint32(bytes, at + 5, streamId);
+  write32(bytes, at + 5, streamId);
 }
 
 export function frameOf(head: Omit<FrameHead, "length">, payload: Uint8Array, allocate = newBytes): Uint8Array {
@@ -74,7 +75,7 @@ export function frameOf(head: Omit<FrameHead, "length">, payload: Uint8Array, al
 
 export function number32(value: number): Uint8Array {
   const bytes = new Uint8Array(4);
-  writeUint32(bytes, 0, value);
+  write32(bytes, 0, value);
   return bytes;
 }
 

@@ -4,10 +4,11 @@
  * messages.
  */
 
+import { write32 } from "../../bytes/byte-io.ts";
 import { emptyBytes } from "../../bytes/bytes.ts";
 import { rpcCodeNumbers } from "../../errors.ts";
 import { messageOf } from "../../text.ts";
-import { type Allocate, copyOf, joined, newBytes, uint32At, writeUint32 } from "./buffers.ts";
+import { type Allocate, copyOf, joined, newBytes, uint32At } from "./buffers.ts";
 
 /** A gRPC status other than OK. */
 export interface CallStatus {
@@ -156,7 +157,7 @@ const tooLarge = (length: number, bytesMax: number): CallStatus => ({
 /** Encodes the prefix of an uncompressed message. */
 export function prefixOf(message: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(prefixBytes);
-  writeUint32(bytes, 1, message.length);
+  write32(bytes, 1, message.length);
   return bytes;
 }
 
@@ -164,7 +165,7 @@ export function prefixOf(message: Uint8Array): Uint8Array {
 export function framed(message: Uint8Array, allocate = newBytes): Uint8Array {
   const bytes = allocate(prefixBytes + message.length);
   bytes[0] = 0;
-  writeUint32(bytes, 1, message.length);
+  write32(bytes, 1, message.length);
   bytes.set(message, prefixBytes);
   return bytes;
 }
