@@ -7,7 +7,7 @@
  * durable, which is written after the vote (see `sendOnTerm` and `flushLeader`).
  */
 
-import { assert, unreachable } from "../assert.ts";
+import { assert } from "../assert.ts";
 import { reached } from "../coverage/reached.ts";
 import { indexOf, type Term, termOf } from "../ids.ts";
 import { registeredIncarnation } from "./hard-state.ts";
@@ -128,20 +128,7 @@ function handlePreVoteReply(state: RaftState, message: PreVoteReply): void {
   if (state.role !== "preCandidate") return;
   // A granted reply has the term of the question, a refusal the term of the voter.
   if (message.term !== (message.granted ? state.term + 1 : state.term)) return;
-  const result = countVote(state, message);
-  switch (result) {
-    case "won":
-      becomeCandidate(state, false);
-      return;
-    case "lost":
-      reached("raft/pre-vote-lost");
-      state.becomeFollower(state.term, undefined);
-      return;
-    case "pending":
-      return;
-    default:
-      unreachable(result);
-  }
+  if (countVote(state, message) === "won") becomeCandidate(state, false);
 }
 
 function handleVoteReply(state: RaftState, message: VoteReply): void {
@@ -152,25 +139,17 @@ function handleVoteReply(state: RaftState, message: VoteReply): void {
   state.recovery.addRegistrations(message.registrations);
   if (message.incarnation < registeredIncarnation(state.recovery.registrations, message.from)) return;
   if (!state.votes.has(message.from)) state.voteIncarnations.set(message.from, message.incarnation);
-  const result = countVote(state, message);
-  switch (result) {
-    case "won":
-      becomeLeader(state);
-      return;
-    case "lost":
-      reached("raft/election-lost");
-      state.becomeFollower(state.term, undefined);
-      return;
-    case "pending":
-      return;
-    default:
-      unreachable(result);
-  }
+  if (countVote(state, message) === "won") becomeLeader(state);
 }
 
-/** Counts the first answer of each voter. */
+/** Counts the first answer of each voter. A member that can no longer win becomes a follower. */
 function countVote(state: RaftState, message: PreVoteReply | VoteReply): ReturnType<typeof voteOutcome> {
   reached("raft/vote-reply-repeated", state.votes.has(message.from));
   if (!state.votes.has(message.from)) state.votes.set(message.from, message.granted);
-  return voteOutcome(state.cluster.configuration, state.votes);
+  const outcome = voteOutcome(state.cluster.configuration, state.votes);
+  if (outcome !== "lost") return outcome;
+  reached("raft/pre-vote-lost", message.type === "preVoteReply");
+  reached("raft/election-lost", message.type === "voteReply");
+  state.becomeFollower(state.term, undefined);
+  return outcome;
 }
