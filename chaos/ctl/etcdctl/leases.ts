@@ -89,15 +89,15 @@ export function addLeaseVerbs(program: CtlCommand): void {
     .option("--once", "renew it once")
     .withSession(async (session, id: string, { once }: { readonly once?: boolean }) => {
       const ID = leaseIdFrom(id);
-      if (once === true) {
-        const renewed = await renewOnce(session, ID);
-        if (renewed.TTL <= 0n) throw new CtlError("etcdserver: requested lease not found", ctlExit.badConnection);
-        printRenewed(session, renewed);
-        return undefined;
-      }
-      await keepAlive(session, ID, (renewed) => printRenewed(session, renewed));
+      const stop = new AbortController();
+      const onRenewed = (message: LeaseKeepAliveResponse): void => {
+        printRenewed(session, message);
+        if (once === true) stop.abort();
+      };
+      await keepAlive(session, ID, onRenewed, stop.signal);
+      if (stop.signal.aborted) return;
+      if (once === true) throw new CtlError("etcdserver: requested lease not found", ctlExit.badConnection);
       process.stdout.write(`lease ${leaseText(ID)} expired or revoked.\n`);
-      return undefined;
     });
 }
 
@@ -121,19 +121,6 @@ function printRenewed(session: Session, message: LeaseKeepAliveResponse): void {
       json: () => `{${flatHeaderJson(header)},"ID":${ID},"TTL":${TTL}}`,
     },
   );
-}
-
-async function renewOnce(session: Session, ID: bigint): Promise<LeaseKeepAliveResponse> {
-  const stream = await session.bidi(Lease.method.leaseKeepAlive);
-  try {
-    return await new Promise<LeaseKeepAliveResponse>((resolve, reject) => {
-      stream.once("data", (bytes: Buffer) => resolve(fromBinary(LeaseKeepAliveResponseSchema, bytes)));
-      stream.on("error", (error: ServiceError) => reject(new CtlError(streamErrorText(error))));
-      stream.write(requestOf(ID));
-    });
-  } finally {
-    stream.cancel();
-  }
 }
 
 /**
@@ -160,7 +147,11 @@ export async function keepAlive(
           resolve();
           return;
         }
-        renewed(message);
+        try {
+          renewed(message);
+        } catch (error) {
+          reject(error);
+        }
         timer = setTimeout(() => stream.write(requestOf(ID)), (Number(message.TTL) * 1000) / 3);
       });
       stream.write(requestOf(ID));

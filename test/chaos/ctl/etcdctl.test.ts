@@ -173,6 +173,22 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
     expect(await said("get", "a")).toBe("");
   });
 
+  test("lease keep-alive ends after one renewal, at an unknown lease and at a format that it lacks", async () => {
+    const id = (await ctl("lease", "grant", "600")).stdout.split(" ")[1] ?? "";
+    const keepAlive = (...args: string[]) => ctl("lease", "keep-alive", ...args);
+    expect(await keepAlive(id, "--once")).toEqual({
+      code: 0,
+      stdout: `lease ${id} keepalived with TTL(600)\n`,
+      stderr: "",
+    });
+    expect(await keepAlive("1", "--once")).toMatchObject({ code: 2, stderr: expect.stringContaining("not found") });
+    expect(await keepAlive(id, "-w", "table")).toMatchObject({
+      code: 4,
+      stderr: expect.stringContaining("table not supported as output format"),
+    });
+    await ctl("lease", "revoke", id);
+  });
+
   test("a refusal of the server prints its text with exit code 1", async () => {
     expect(await patient("get", "a", "--rev", "9999")).toEqual({
       code: 1,
