@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
-import { hexOf, InvariantViolation, unreachable } from "../../core/index.ts";
+import { hexOf, InvariantViolation } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
 import { newCommand, wholeNumber } from "../../reports/cli/command.ts";
 import { UsageError } from "../../reports/exit-code.ts";
@@ -27,7 +27,7 @@ import { etcdVersion } from "../member/version.ts";
 import { addCompletionVerb } from "./completion.ts";
 import { runTool } from "./etcdctl/arguments.ts";
 import { timeMs } from "./etcdctl/global-flags.ts";
-import { tableText } from "./etcdctl/print.ts";
+import { printAs, tableText } from "./etcdctl/print.ts";
 import { CtlError, ctlExit } from "./failure.ts";
 import { locate } from "./inspect/source.ts";
 import { addInspectVerbs } from "./inspect/verbs.ts";
@@ -124,13 +124,12 @@ function printHash(path: string, revision: number, format: Format): void {
   try {
     const { hash, hashRevision, compactRevision } = hashKvOf(file.database, revision);
     const row = [String(hash), String(hashRevision), String(compactRevision)];
-    const texts: { readonly [Name in Format]: () => string } = {
+    printAs(format, {
       simple: () => `${row.join(", ")}\n`,
       json: () => `${JSON.stringify({ hash, hashRevision, compactRevision })}\n`,
       fields: () => `"Hash" : ${hash}\n"Hash revision" : ${hashRevision}\n"Compact revision" : ${compactRevision}\n`,
       table: () => tableText(["HASH", "HASH REVISION", "COMPACT REVISION"], [row]),
-    };
-    process.stdout.write(texts[format]());
+    });
   } finally {
     file.close();
   }
@@ -160,28 +159,23 @@ function addStatus(snapshot: Command, format: () => Format): void {
       const file = openSnapshot(path);
       try {
         file.checkIntegrity();
-        process.stdout.write(statusText(statusOf(file.database), format()));
+        printStatus(statusOf(file.database), format());
       } finally {
         file.close();
       }
     });
 }
 
-function statusText(status: SnapshotStatus, format: Format): string {
+function printStatus(status: SnapshotStatus, format: Format): void {
   const { hash, revision, totalKey, totalSize, version } = status;
   const row = [hash.toString(16), String(revision), String(totalKey), sizeText(totalSize), version];
-  switch (format) {
-    case "json":
-      return `${JSON.stringify(status)}\n`;
-    case "fields":
-      return `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n"Version" : ${version}\n`;
-    case "table":
-      return tableText(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"], [row]);
-    case "simple":
-      return `${row.join(", ")}\n`;
-    default:
-      return unreachable(format);
-  }
+  printAs(format, {
+    simple: () => `${row.join(", ")}\n`,
+    json: () => `${JSON.stringify(status)}\n`,
+    fields: () =>
+      `"Hash" : ${hash}\n"Revision" : ${revision}\n"Keys" : ${totalKey}\n"Size" : ${totalSize}\n"Version" : ${version}\n`,
+    table: () => tableText(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"], [row]),
+  });
 }
 
 function formatOf(text: string): Format {
@@ -223,7 +217,7 @@ function addRestore(snapshot: Command): void {
     .option("--bump-revision <n>", "increase the revision by this number", wholeNumber({ min: 0, max: 2 ** 52 }), 0)
     .option("--mark-compacted", "mark all revisions up to the new one as compacted; requires --bump-revision")
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility; has no effect")
-    .action((path: string, flags: RestoreFlags) => restoreFile(path, flags));
+    .action(restoreFile);
 }
 
 async function restoreFile(path: string, flags: RestoreFlags): Promise<void> {
