@@ -6,19 +6,19 @@
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
-import { setFlagsFromString } from "node:v8";
-import { Script } from "node:vm";
 import { brotliCompressSync, constants } from "node:zlib";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { copyDeclarations } from "./bundle-types.ts";
 import {
   bundledModules,
+  bundledPackages,
+  bundleForm,
   bundledPrograms,
   bundlePath,
   bundlesFolder,
-  bytecodePath,
   compressedPath,
   isCurrent,
+  writeBytecode,
 } from "./reports/cli/bundles.ts";
 import { scriptFiles } from "./reports/page/scripts.ts";
 import { bundleForBrowser, packScript } from "./sim/browser-bundle.ts";
@@ -26,12 +26,8 @@ import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
 
 const dist = import.meta.dirname;
 
-/** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
-const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;
-/** The same for the library. The fake timers must see the global object of the test, which Jest replaces. */
+/** The packages inside the library's bundles. The fake timers must see the global object of the test, which Jest replaces. */
 const libraryPackages = /^(?:@bufbuild\/protobuf|@sinonjs\/fake-timers|seedrandom)(?:\/|$)/;
-/** Optional or rarely used dependencies of the bundled packages. */
-const external = ["@grpc/proto-loader", "bufferutil", "utf-8-validate"];
 
 /**
  * Packages that are large when installed, and of which little code runs. A bundle that does not contain one loads it from
@@ -64,7 +60,7 @@ const commonOptions = {
   lineLimit: 120,
   metafile: true,
 } as const satisfies BuildOptions;
-/** Neither Jest's CommonJS nor code that node:vm runs can use `import()`. */
+/** Jest's CommonJS cannot use `import()`. */
 const commonJsOptions = {
   ...commonOptions,
   format: "cjs",
@@ -154,19 +150,17 @@ function writeForwarders(): void {
 async function writeBundle(name: string, module: string): Promise<readonly string[]> {
   const { metafile } = await build({
     ...commonJsOptions,
+    ...bundleForm,
     entryPoints: [join(dist, module)],
     outfile: bundlePath(name),
     // Shell scripts call etcdctl in loops.
     minifySyntax: name === "etcdctl",
-    banner: { js: '(function (module, require, __dirname) { "use strict";' },
-    footer: { js: "return module.exports; })" },
-    external,
     plugins: [
       ...(module.startsWith("sim/") || name === "real" ? [recordingPlugin] : []),
       projectRules(bundledPackages, "__dirname"),
     ],
   });
-  writeFileSync(bytecodePath(name), bytecodeOf(bundlePath(name)));
+  writeBytecode(name);
   // Higher qualities save little and make the build slow.
   const params = { [constants.BROTLI_PARAM_QUALITY]: 5 };
   writeFileSync(compressedPath(name), brotliCompressSync(readFileSync(bundlePath(name)), { params }));
@@ -179,17 +173,9 @@ async function writePackage(name: string): Promise<readonly string[]> {
     ...commonOptions,
     stdin: { contents: `module.exports = require(${JSON.stringify(name)});`, resolveDir: dist },
     outfile: join(bundlesFolder, packedFile(name)),
-    external,
+    external: bundleForm.external,
   });
   return Object.keys(metafile.inputs);
-}
-
-/** Compiles every function. V8 accepts bytecode only under the flags that it was stored with, so they are reset first. */
-function bytecodeOf(filename: string): Uint8Array {
-  setFlagsFromString("--no-lazy");
-  const script = new Script(readFileSync(filename, "utf8"), { filename });
-  setFlagsFromString("--lazy");
-  return script.createCachedData();
 }
 
 /** The licences of the bundled packages, which must accompany copies of their code. */

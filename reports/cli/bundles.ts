@@ -4,9 +4,9 @@
  */
 
 // An `import` of these would also load their optional parts, which takes some milliseconds.
-const { existsSync, readdirSync, readFileSync, statSync } = process.getBuiltinModule("node:fs");
+const { existsSync, readdirSync, readFileSync, statSync, writeFileSync } = process.getBuiltinModule("node:fs");
 const { createRequire } = process.getBuiltinModule("node:module");
-const { dirname, join } = process.getBuiltinModule("node:path");
+const { join } = process.getBuiltinModule("node:path");
 const { Script } = process.getBuiltinModule("node:vm");
 
 /** The module that each bundle stands for, from `dist`. */
@@ -35,11 +35,11 @@ const dist = join(import.meta.dirname, "../..");
 /** The script of the command `faultline`. */
 export const commandFile = join(dist, "faultline.js");
 export const bundlesFolder = join(dist, "bundles");
-export const bundlePath = (name: string): string => join(bundlesFolder, `${name}.cjs`);
+export const bundlePath = (name: string, folder = bundlesFolder): string => join(folder, `${name}.cjs`);
 /** The package has only this form. The bundles share much code, and would otherwise be half of its size. */
 export const compressedPath = (name: string): string => `${bundlePath(name)}.br`;
 /** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
-export const bytecodePath = (name: string): string => join(bundlesFolder, `${name}.${process.version}.bytecode`);
+export const bytecodePath = (name: string, folder = bundlesFolder): string => join(folder, `${name}.${process.version}.bytecode`);
 
 /** @param importModule imports the module that the bundle stands for */
 export async function loadBundled<Module>(name: BundleName, importModule: () => Promise<Module>): Promise<Module> {
@@ -55,16 +55,39 @@ export function isCurrent(name: string): boolean {
   return files.every((file) => statSync(join(builds, file)).mtimeMs <= writtenMs);
 }
 
-/** Replaces `require`, which cannot use stored bytecode in Node 20. A bundle is one function that returns its exports. */
-function runBundle<Module>(name: string): Module {
-  const filename = bundlePath(name);
-  const cachedData = existsSync(bytecodePath(name)) ? readFileSync(bytecodePath(name)) : undefined;
-  const script = new Script(sourceOf(name), { filename, cachedData });
-  return script.runInThisContext()({}, createRequire(filename), dirname(filename));
+/** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
+export const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;
+
+/** The options of esbuild that make a bundle one function, which returns its exports. */
+export const bundleForm = {
+  format: "cjs" as const,
+  // Code that node:vm runs cannot use `import()`.
+  supported: { "dynamic-import": false },
+  banner: { js: '(function (module, require, __dirname) { "use strict";' },
+  footer: { js: "return module.exports; })" },
+  // Optional or rarely used dependencies of the bundled packages.
+  external: ["@grpc/proto-loader", "bufferutil", "utf-8-validate"],
+};
+
+/** Compiles every function. V8 accepts bytecode only under the flags that it was stored with, so they are reset first. */
+export function writeBytecode(name: string, folder = bundlesFolder): void {
+  const { setFlagsFromString } = process.getBuiltinModule("node:v8");
+  const filename = bundlePath(name, folder);
+  setFlagsFromString("--no-lazy");
+  const script = new Script(readFileSync(filename, "utf8"), { filename });
+  setFlagsFromString("--lazy");
+  writeFileSync(bytecodePath(name, folder), script.createCachedData());
 }
 
-function sourceOf(name: string): string {
-  if (existsSync(bundlePath(name))) return readFileSync(bundlePath(name), "utf8");
+/** Replaces `require`, which cannot use stored bytecode in Node 20. */
+export function runBundle<Module>(name: string, folder = bundlesFolder): Module {
+  const [filename, bytecode] = [bundlePath(name, folder), bytecodePath(name, folder)];
+  const cachedData = existsSync(bytecode) ? readFileSync(bytecode) : undefined;
+  const source = existsSync(filename) ? readFileSync(filename, "utf8") : decompressed(name);
+  return new Script(source, { filename, cachedData }).runInThisContext()({}, createRequire(filename), folder);
+}
+
+function decompressed(name: string): string {
   const { brotliDecompressSync } = process.getBuiltinModule("node:zlib");
   // With the default size of a chunk, the result would be joined from a hundred parts.
   return brotliDecompressSync(readFileSync(compressedPath(name)), { chunkSize: 4 << 20 }).toString();

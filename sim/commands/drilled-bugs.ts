@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
 import { type DrilledBug, searchByDrills, tableOfDrilledBugs } from "../campaign/bugs/drill-search.ts";
-import { readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
+import { type PlantedBug, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
 import { bugsNamed, searchEach } from "./each-bug.ts";
+import { withPlantedMember } from "./planted-member.ts";
 
 interface DrillFlags {
   readonly budgetS: number;
@@ -34,8 +35,9 @@ export async function drillBugs(names: readonly string[], flags: DrillFlags): Pr
     if (out !== undefined) replaceTextFile(join(out, "member-bugs.md"), tableOfDrilledBugs(results));
   };
   const print = (line: string): void => void process.stderr.write(`${line}\n`);
+  const search = (bug: PlantedBug) => withPlantedMember(bug, (member) => searchByDrills(bug, member, flags));
   // One cluster keeps several cores busy.
-  await searchEach(bugs, { jobs: flags.jobs ?? 1, search: (bug) => searchByDrills(bug, flags), onResult, print });
+  await searchEach(bugs, { jobs: flags.jobs ?? 1, search, onResult, print });
   if (results.length < bugs.length) return exitCodes.broken;
   return results.every(({ found }) => found) ? exitCodes.passed : exitCodes.failed;
 }

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
 import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
 import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
+import { withPlantedMember } from "../../sim/commands/planted-member.ts";
 import { builtProgram } from "../kit/build.ts";
 
 const deleteCountsTwice: Replacement = {
@@ -61,7 +61,7 @@ test("a known cause excuses its own bug, and neither another one of the same rul
   if (bug === undefined) throw new Error("the checkout has no planted bugs");
   const flags = "drill --search-s 1 --jobs 1 --from two-bugs.ts --seed 1 --shrink-s 0 --excuse known --json".split(" ");
   const search = (...replacements: readonly Replacement[]) =>
-    PlantedCopy.using({ ...bug, change: { about: "", replacements } }, "chaos/etcd.ts", async ({ main }) => {
+    withPlantedMember({ ...bug, change: { about: "", replacements } }, async (main) => {
       const env = { ...process.env, FAULTLINE_MEMBER: main };
       const { status, stdout, stderr } = spawnSync(process.execPath, [builtProgram, ...flags], {
         cwd,

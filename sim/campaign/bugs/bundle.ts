@@ -8,6 +8,8 @@ import { build, type Plugin } from "esbuild";
 import { applyCodeChange } from "./code-change.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
+export const commonOptions = { bundle: true, platform: "node", target: "node20", logLevel: "error" } as const;
+
 /** @param entry path from the checkout */
 export async function bundle(
   entry: string,
@@ -16,14 +18,11 @@ export async function bundle(
   plugins: readonly Plugin[] = [],
 ): Promise<void> {
   await build({
+    ...commonOptions,
     entryPoints: [join(checkout, entry)],
-    bundle: true,
-    platform: "node",
     format: "esm",
-    target: "node20",
     packages: "external",
     outfile,
-    logLevel: "error",
     plugins: bug === undefined ? [...plugins] : [...plugins, plantingPlugin(bug)],
   });
 }

@@ -8,7 +8,6 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
-import { PlantedCopy } from "./planted-copy.ts";
 
 export interface DrilledBug {
   readonly bug: string;
@@ -37,18 +36,21 @@ interface SearchSummary {
   }[];
 }
 
-/** @throws Error when the search ends without a result */
-export function searchByDrills(
+/**
+ * @param member the script of a member that has the bug
+ * @throws Error when the search ends without a result
+ */
+export async function searchByDrills(
   bug: PlantedBug,
+  member: string,
   order: { readonly budgetS: number; readonly seed: number },
 ): Promise<DrilledBug> {
   const out = join(checkout, "reports", "out", `bug-${bug.name}`);
   const summaryPath = join(out, "search.json");
   rmSync(out, { recursive: true, force: true });
-  return PlantedCopy.using(bug, "chaos/etcd.ts", async (copy) => {
     const flags = [`--search-s=${order.budgetS}`, `--seed=${order.seed}`, "--shrink-s=0", `--out=${out}`];
     const drill = spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
-      env: { ...process.env, FAULTLINE_MEMBER: copy.main },
+      env: { ...process.env, FAULTLINE_MEMBER: member },
       stdio: ["ignore", "ignore", "pipe"],
     });
     const ended = once(drill, "close");
@@ -72,7 +74,6 @@ export function searchByDrills(
       scenario: first?.scenario ?? null,
       run: first?.run ?? null,
     };
-  });
 }
 
 /** The results as a Markdown table. */

@@ -83,16 +83,20 @@ export class PlantedCopy {
    * @param entry a source file that exports `run(argv)`, from the checkout
    * @throws Error when the change does not fit the sources
    */
-  static async using<Result>(
-    bug: PlantedBug,
-    entry: string,
+  static using<Result>(bug: PlantedBug, entry: string, use: (copy: PlantedCopy) => Promise<Result>): Promise<Result> {
+    const plugins = entry.startsWith("sim/") ? [recordingPlugin, pageScripts(bug)] : [];
+    return PlantedCopy.built((program) => bundle(entry, program, bug, plugins), use);
+  }
+
+  /** @param write writes a module that exports `run(argv)` */
+  static async built<Result>(
+    write: (program: string) => Promise<void>,
     use: (copy: PlantedCopy) => Promise<Result>,
   ): Promise<Result> {
     const copy = new PlantedCopy();
     const remove = (): void => rmSync(copy.path, { recursive: true, force: true });
     return cleaningUp(remove, async () => {
-      const plugins = entry.startsWith("sim/") ? [recordingPlugin, pageScripts(bug)] : [];
-      await bundle(entry, join(copy.path, "program.mjs"), bug, plugins);
+      await write(join(copy.path, "program.mjs"));
       writeFileSync(copy.main, main);
       return use(copy);
     });

@@ -7,7 +7,7 @@ import { seededRandom } from "../../../chaos/member/random.ts";
 import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
+import { withPlantedMember } from "../../../sim/commands/planted-member.ts";
 import { drillPlanOf, ownTarget } from "./drill-plan.ts";
 
 const files = new Supervisor();
@@ -64,8 +64,8 @@ test.each<[string, Partial<PlannedExercises>, string]>([
   const bug = bugs.find((each) => each.name === name);
   if (bug === undefined) throw new Error(`the planted bug ${name} is missing`);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const check = await PlantedCopy.using(bug, "chaos/etcd.ts", (copy) => {
-    vi.stubEnv("FAULTLINE_MEMBER", copy.main);
+  const check = await withPlantedMember(bug, (member) => {
+    vi.stubEnv("FAULTLINE_MEMBER", member);
     return exercised(planned);
   });
   expect(check?.violations.map((violation) => violation.rule)).toEqual([rule]);

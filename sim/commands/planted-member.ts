@@ -1,0 +1,48 @@
+/*
+ * Builds a member with a planted bug as the build makes the real one, with its packages and its bytecode. A search starts
+ * hundreds of members, and each start of a plain bundle takes three times as much CPU time.
+ */
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build, type Plugin } from "esbuild";
+import { bundledPackages, bundleForm, bundlePath, writeBytecode } from "../../reports/cli/bundles.ts";
+import { commonOptions, plantingPlugin } from "../campaign/bugs/bundle.ts";
+import { checkout, type PlantedBug } from "../campaign/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../campaign/bugs/planted-copy.ts";
+
+const otherPackages: Plugin = {
+  name: "other-packages",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^[^./]/ }, ({ path, importer }) =>
+      bundledPackages.test(path) || importer.includes("node_modules") ? undefined : { external: true },
+    ),
+};
+
+/**
+ * Builds the member, uses it and removes it.
+ *
+ * @param use gets the script for FAULTLINE_MEMBER
+ * @throws Error when the change does not fit the sources
+ */
+export const withPlantedMember = <Result>(bug: PlantedBug, use: (script: string) => Promise<Result>): Promise<Result> =>
+  PlantedCopy.built(
+    (program) => bundleMember(program, bug),
+    ({ main }) => use(main),
+  );
+
+async function bundleMember(program: string, bug: PlantedBug): Promise<void> {
+  const folder = dirname(program);
+  await build({
+    ...commonOptions,
+    ...bundleForm,
+    entryPoints: [join(checkout, "chaos/etcd.ts")],
+    outfile: bundlePath("etcd", folder),
+    define: { "import.meta.url": JSON.stringify(pathToFileURL(program)), "import.meta.dirname": "__dirname" },
+    plugins: [otherPackages, plantingPlugin(bug)],
+  });
+  writeBytecode("etcd", folder);
+  const loader = JSON.stringify(pathToFileURL(join(checkout, "dist/reports/cli/bundles.js")));
+  const lines = [`import { runBundle } from ${loader};`, 'export const { run } = runBundle("etcd", import.meta.dirname);'];
+  writeFileSync(program, lines.join("\n"));
+}
