@@ -2,7 +2,8 @@
  * Runs the exercises of a plan: beside the load under the faults, then on the healed cluster. At the end it compares the
  * replicated state of all members, also after the procedures of the plan. The result is the check `exercises`.
  *
- * Under faults only a wrong answer counts. On the healed cluster a story must also succeed, in one of three attempts.
+ * Under faults only a wrong answer counts. On the healed cluster a story must also succeed, in one of three attempts. All
+ * attempts make the same random choices. Otherwise a retry would avoid the member, the route or the size that fails.
  */
 
 import { setMaxListeners } from "node:events";
@@ -18,11 +19,12 @@ import { backups, download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import { keys } from "./keys.ts";
 import { leases } from "./leases.ts";
-import { type ApiOptions, MemberApi } from "./member-api.ts";
+import { type ApiOptions, MemberApi, MemberSession } from "./member-api.ts";
 import { monitoring } from "./monitoring.ts";
 import { Mismatch, Unsettled } from "./outcomes.ts";
 import { followProcedure, followUps } from "./procedures.ts";
 import { queues } from "./queues.ts";
+import { defragmentAll } from "./quota.ts";
 import { reads } from "./reads.ts";
 import { records } from "./records.ts";
 import { agreedState } from "./replicated-state.ts";
@@ -52,6 +54,9 @@ const attemptsMax = 3;
 const factsVerifiedMax = 24;
 const disturbanceGapMs = 600;
 
+/** What all stories of one phase share. */
+type Phase = Omit<Stage, "members">;
+
 export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
   readonly plan: Pick<Plan, "members" | "clients" | "phases"> & { readonly exercises: PlannedExercises };
   readonly cluster: ExercisedCluster;
@@ -75,7 +80,7 @@ export function beginExercises(
 
 export class ExerciseRun {
   readonly #options: ExerciseOptions;
-  readonly #apis: readonly MemberApi[];
+  readonly #sessions: readonly MemberSession[];
   readonly #facts: Fact[] = [];
   readonly #violations: Violation[] = [];
   readonly #closing = new AbortController();
@@ -89,14 +94,9 @@ export class ExerciseRun {
 
   constructor(options: ExerciseOptions) {
     this.#options = options;
-    const { cluster, plan, random, onRequest } = options;
+    const { cluster, random } = options;
     this.#suffix = random.fork("names").below(1_000_000);
-    const { certificates, isOwn } = cluster;
-    const { gatewayPercent } = plan.exercises;
-    this.#apis = cluster.addresses.map(
-      (member) =>
-        new MemberApi(member, { certificates, isOwn, gatewayPercent, random: random.fork(member.name), onRequest }),
-    );
+    this.#sessions = cluster.addresses.map((member) => new MemberSession(member, cluster.certificates));
   }
 
   /** Starts the exercises that run beside the load. They end with the faults. */
@@ -123,12 +123,14 @@ export class ExerciseRun {
     const verifyFacts = () =>
       this.#mustSucceed(
         "facts",
-        async () =>
-          void (await Promise.all(this.#facts.slice(-factsVerifiedMax).flatMap((fact) => stage.members().map(fact)))),
+        async ({ stage: { members } }) =>
+          void (await Promise.all(this.#facts.slice(-factsVerifiedMax).flatMap((fact) => members().map(fact)))),
         stage,
       );
     // A disk may have been full until the faults ended.
     await this.#mustSucceed("state", disarmAlarms, stage);
+    // A task that failed under a fault must leave nothing behind that fails the next one.
+    await this.#mustSucceed("state", async (story) => void (await defragmentAll(story)), stage, 1);
     await Promise.all(after.filter((name) => !inTurn.includes(name)).map(tell));
     await Promise.all(this.#running);
     for (const name of inTurn.filter((each) => after.includes(each))) await tell(name);
@@ -150,7 +152,7 @@ export class ExerciseRun {
   /** Ends all calls, and returns the check. */
   async close(): Promise<CheckResult> {
     this.#closing.abort();
-    for (const api of this.#apis) api.close();
+    for (const session of this.#sessions) session.close();
     await Promise.all(this.#running);
     return resultOf(
       "exercises",
@@ -160,15 +162,11 @@ export class ExerciseRun {
     );
   }
 
-  #stageOf(phase: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Stage {
+  #stageOf(phase: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Phase {
     const { plan, cluster, signal } = this.#options;
     const { during, after } = plan.exercises;
-    const stage: Stage = {
+    const stage: Phase = {
       ...phase,
-      members: () => {
-        const running = cluster.running();
-        return this.#apis.filter(({ name }) => running.includes(name) && cluster.isVoter(name));
-      },
       config: { ...defaultMemberConfig, ...plan.members[0]?.config },
       isOwn: cluster.isOwn,
       hasV2: [...during, ...after].includes("v2"),
@@ -182,7 +180,7 @@ export class ExerciseRun {
   }
 
   /** Starts a task that takes a view of the backend, or replaces it. */
-  #disturb(stage: Stage): void {
+  #disturb(stage: Phase): void {
     if (performance.now() < this.#disturbedAtMs + disturbanceGapMs || stage.signal.aborted) return;
     this.#disturbedAtMs = performance.now();
     const task: Exercise = async (story) => {
@@ -200,7 +198,7 @@ export class ExerciseRun {
     this.#running.push(work);
   }
 
-  async #repeat(name: string, exercise: Exercise, stage: Stage): Promise<void> {
+  async #repeat(name: string, exercise: Exercise, stage: Phase): Promise<void> {
     while (!stage.signal.aborted && this.#violations.length === 0) {
       const cpuFromMs = performance.eventLoopUtilization().active;
       await this.#attempt(name, exercise, stage);
@@ -210,9 +208,10 @@ export class ExerciseRun {
     }
   }
 
-  async #mustSucceed(name: string, exercise: Exercise, stage: Stage, attempts = attemptsMax): Promise<void> {
+  async #mustSucceed(name: string, exercise: Exercise, stage: Phase, attempts = attemptsMax): Promise<void> {
+    const choices = `${name}/${++this.#stories}`;
     for (let attempt = 1; this.#violations.length === 0; attempt++) {
-      const unsettled = await this.#attempt(name, exercise, stage);
+      const unsettled = await this.#attempt(name, exercise, stage, choices);
       if (unsettled === undefined || stage.signal.aborted) return;
       if (attempt < attempts) continue;
       // A slow story can lose its revision to an automatic compaction in every attempt.
@@ -221,11 +220,16 @@ export class ExerciseRun {
     }
   }
 
-  /** Tells one story. Returns why it could not finish, unless that is a violation. */
-  async #attempt(name: string, exercise: Exercise, stage: Stage): Promise<Unsettled | undefined> {
+  /**
+   * Tells one story. Returns why it could not finish, unless that is a violation.
+   *
+   * @param choices the name of its random stream; absent: a new one
+   */
+  async #attempt(name: string, exercise: Exercise, stage: Phase, choices?: string): Promise<Unsettled | undefined> {
     const storyName = `${name}${++this.#stories}-${this.#suffix}`;
+    const random = this.#options.random.fork(choices ?? storyName);
     try {
-      await exercise(new Story(stage, storyName, this.#options.random.fork(storyName)));
+      await exercise(new Story({ ...stage, members: this.#votersOf(random) }, storyName, random));
       this.#finished += 1;
     } catch (error) {
       if (error instanceof Unsettled) return error;
@@ -233,6 +237,17 @@ export class ExerciseRun {
       this.#report(name, error.rule, error.message);
     }
     return undefined;
+  }
+
+  #votersOf(random: Random): Stage["members"] {
+    const { cluster, plan, onRequest } = this.#options;
+    const { certificates, isOwn } = cluster;
+    const options = { certificates, isOwn, gatewayPercent: plan.exercises.gatewayPercent, onRequest };
+    const apis = this.#sessions.map((each) => new MemberApi(each, { ...options, random: random.fork(each.name) }));
+    return () => {
+      const running = cluster.running();
+      return apis.filter(({ name }) => running.includes(name) && cluster.isVoter(name));
+    };
   }
 
   #report(name: string, rule: string, text: string): void {

@@ -20,15 +20,16 @@ export interface ExercisedCluster {
   /** The drill must no longer disarm alarms by itself. */
   stopDisarming(): Promise<void>;
   readonly kill: (name: string) => Promise<unknown>;
-  readonly shutDown: (name: string) => Promise<unknown>;
+  /** Resolves to false if the member had to be killed. */
+  readonly shutDown: (name: string) => Promise<boolean>;
   /** @param flags for this start only */
   start(name: string, flags?: readonly string[]): Promise<void>;
   /** Deletes the member's data directory, and lets `create` make a new one. */
   replaceDisk(name: string, create: (member: MemberAddresses) => Promise<void>): Promise<void>;
 }
 
-/** A member that takes longer is killed. The check `shutdowns` is about that. */
-const shutdownMs = 10_000;
+/** A member that takes longer is killed. */
+export const shutdownMs = 10_000;
 
 /** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
 export function exercisedClusterOf(
@@ -47,7 +48,7 @@ export function exercisedClusterOf(
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
     stopDisarming: () => cluster.stopDisarming(),
     kill: (name) => processes.kill(name),
-    shutDown: async (name) => ((await processes.stop(name, shutdownMs)) ? processes.ended(name) : undefined),
+    shutDown: (name) => processes.stop(name, shutdownMs),
     start: (name, flags) => processes.startMember(name, undefined, flags),
     replaceDisk: async (name, create) => {
       await processes.wipeDisk(name);

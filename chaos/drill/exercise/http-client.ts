@@ -13,6 +13,8 @@ export type Protocol = "http1" | "http2" | "webSocket";
 
 export interface HttpRequest {
   readonly protocol: Protocol;
+  /** For HTTP/2: the window of the stream at first, and after the response has begun. grpc-go also changes it then. */
+  readonly windowBytes: readonly [number, number];
   readonly verb: string;
   readonly path: string;
   readonly headers: { readonly [name: string]: string };
@@ -65,9 +67,10 @@ export class HttpClient {
     }
   }
 
-  async *#overHttp2({ verb, path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+  async *#overHttp2({ windowBytes, verb, path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+    const [first, later] = windowBytes;
     // The stream reports the errors of its session too.
-    const session = connect(this.#url).on("error", () => undefined);
+    const session = connect(this.#url, { settings: { initialWindowSize: first } }).on("error", () => undefined);
     try {
       const stream = session.request({ ":method": verb, ":path": path, ...headers }, { signal, endStream: false });
       const response = new Promise<number>((resolve, reject) => {
@@ -75,7 +78,9 @@ export class HttpClient {
         stream.on("close", () => reject(new Error("the connection ended")));
       });
       stream.end(body);
-      yield* piecesOf(await response, stream);
+      const status = await response;
+      if (!session.destroyed) session.settings({ initialWindowSize: later });
+      yield* piecesOf(status, stream);
       // Node ends a stream without an error when its connection closes.
       if (stream.rstCode) throw new Error("the connection ended");
     } finally {

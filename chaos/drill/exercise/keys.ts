@@ -115,11 +115,25 @@ export const keys: Exercise = async (story) => {
     }
   }
   if (story.stage.isCalm && story.chance(50)) await manyRefusals(story, prefix);
+  if (story.stage.isCalm) await largestWrites(story, `${prefix}largest`);
   await story.keep(async (member: MemberApi) => {
     const { kvs } = await member.call(KV.method.range, prefixRange(prefix));
     expectEqual("keys-differ", `the keys below ${prefix} at ${member.name}`, kvs.map(plainOf), sorted());
   });
 };
+
+/** Room for the key, the name of the user and the header of the request. */
+const requestOverheadBytes = 1_024;
+
+/** Every layer must accept a request up to the limits that the operator has set, also above their defaults. */
+async function largestWrites(story: Story, key: string): Promise<void> {
+  const { txnOperationsMax, requestBytesMax } = story.stage.config;
+  const success = Array.from({ length: txnOperationsMax }, (_none, number) => putOf(key + number, ""));
+  await story.write(KV.method.txn, { success });
+  await story.write(KV.method.put, { key: bytesOf(key), value: new Uint8Array(requestBytesMax - requestOverheadBytes) });
+  const { deleted } = await story.write(KV.method.deleteRange, prefixRange(key));
+  expectEqual("write-differs", "the number of keys that a delete removes", deleted, BigInt(txnOperationsMax + 1));
+}
 
 /** Sends many oversized puts on one connection. If each refusal leaks part of its flow control window, later calls hang. */
 async function manyRefusals(story: Story, prefix: string): Promise<void> {

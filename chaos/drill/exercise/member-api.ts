@@ -22,6 +22,7 @@ import { oneOf, someOf, withProbability } from "../../../scenarios/random-values
 import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
+import type { MemberAddresses } from "../../cluster/member-flags.ts";
 import { jsonRoutes } from "../../member/http/json/routes.ts";
 import { HttpClient, linesOf, type Piece, type Protocol, wholeOf } from "./http-client.ts";
 import { CallFailed, Mismatch } from "./outcomes.ts";
@@ -57,22 +58,38 @@ export interface ApiOptions {
 
 export const answerMs = 5_000;
 
-export class MemberApi {
+/** What all stories share of one member. */
+export class MemberSession {
   readonly name: string;
+  readonly grpc: EtcdClient;
+  readonly http: HttpClient;
   /** Sent with every call. */
   token = "";
-  readonly #options: ApiOptions;
-  readonly #client: EtcdClient;
-  readonly #http: HttpClient;
   /** Routes that this release of the gateway does not have. */
-  readonly #lacking = new Set<string>();
+  readonly lacking = new Set<string>();
 
-  constructor({ name, clientUrl }: { readonly name: string; readonly clientUrl: string }, options: ApiOptions) {
+  constructor({ name, clientUrl }: MemberAddresses, files: Certificates | undefined) {
     this.name = name;
+    this.grpc = new EtcdClient(new AdminClient(files ?? {}).clientOptionsOf(clientUrl));
+    this.http = new HttpClient(clientUrl, files);
+  }
+
+  close(): void {
+    this.grpc.close();
+    this.http.close();
+  }
+}
+
+/** One story's view of a member. Its random stream chooses the interface of each call. */
+export class MemberApi {
+  readonly name: string;
+  readonly session: MemberSession;
+  readonly #options: ApiOptions;
+
+  constructor(session: MemberSession, options: ApiOptions) {
+    this.name = session.name;
+    this.session = session;
     this.#options = options;
-    const files = options.certificates;
-    this.#client = new EtcdClient(new AdminClient(files ?? {}).clientOptionsOf(clientUrl));
-    this.#http = new HttpClient(clientUrl, files);
   }
 
   /** Returns the first response. @throws CallFailed */
@@ -103,14 +120,14 @@ export class MemberApi {
     inits: readonly MessageInitShape<In>[],
     given: CallOptions = {},
   ): AsyncGenerator<MessageShape<Out>> {
-    const options = { token: this.token, timeoutMs: answerMs, ...given };
+    const options = { token: this.session.token, timeoutMs: answerMs, ...given };
     const messages = inits.map((init) => create(method.input, init));
     const path = `/${method.parent.typeName}/${method.name}`;
     for (const message of messages) this.#options.onRequest?.(path, message);
     const route = options.isGrpc === true ? undefined : this.#routeOf(path);
     try {
       if (route !== undefined) yield* this.#overJson(method, route, messages, options);
-      if (route === undefined || this.#lacking.has(route)) yield* this.#overGrpc(method, path, messages, options);
+      if (route === undefined || this.session.lacking.has(route)) yield* this.#overGrpc(method, path, messages, options);
     } catch (error) {
       throw failureOf(`${method.name} at ${this.name}${route === undefined ? "" : ` through ${route}`}`, error);
     }
@@ -125,16 +142,11 @@ export class MemberApi {
     }
   }
 
-  close(): void {
-    this.#client.close();
-    this.#http.close();
-  }
-
   #routeOf(path: string): string | undefined {
     const { random, gatewayPercent, certificates } = this.#options;
     // The gateway does not pass on the certificate of a client.
     if (certificates !== undefined || !withProbability(random, gatewayPercent)) return undefined;
-    const routes = [...jsonRoutes].filter(([route, method]) => method.path === path && !this.#lacking.has(route));
+    const routes = [...jsonRoutes].filter(([route, method]) => method.path === path && !this.session.lacking.has(route));
     return someOf(random, routes, 1)[0]?.[0];
   }
 
@@ -145,7 +157,7 @@ export class MemberApi {
     { token, signal, ...settings }: CallOptions,
   ): AsyncGenerator<MessageShape<Out>> {
     signal?.throwIfAborted();
-    const call = this.#client.open(path, token ? { ...settings, token } : settings);
+    const call = this.session.grpc.open(path, token ? { ...settings, token } : settings);
     const cancel = (): void => call.cancel();
     // The loop below reports errors. The library emits one more after `cancel`.
     call.on("error", () => undefined);
@@ -184,7 +196,7 @@ export class MemberApi {
     const pieces = this.#send("POST", route, { ...options, body, headers }, others);
     for await (const { status, text } of isUnary ? [await wholeOf(pieces)] : linesOf(pieces)) {
       if (status === 404 && /^Not Found$|"message": ?"Not Found"/m.test(text)) {
-        this.#lacking.add(route);
+        this.session.lacking.add(route);
         return;
       }
       const json: GatewayLine & JsonValue = decoded(route, () => JSON.parse(text));
@@ -202,12 +214,13 @@ export class MemberApi {
     options: HttpOptions,
     others: readonly [Protocol, ...Protocol[]],
   ): AsyncGenerator<Piece> {
-    const { token = this.token, timeoutMs = answerMs, body = "" } = options;
+    const { token = this.session.token, timeoutMs = answerMs, body = "" } = options;
     const { random, isOwn, certificates, onRequest } = this.#options;
     onRequest?.(path.split("?")[0] ?? path);
     const hasOthers = isOwn && certificates === undefined;
-    return this.#http.send({
+    return this.session.http.send({
       protocol: hasOthers && withProbability(random, 20 * others.length) ? oneOf(random, others) : "http1",
+      windowBytes: [oneOf(random, [1_024, 65_535, 2 ** 20]), oneOf(random, [16_384, 2 ** 20])],
       verb,
       path,
       body,

@@ -17,10 +17,10 @@ import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
 import { idOf, setAlarm } from "./administration.ts";
 import { download } from "./backups.ts";
-import type { ExercisedCluster } from "./exercised-cluster.ts";
+import { type ExercisedCluster, shutdownMs } from "./exercised-cluster.ts";
 import type { MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
-import { Mismatch } from "./outcomes.ts";
+import { Mismatch, Unsettled } from "./outcomes.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
 import { hasShortTokens, logInAsRoot, rights, withAuthentication } from "./rights.ts";
@@ -59,6 +59,7 @@ const restartAfter =
       await expectUnavailable(story, last);
     }
     await all(names, cluster[stop]);
+    if (last !== undefined && names.length > 1 && story.chance(30)) await stopWithoutQuorum(story, cluster, last);
     await all(names, (name) => cluster.start(name, flags));
   };
 
@@ -128,6 +129,16 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
 /** Exercises that use what a procedure has changed. */
 export const followUps: { readonly [Name in Procedure]?: Exercise } = { signTokens: rights, setQuota: exceedQuota };
 
+/** A member that starts alone waits for a quorum. It must still end when it is asked to. */
+async function stopWithoutQuorum(story: Story, cluster: ExercisedCluster, member: MemberApi): Promise<void> {
+  await cluster.start(member.name);
+  // etcd answers no request before it has a quorum.
+  if (story.stage.isOwn) await story.eventually(() => member.http("GET", "/version"), servesWithinMs);
+  await story.pause(story.upTo(1_000));
+  if (await cluster.shutDown(member.name)) return;
+  throw new Unsettled("shutdown-late", `${member.name} has no quorum, and still runs ${shutdownMs} ms after SIGTERM`);
+}
+
 async function expectUnavailable(story: Story, member: MemberApi): Promise<void> {
   const { tickMs, electionTicks, leaseReads } = story.stage.config;
   // A client can ask that its stream ends when the member has no leader, and then moves to another one.
@@ -138,7 +149,7 @@ async function expectUnavailable(story: Story, member: MemberApi): Promise<void>
   };
   // With a token, etcd may wait for a quorum before it looks at the stream.
   const ended =
-    member.token === ""
+    member.session.token === ""
       ? expectRefusal("served-without-quorum", "a watch that requires a leader", watched(), /no leader/)
       : undefined;
   await Promise.all([ended, leaseReads ? undefined : expectNoRead(member, tickMs * electionTicks)]);

@@ -127,7 +127,7 @@ async function changeRole(story: Story, { roles, held }: Accounts, role: string)
 async function emptyLease(story: Story): Promise<void> {
   const chosen = story.chance(50)
     ? 0n
-    : oneOf(story.random, [1n, -1n]) * (2n ** 61n + BigInt(story.random.nextUint32()));
+    : oneOf(story.random, [1n, -1n]) * (2n ** 61n + BigInt(story.random.fork(story.name).nextUint32()));
   const { ID } = await story.write(Lease.method.leaseGrant, { ID: chosen, TTL: lastingTtl });
   if (chosen !== 0n) expectEqual("lease-differs", "the id of a granted lease", ID, chosen);
   const isRevoked = story.chance(50);

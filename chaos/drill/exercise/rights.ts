@@ -32,7 +32,7 @@ const root = { name: "root", password: "root" };
 /** Makes all further calls as root. A restart ends the token, so call it again then. */
 export async function logInAsRoot(story: Story): Promise<void> {
   for (const member of story.stage.members()) {
-    member.token = (await member.call(Auth.method.authenticate, root, { token: "" })).token;
+    member.session.token = (await member.call(Auth.method.authenticate, root, { token: "" })).token;
   }
 }
 
@@ -56,7 +56,7 @@ export async function withAuthentication(story: Story, work: () => Promise<void>
       await unless(/authentication is not enabled/, logInAsRoot(story));
       await story.write(Auth.method.authDisable, {});
     }, retryMs);
-    for (const member of story.stage.members()) member.token = "";
+    for (const member of story.stage.members()) member.session.token = "";
     // A member demands a user until it has applied that change.
     await story.eventually(() => Promise.all(story.stage.members().map(catchUp)), retryMs);
   }

@@ -15,7 +15,7 @@ import { CallFailed, Mismatch, Unsettled } from "./outcomes.ts";
 /** Verifies at one member what a finished story has left. It must hold for the rest of the run. */
 export type Fact = (member: MemberApi) => Promise<void>;
 
-/** What all stories of one phase share. */
+/** The cluster and the phase, as one story sees them. */
 export interface Stage {
   /** The voters that run now. */
   readonly members: () => readonly MemberApi[];
