@@ -12,7 +12,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "lost write": "lost-write set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
   "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",
   "a crash can lose an acknowledged write": `acknowledged-not-durable commit-not-durable stable-not-durable
-    loss-not-durable registration-not-durable log-read-differs`,
+    loss-not-durable registration-not-durable log-read-differs state-lost`,
   "an acknowledged write can be lost": `acknowledged-not-compared acknowledged-other-entry commit-beyond-log commit-fell
     commit-by-previous-voters commit-of-earlier-term committed-not-compared applied-beyond-commit log-commits-too-much
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word`,

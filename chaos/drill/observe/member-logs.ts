@@ -1,6 +1,7 @@
 /*
  * Reads the logs of the members for what no client sees: installed snapshots, errors that a member survived, frames that
- * it rejected from a peer, connections that break without a fault, and its roles. It knows the messages of etcd and of Faultline.
+ * it rejected from a peer, connections that break or state that is lost without a fault, and its roles. It knows the
+ * messages of etcd and of Faultline.
  */
 
 import { readFileSync, statSync } from "node:fs";
@@ -11,6 +12,11 @@ import { tailOf } from "../../cluster/process/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;
+/** Faultline's member recovers lost state from the others, so no client notices that its log was not durable. */
+const lostState = {
+  rule: "state-lost",
+  pattern: /^.*"msg":"(?:this member lost state that|dropped a message from a peer that).*$/m,
+};
 const noSpace = /no space left on device|disk quota exceeded/i;
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
@@ -33,8 +39,11 @@ export class MemberLogs {
     this.#calmUntil ??= this.#sizes();
   }
 
-  /** @returns `withoutSpace`: a member that logged a full disk */
-  read(): { readonly check: CheckResult; readonly snapshots: number; readonly withoutSpace: string | undefined } {
+  /**
+   * @param run.mayLoseState a fault or a flag lets a disk lose what the member has synced
+   * @returns `withoutSpace`: a member that logged a full disk
+   */
+  read(run: { readonly mayLoseState: boolean }): { readonly check: CheckResult; readonly snapshots: number; readonly withoutSpace: string | undefined } {
     const violations: Violation[] = [];
     let snapshots = 0;
     let withoutSpace: string | undefined;
@@ -42,7 +51,7 @@ export class MemberLogs {
       const log = sizeOf(file) === 0 ? "" : readFileSync(file, "latin1");
       snapshots += log.match(installedSnapshot)?.length ?? 0;
       if (noSpace.test(log)) withoutSpace ??= member;
-      for (const { rule, pattern } of alarmingLines) {
+      for (const { rule, pattern } of run.mayLoseState ? alarmingLines : [...alarmingLines, lostState]) {
         const match = pattern.exec(log);
         if (match === null) continue;
         const stack = stackFrom(log.slice(match.index, match.index + stackBytesMax).split("\n"));
@@ -56,7 +65,7 @@ export class MemberLogs {
         violations.push({ rule: "connections-break", text, calls: [], watches: [], member });
       }
     }
-    const holds = "no member logged a panic, a rejected frame, or connections that break without a fault";
+    const holds = "no member logged a panic, a rejected frame, or a loss of connections or state without a fault";
     return { check: resultOf("member-logs", violations, this.#files.size, holds), snapshots, withoutSpace };
   }
 

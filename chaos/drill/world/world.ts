@@ -290,7 +290,7 @@ class DrillRun {
       this.#recorder.record({ type: "otherWrites", atMs, revisions: otherRevisions });
     }
     const { history } = this.#recorder;
-    const logs = this.#logs?.read();
+    const logs = this.#logs?.read({ mayLoseState: mayLoseState(this.#options) });
     const situations = situationsOf(history, logs?.snapshots);
     const planned = await checkHistory(history, this.#plan, this.#options.signal);
     const { meets, faults, phases } = this.#plan;
@@ -348,6 +348,12 @@ function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Abili
   const needs = new Set([...plan.faults.map(({ fault }) => fault), ...prologueFaults].flatMap(allAbilitiesOf));
   if (plan.members.some(({ clockOffsetMs }) => clockOffsetMs !== 0)) needs.add("clockJump");
   return needs;
+}
+
+function mayLoseState(options: DrillOptions): boolean {
+  const needs = needsOf(options);
+  const isUnsynced = options.plan.members.some(({ flags }) => flags?.some((flag) => flag.includes("unsafe-no-fsync")));
+  return isUnsynced || needs.has("oldDisk") || needs.has("logDamage");
 }
 
 function usersOf({ clients, watches }: Plan): string[] {

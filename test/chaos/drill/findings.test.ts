@@ -45,14 +45,17 @@ describe("situations", () => {
 describe("logs of members", () => {
   const lost = '{"msg":"lost TCP streaming connection with remote peer"}\n'.repeat(20);
   const rejected = (error: string) => `{"msg":"closed connection from a peer","error":"${error}"}\n`;
+  const recovering = '{"msg":"this member lost state that it had acknowledged: part of its log was damaged"}\n';
 
-  test.each<[string[], { atStart?: string; inCalm?: string; afterFault?: string }]>([
+  test.each<[string[], { atStart?: string; inCalm?: string; afterFault?: string; mayLoseState?: true }]>([
     [["connections-break"], { inCalm: lost }],
     [[], { atStart: lost, afterFault: lost }],
     [["peer-frame-rejected"], { afterFault: rejected("a message exceeds its frame") }],
     [[], { afterFault: rejected("the member has been permanently removed from the cluster") }],
     [["survived-panic"], { inCalm: "http: panic serving 127.0.0.1:1: nil map\n" }],
-  ])("break the rules %j", (rules, { atStart = "", inCalm = "", afterFault = "" }) => {
+    [["state-lost"], { afterFault: recovering }],
+    [[], { afterFault: recovering, mayLoseState: true }],
+  ])("break the rules %j", (rules, { atStart = "", inCalm = "", afterFault = "", mayLoseState = false }) => {
     const directory = mkdtempSync(join(tmpdir(), "faultline-logs-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const file = join(directory, "n1.log");
@@ -61,7 +64,7 @@ describe("logs of members", () => {
     appendFileSync(file, inCalm);
     logs.endCalm();
     appendFileSync(file, afterFault);
-    expect(logs.read().check.violations.map(({ rule }) => rule)).toEqual(rules);
+    expect(logs.read({ mayLoseState }).check.violations.map(({ rule }) => rule)).toEqual(rules);
   });
 });
 
