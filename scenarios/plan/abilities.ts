@@ -22,6 +22,11 @@ const rows = {
   delay: { title: "delay", on: "any" },
   slowLinks: { title: "slow links", on: "any" },
   clog: { title: "clog", on: "any" },
+  silence: {
+    title: "silence",
+    on: "own",
+    because: "etcd relies on the keep-alive packets of TCP, which a proxy answers",
+  },
   clockJump: {
     title: "clock jump",
     on: "own",

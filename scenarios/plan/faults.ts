@@ -410,6 +410,13 @@ const rows = {
     needs: "slowLinks",
     repair: "healNetwork",
   }),
+  /** As after a firewall has lost its state. No repair ends it: the members must connect again. The simulator skips it. */
+  silenceConnections: row({
+    meaning: "The open connections between a member and its peers lose all data for good. New connections work.",
+    fields: { target },
+    phrase: ({ members }) => `the open connections of ${members} fall silent`,
+    needs: "silence",
+  }),
   /** Only simulated etcd members have it. */
   delayLink: row({
     meaning: "Messages from one member to another are delayed in one direction only.",

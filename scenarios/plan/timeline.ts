@@ -70,6 +70,7 @@ function methodsAt(atMs: number) {
     /** By default without a delay and without a limit. */
     slowLinks: (target: FaultTarget | "all", how: Options<"slowLinks">) =>
       planned({ fault: "slowLinks", target, delayMs: 0, bytesPerSecond: 0, ...how }),
+    silenceConnections: (target: FaultTarget) => planned({ fault: "silenceConnections", target }),
     delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
     /** By default at every site, each time, and for one second. */
     stall: (target: FaultTarget | "all", how: Options<"stall", "byMs">) =>

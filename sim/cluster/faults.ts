@@ -50,6 +50,7 @@ const made = (hosts: readonly MemberHost[], detail = ""): FaultResult => ({
 export const unsimulatedFaults = {
   slowLinks: "only drills and simulated etcd members have this fault",
   failpoint: "only a drill can make this fault",
+  silenceConnections: "only a drill can make this fault",
   delayLink: "only simulated etcd members have this fault",
   stall: "only simulated etcd members have this fault",
 } as const;
@@ -118,6 +119,7 @@ export class Faults {
         return this.#make({ fault: "kill", target: fault.target, powerLoss: false });
       case "slowLinks":
       case "failpoint":
+      case "silenceConnections":
       case "delayLink":
       case "stall":
         return skipped(unsimulatedFaults[fault.fault]);

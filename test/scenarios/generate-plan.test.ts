@@ -108,8 +108,8 @@ describe("over some seeds mixed-everything", () => {
     const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault as string)));
     // Healing only a quorum belongs to the end of a run and is not a planned fault.
     const never = ["flipValue", "terminate", "shutDown", "slowFile", "failFile", "slowLinks", "failpoint", "healCore"];
-    const onlyOnSimulatedEtcd = ["delayLink", "stall"];
-    expect(new Set(faultNames.filter((name) => !made.has(name)))).toEqual(new Set([...never, ...onlyOnSimulatedEtcd]));
+    const ofOtherWorlds = ["silenceConnections", "delayLink", "stall"];
+    expect(new Set(faultNames.filter((name) => !made.has(name)))).toEqual(new Set([...never, ...ofOtherWorlds]));
   });
 
   test("contains every kind of operation and every status query", () => {

@@ -85,6 +85,11 @@ export class ProxyLinks {
     return this.apply(this.faults);
   }
 
+  /** See {@link LinkProxy.silence}. */
+  async silence(name: string): Promise<number> {
+    return (await this.proxies?.call("silence", name)) ?? 0;
+  }
+
   /** Delays and limits the links from and to these members. */
   slow(names: readonly string[], slowness: Slowness): Promise<void> {
     for (const name of names) this.faults.slow.set(name, slowness);

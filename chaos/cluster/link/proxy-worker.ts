@@ -46,6 +46,7 @@ const api = {
     if (process !== undefined) proxy.closeUnknown();
   },
   addSender: proxy.addSender.bind(proxy),
+  silence: proxy.silence.bind(proxy),
   apply: proxy.apply.bind(proxy),
 };
 export type Proxies = typeof api;

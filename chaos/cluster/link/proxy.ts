@@ -76,6 +76,13 @@ export class LinkProxy {
     for (const connection of [...this.#connections]) connection.followLinks();
   }
 
+  /** The open connections from and to that member lose all further bytes, and their ends. Returns their number. */
+  silence(name: string): number {
+    const chosen = [...this.#connections].filter(({ from, to, isSilent }) => !isSilent && [from, to].includes(name));
+    for (const connection of chosen) connection.isSilent = true;
+    return chosen.length;
+  }
+
   /** Closes the connections whose sender was not identified. A member connects again, and is identified then. */
   closeUnknown(): void {
     for (const connection of [...this.#connections]) if (connection.from === undefined) connection.destroy();
@@ -150,9 +157,11 @@ interface ConnectionOptions {
   readonly closed: () => void;
 }
 
-/** One proxied connection. Both directions end together. */
+/** One proxied connection. Both directions end together, unless it is silent. */
 class Connection {
   readonly from: string | undefined;
+  readonly to: string;
+  isSilent = false;
   /** The state of each direction that has lost bytes. */
   readonly #lossy = new Set<() => LinkState>();
   readonly #proxy: LinkProxy;
@@ -165,17 +174,19 @@ class Connection {
     this.#options = options;
     const { from, to } = options;
     this.from = from;
+    this.to = to;
     this.#lines = [this.#carry(options.near, options.far, from, to), this.#carry(options.far, options.near, to, from)];
-    for (const socket of [options.near, options.far]) {
-      socket.on("error", () => this.destroy());
-      socket.on("close", () => this.destroy());
-    }
+    const sockets = [options.near, options.far];
+    const ended = (): void => {
+      if (!this.isSilent || sockets.every(({ destroyed }) => destroyed)) this.destroy();
+    };
+    for (const socket of sockets) socket.on("error", ended).on("close", ended);
     options.near.resume();
   }
 
   /** Reacts to changed links. A direction that has lost bytes must never forward later ones. */
   followLinks(): void {
-    const isClosed = this.#proxy.stateOf(this.from, this.#options.to) === "closed";
+    const isClosed = this.#proxy.stateOf(this.from, this.to) === "closed";
     if (isClosed || [...this.#lossy].some((state) => state() !== "cut")) this.destroy();
     else for (const line of this.#lines) line.release();
   }
@@ -194,7 +205,7 @@ class Connection {
    */
   #carry(source: Socket, sink: Socket, from: string | undefined, to: string | undefined): DelayLine {
     const proxy = this.#proxy;
-    const state = (): LinkState => proxy.stateOf(from, to);
+    const state = (): LinkState => (this.isSilent ? "cut" : proxy.stateOf(from, to));
     const isCut = (): boolean => state() === "cut";
     const line = new DelayLine(() => state() === "held");
     let heldBytes = 0;

@@ -44,6 +44,12 @@ export const linkFaults = {
       return "links from and to it hold all data back";
     }),
   ),
+  silenceConnections: ifLinked(
+    onMember(async (name, _fault, { processes }) => {
+      const count = await processes.links.silence(name);
+      return count === 0 ? skipped("it has no open connection", [name]) : `${count} connections lose all data for good`;
+    }),
+  ),
 } satisfies Partial<FaultTable>;
 
 export async function makeCut(fault: Cut, cluster: Cluster, links: Pick<ProxyLinks, "cut">): Promise<FaultResult> {

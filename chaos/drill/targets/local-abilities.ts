@@ -38,6 +38,10 @@ async function probe(target: MemberProgram | undefined, network: NetworkKind, sc
     delay: () => links.delay,
     clog: () => links.clog,
     slowLinks: () => (network === "proxy" && whyNot(links.clog) !== undefined ? links.clog : links.delay),
+    silence: () =>
+      network === "proxy"
+        ? { how: "a proxy in front of each member drops the bytes of open connections" }
+        : { whyNot: "needs --network proxy" },
     clockJump: () =>
       target === undefined
         ? { whyNot: "the drill cannot test libfaketime on this server" }

@@ -196,6 +196,7 @@ export class Faults {
       case "flipValue":
       case "changeMembers":
       case "failpoint":
+      case "silenceConnections":
         throw new Error(`the profile of this world allows ${fault.fault}, which it cannot make`);
       default:
         return unreachable(fault);

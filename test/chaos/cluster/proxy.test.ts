@@ -13,7 +13,7 @@ afterEach(async () => {
 });
 
 /** Member b: echoes what it receives, and can also send first. */
-async function startEcho(): Promise<{ readonly port: number; readonly received: string[]; say(text: string): void }> {
+async function startEcho(): Promise<{ readonly port: number; readonly received: string[]; openCount(): number; say(text: string): void }> {
   const received: string[] = [];
   const sockets = new Set<Socket>();
   const server: Server = createServer((socket) => {
@@ -32,6 +32,7 @@ async function startEcho(): Promise<{ readonly port: number; readonly received: 
   return {
     port: (server.address() as AddressInfo).port,
     received,
+    openCount: () => [...sockets].filter(({ destroyed }) => !destroyed).length,
     say: (text) => {
       for (const socket of sockets) if (!socket.destroyed) socket.write(text);
     },
@@ -121,6 +122,21 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     await waitUntil(() => echo.received.includes("request"), "the request");
     await pause(50);
     expect(a.received).toEqual([]);
+  });
+
+  test("a silent connection forwards neither bytes nor its end, also after healing, and a new one works", async () => {
+    const { links, echo, port } = await network();
+    const [a, closing] = [await dial(port), await dial(port)];
+    closing.socket.write("before");
+    await waitUntil(() => closing.received.length === 1, "the first echo");
+    expect([links.silence("c"), links.silence("b"), links.silence("b")]).toEqual([0, 2, 0]);
+    await write(a.socket, "lost");
+    closing.socket.destroy();
+    links.apply(noLinkFaults());
+    const later = await dial(port);
+    later.socket.write("fine");
+    await waitUntil(() => later.received.join("") === "echo fine", "the new connection");
+    expect([echo.received, echo.openCount(), a.socket.destroyed]).toEqual([["before", "fine"], 3, false]);
   });
 
   test("healing resets connections that lost bytes, and no others", async () => {
