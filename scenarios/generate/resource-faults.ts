@@ -41,6 +41,16 @@ export const crashesOnFullDisks: FaultClass = {
   },
 };
 
+/** The disk gets space again while the member runs. No restart cleans up after the tasks that failed meanwhile. */
+export const passingFullDisks: FaultClass = {
+  name: "passingFullDisks",
+  generate: ({ fromMs, untilMs }, context) => {
+    const target = anyMember(context);
+    const end = at(untilMs);
+    return [at(fromMs).fillDisk(target), end.defragment(target), end.mendDisk(target), end.disarmAlarms(), end.restart("all")];
+  },
+};
+
 /** One step of a defragmentation fails. The member may stop, or go on with either backend. */
 export const failingDefragments: FaultClass = {
   name: "failingDefragments",

@@ -3,7 +3,7 @@
  */
 
 import { isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
-import { crashesOnFullDisks, failingDefragments, failingFiles } from "../../generate/resource-faults.ts";
+import { crashesOnFullDisks, failingDefragments, failingFiles, passingFullDisks } from "../../generate/resource-faults.ts";
 import { inSuccession } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
@@ -61,6 +61,7 @@ export const fullDisks: NamedTopic = {
   name: "full-disks",
   why: "A member whose disk is full must keep all that it has acknowledged, also the deletions that it still accepts.",
   needs: ["fileCalls", "fullDisk"],
+  share: 2,
   isOnlyCombined: true,
   generate: (random) => ({
     voters: oneOf(random, [1, 1, 3]),
@@ -72,7 +73,7 @@ export const fullDisks: NamedTopic = {
         { clients: 2, callsPerSecond: 100, sources: [deletes(8), largePuts(1, { min: 1, max: 20_000 })] },
       ],
     },
-    faults: inSuccession([crashesOnFullDisks], { quietMs: { min: 300, max: 900 }, lengthMs: { min: 300, max: 2_000 } }),
+    faults: inSuccession([oneOf(random, [crashesOnFullDisks, passingFullDisks])], { quietMs: { min: 300, max: 900 }, lengthMs: { min: 300, max: 2_000 } }),
   }),
 };
 
