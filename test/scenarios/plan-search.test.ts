@@ -1,6 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { combined } from "../../scenarios/catalog/search/combined.ts";
-import { featureKinds } from "../../scenarios/catalog/search/features.ts";
+import { otherInterfaces } from "../../scenarios/catalog/search/applications.ts";
+import { combine, combined } from "../../scenarios/catalog/search/combined.ts";
+import { type Feature, featureKinds } from "../../scenarios/catalog/search/features.ts";
+import { anyFaults } from "../../scenarios/catalog/search/operations.ts";
 import { mainTopics } from "../../scenarios/catalog/search/topics.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { abilityNames } from "../../scenarios/plan/abilities.ts";
@@ -8,6 +10,7 @@ import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
+import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { SimRandom } from "../../sim/random.ts";
 
@@ -77,6 +80,20 @@ describe("a search of 80 runs", () => {
       expect(calls.length).toBeLessThan((members.length < 3 ? 3 : 1.5) * callsMax);
     }
   });
+});
+
+test("each feature changes the plan of a run", () => {
+  const planWith = (features: readonly [string, Feature][], host: typeof anyFaults, seed: number): string => {
+    const recipe = { load: host, faults: host, features: new Map(features) };
+    const scenario: Scenario = { ...combined, variant: (random, profile) => combine(random, profile, recipe) };
+    return JSON.stringify({ ...generatePlan(scenario, { seed, random: randomOf(seed), world: frugal }), features: [] });
+  };
+  const rows = Object.values(featureKinds).flatMap(({ features }) => Object.entries(features));
+  const withoutEffect = rows.filter((row) => {
+    const host = (row[1].fits?.({}) ?? true) ? anyFaults : otherInterfaces;
+    return [1, 2, 3, 4, 5, 6, 7, 8].every((seed) => planWith([row], host, seed) === planWith([], host, seed));
+  });
+  expect(withoutEffect.map(([name]) => name)).toEqual([]);
 });
 
 test("combined runs make every fault of the table, except those that are listed here", () => {

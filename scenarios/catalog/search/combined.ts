@@ -64,9 +64,8 @@ export const combined: Scenario = {
   awaitsRestarts: true,
 };
 
-function combine(random: Random, profile: WorldProfile): Variant {
+export function combine(random: Random, profile: WorldProfile, recipe = recipeOf(random, profile)): Variant {
   const { pace } = profile;
-  const recipe = recipeOf(random, profile);
   const main = mainTopicOf(recipe, random, profile);
   const features = [...recipe.features].filter(([, { fits }]) => fits?.(main) ?? true);
   const added = features.map(([name, { generate }]) => generate(random.fork(name), pace));
@@ -83,7 +82,10 @@ function combine(random: Random, profile: WorldProfile): Variant {
     ...topic,
     durationMs: main.durationMs ?? topicMsDefault,
     flags: [...(topic.flags ?? []), ...flagsFor(exercises)],
-    faults: (context) => faultsOf(topic, context, profile),
+    faults: (context) => {
+      const planned = faultsOf(topic, context, profile);
+      return topic.editFaults?.(planned, context) ?? planned;
+    },
   };
   // A topic is tuned to its length, so it is only shortened when it meets another one.
   const factor = Math.max(oneOf(random.fork("length"), pace.lengthFactors), recipe.load === recipe.faults ? 1 : 0);
