@@ -12,8 +12,8 @@ import { copyDeclarations } from "./bundle-types.ts";
 import {
   bundledModules,
   bundledPackages,
-  bundleForm,
   bundledPrograms,
+  bundleForm,
   bundlePath,
   bundlesFolder,
   compressedPath,

@@ -39,7 +39,8 @@ export const bundlePath = (name: string, folder = bundlesFolder): string => join
 /** The package has only this form. The bundles share much code, and would otherwise be half of its size. */
 export const compressedPath = (name: string): string => `${bundlePath(name)}.br`;
 /** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
-export const bytecodePath = (name: string, folder = bundlesFolder): string => join(folder, `${name}.${process.version}.bytecode`);
+export const bytecodePath = (name: string, folder = bundlesFolder): string =>
+  join(folder, `${name}.${process.version}.bytecode`);
 
 /** @param importModule imports the module that the bundle stands for */
 export async function loadBundled<Module>(name: BundleName, importModule: () => Promise<Module>): Promise<Module> {

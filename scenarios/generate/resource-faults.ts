@@ -47,7 +47,13 @@ export const passingFullDisks: FaultClass = {
   generate: ({ fromMs, untilMs }, context) => {
     const target = anyMember(context);
     const end = at(untilMs);
-    return [at(fromMs).fillDisk(target), end.defragment(target), end.mendDisk(target), end.disarmAlarms(), end.restart("all")];
+    return [
+      at(fromMs).fillDisk(target),
+      end.defragment(target),
+      end.mendDisk(target),
+      end.disarmAlarms(),
+      end.restart("all"),
+    ];
   },
 };
 

@@ -61,7 +61,14 @@ export interface WorldProfile {
 }
 
 const unlimited = Number.POSITIVE_INFINITY;
-const onlyForPrograms: readonly Ability[] = ["slowLinks", "silence", "fileCalls", "failpoints", "oneWayDelay", "goroutines"];
+const onlyForPrograms: readonly Ability[] = [
+  "slowLinks",
+  "silence",
+  "fileCalls",
+  "failpoints",
+  "oneWayDelay",
+  "goroutines",
+];
 
 /** The simulator, and a drill with what every program offers. A search replaces the latter by what its target offers. */
 export const profiles: { readonly [Name in World]: WorldProfile } = {

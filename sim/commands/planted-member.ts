@@ -38,11 +38,14 @@ async function bundleMember(program: string, bug: PlantedBug): Promise<void> {
     ...bundleForm,
     entryPoints: [join(checkout, "chaos/etcd.ts")],
     outfile: bundlePath("etcd", folder),
-    define: { "import.meta.url": JSON.stringify(pathToFileURL(program)), "import.meta.dirname": "__dirname" },
+    define: { "import.meta": JSON.stringify({ url: pathToFileURL(program), dirname: folder }) },
     plugins: [otherPackages, plantingPlugin(bug)],
   });
   writeBytecode("etcd", folder);
   const loader = JSON.stringify(pathToFileURL(join(checkout, "dist/reports/cli/bundles.js")));
-  const lines = [`import { runBundle } from ${loader};`, 'export const { run } = runBundle("etcd", import.meta.dirname);'];
+  const lines = [
+    `import { runBundle } from ${loader};`,
+    `export const { run } = runBundle("etcd", ${JSON.stringify(folder)});`,
+  ];
   writeFileSync(program, lines.join("\n"));
 }

@@ -130,7 +130,10 @@ async function largestWrites(story: Story, key: string): Promise<void> {
   const { txnOperationsMax, requestBytesMax } = story.stage.config;
   const success = Array.from({ length: txnOperationsMax }, (_none, number) => putOf(key + number, ""));
   await story.write(KV.method.txn, { success });
-  await story.write(KV.method.put, { key: bytesOf(key), value: new Uint8Array(requestBytesMax - requestOverheadBytes) });
+  await story.write(KV.method.put, {
+    key: bytesOf(key),
+    value: new Uint8Array(requestBytesMax - requestOverheadBytes),
+  });
   const { deleted } = await story.write(KV.method.deleteRange, prefixRange(key));
   expectEqual("write-differs", "the number of keys that a delete removes", deleted, BigInt(txnOperationsMax + 1));
 }

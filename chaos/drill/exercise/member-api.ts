@@ -127,7 +127,8 @@ export class MemberApi {
     const route = options.isGrpc === true ? undefined : this.#routeOf(path);
     try {
       if (route !== undefined) yield* this.#overJson(method, route, messages, options);
-      if (route === undefined || this.session.lacking.has(route)) yield* this.#overGrpc(method, path, messages, options);
+      if (route === undefined || this.session.lacking.has(route))
+        yield* this.#overGrpc(method, path, messages, options);
     } catch (error) {
       throw failureOf(`${method.name} at ${this.name}${route === undefined ? "" : ` through ${route}`}`, error);
     }
@@ -146,7 +147,9 @@ export class MemberApi {
     const { random, gatewayPercent, certificates } = this.#options;
     // The gateway does not pass on the certificate of a client.
     if (certificates !== undefined || !withProbability(random, gatewayPercent)) return undefined;
-    const routes = [...jsonRoutes].filter(([route, method]) => method.path === path && !this.session.lacking.has(route));
+    const routes = [...jsonRoutes].filter(
+      ([route, method]) => method.path === path && !this.session.lacking.has(route),
+    );
     return someOf(random, routes, 1)[0]?.[0];
   }
 

@@ -43,7 +43,11 @@ export class MemberLogs {
    * @param run.mayLoseState a fault or a flag lets a disk lose what the member has synced
    * @returns `withoutSpace`: a member that logged a full disk
    */
-  read(run: { readonly mayLoseState: boolean }): { readonly check: CheckResult; readonly snapshots: number; readonly withoutSpace: string | undefined } {
+  read(run: { readonly mayLoseState: boolean }): {
+    readonly check: CheckResult;
+    readonly snapshots: number;
+    readonly withoutSpace: string | undefined;
+  } {
     const violations: Violation[] = [];
     let snapshots = 0;
     let withoutSpace: string | undefined;

@@ -3,7 +3,12 @@
  */
 
 import { isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
-import { crashesOnFullDisks, failingDefragments, failingFiles, passingFullDisks } from "../../generate/resource-faults.ts";
+import {
+  crashesOnFullDisks,
+  failingDefragments,
+  failingFiles,
+  passingFullDisks,
+} from "../../generate/resource-faults.ts";
 import { inSuccession } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
@@ -73,7 +78,10 @@ export const fullDisks: NamedTopic = {
         { clients: 2, callsPerSecond: 100, sources: [deletes(8), largePuts(1, { min: 1, max: 20_000 })] },
       ],
     },
-    faults: inSuccession([oneOf(random, [crashesOnFullDisks, passingFullDisks])], { quietMs: { min: 300, max: 900 }, lengthMs: { min: 300, max: 2_000 } }),
+    faults: inSuccession([oneOf(random, [crashesOnFullDisks, passingFullDisks])], {
+      quietMs: { min: 300, max: 900 },
+      lengthMs: { min: 300, max: 2_000 },
+    }),
   }),
 };
 

@@ -48,32 +48,31 @@ export async function searchByDrills(
   const out = join(checkout, "reports", "out", `bug-${bug.name}`);
   const summaryPath = join(out, "search.json");
   rmSync(out, { recursive: true, force: true });
-    const flags = [`--search-s=${order.budgetS}`, `--seed=${order.seed}`, "--shrink-s=0", `--out=${out}`];
-    const drill = spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
-      env: { ...process.env, FAULTLINE_MEMBER: member },
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    const ended = once(drill, "close");
-    let lastLine = "";
-    for await (lastLine of createInterface({ input: drill.stderr })) {
-      if (/^ *\d+ s {2}violated/.test(lastLine) && !drill.killed) drill.kill("SIGINT");
-    }
-    const [code] = await ended;
-    if (!existsSync(summaryPath)) throw new Error(`the search ends with exit code ${code}: ${lastLine}`);
-    const { seconds, runs, undecided, causes }: SearchSummary = JSON.parse(readFileSync(summaryPath, "utf8"));
-    const [first] = causes;
-    if (first === undefined && seconds < order.budgetS)
-      throw new Error(`the search was interrupted after ${seconds} s`);
-    return {
-      bug: bug.name,
-      found: first !== undefined,
-      seconds: first?.foundAfterS ?? seconds,
-      runs,
-      undecided: undecided.length,
-      cause: first?.cause.split("\n")[0] ?? null,
-      scenario: first?.scenario ?? null,
-      run: first?.run ?? null,
-    };
+  const flags = [`--search-s=${order.budgetS}`, `--seed=${order.seed}`, "--shrink-s=0", `--out=${out}`];
+  const drill = spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
+    env: { ...process.env, FAULTLINE_MEMBER: member },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  const ended = once(drill, "close");
+  let lastLine = "";
+  for await (lastLine of createInterface({ input: drill.stderr })) {
+    if (/^ *\d+ s {2}violated/.test(lastLine) && !drill.killed) drill.kill("SIGINT");
+  }
+  const [code] = await ended;
+  if (!existsSync(summaryPath)) throw new Error(`the search ends with exit code ${code}: ${lastLine}`);
+  const { seconds, runs, undecided, causes }: SearchSummary = JSON.parse(readFileSync(summaryPath, "utf8"));
+  const [first] = causes;
+  if (first === undefined && seconds < order.budgetS) throw new Error(`the search was interrupted after ${seconds} s`);
+  return {
+    bug: bug.name,
+    found: first !== undefined,
+    seconds: first?.foundAfterS ?? seconds,
+    runs,
+    undecided: undecided.length,
+    cause: first?.cause.split("\n")[0] ?? null,
+    scenario: first?.scenario ?? null,
+    run: first?.run ?? null,
+  };
 }
 
 /** The results as a Markdown table. */

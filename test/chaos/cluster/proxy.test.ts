@@ -13,7 +13,12 @@ afterEach(async () => {
 });
 
 /** Member b: echoes what it receives, and can also send first. */
-async function startEcho(): Promise<{ readonly port: number; readonly received: string[]; openCount(): number; say(text: string): void }> {
+async function startEcho(): Promise<{
+  readonly port: number;
+  readonly received: string[];
+  openCount(): number;
+  say(text: string): void;
+}> {
   const received: string[] = [];
   const sockets = new Set<Socket>();
   const server: Server = createServer((socket) => {

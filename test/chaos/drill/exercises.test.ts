@@ -59,6 +59,7 @@ test.each<[string, Partial<PlannedExercises>, string]>([
   ["defragmentation-skips-roles", { after: ["rights"], procedures: ["defragment"] }, "roles-change"],
   ["gateway-does-not-cancel", { after: ["queues"], gatewayPercent: 100 }, "cancelled-call-stays-when-healed"],
   ["health-check-needs-a-user", { after: ["rights"] }, "unhealthy-when-healed"],
+  ["watch-ends-with-its-request-body", { after: ["watches"], gatewayPercent: 100 }, "watch-ends-when-healed"],
   ["snapshot-hash-misses-first-pages", { after: ["backups"] }, "snapshot-damaged"],
 ])("the exercises find the bug %s", async (name, planned, rule) => {
   const bug = bugs.find((each) => each.name === name);
