@@ -198,8 +198,9 @@ export const slowStepWhileCatchingUp: Disturbance = (target, fromMs, { random })
 const transferMs = 120;
 
 /**
- * A member misses entries twice in a row. etcd keeps its whole log for 30 s after it has sent a snapshot, so another member
- * leads the second time, and the restart at the end lets both send again. It also shows what the disks hold.
+ * A member misses entries twice in a row, and needs a snapshot each time. etcd keeps its whole log for 30 s after it has
+ * sent a snapshot, so the second absence has another leader. A restart of all members ends those 30 s, and shows what the
+ * disks hold.
  */
 export const relapses = (disturbance: Disturbance): FaultClass => ({
   name: "relapses",

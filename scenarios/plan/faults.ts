@@ -439,7 +439,7 @@ const rows = {
       restMs: milliseconds,
       /** The time after which the fault ends by itself. */
       forMs: milliseconds,
-      /** Sites that goroutines pass in this first time never stall. So only the sites of rare steps remain. */
+      /** A site that a goroutine passes during the first `watchMs` of the fault never stalls. So only rare steps stall. */
       watchMs: milliseconds,
       /** The share of the sites that stall. Each site decides once. */
       percent: wholeNumber({ min: 1, max: 100 }),

@@ -226,7 +226,7 @@ async function compareAround(
   const isListChanging =
     name === "movePeerPort" ||
     story.stage.config.promoteLearners ||
-    before.members.some((line) => line.startsWith(" "));
+    before.members.some((member) => member.name === "");
   for (const part of parts) {
     if (part === "members" && isNewCluster)
       expectEqual("members-change", `the number of members ${when}`, after.members.length, 1);

@@ -15,8 +15,8 @@ import { Unsettled } from "./outcomes.ts";
 import { permissionsOf, rolesOf } from "./records.ts";
 import { catchUp, expectEqual, type Story, textOf, unknownMethod, unless } from "./story.ts";
 
-/** Each part is a sorted list of lines. */
-export type ReplicatedState = { readonly [Part in (typeof parts)[number]]: readonly string[] };
+/** Its lists are sorted. */
+export type ReplicatedState = Awaited<ReturnType<typeof stateOf>>;
 export const parts = ["leases", "users", "roles", "authentication", "alarms", "members", "downgrade"] as const;
 
 /** Shorter leases may expire while the members are compared. */
@@ -42,23 +42,21 @@ export function agreedState(story: Story): Promise<ReplicatedState> {
     expectEqual(
       "corruption-alarm",
       "the CORRUPT alarms",
-      first.alarms.filter((line) => line.startsWith("CORRUPT")),
+      first.alarms.filter(({ alarm }) => alarm === AlarmType.CORRUPT),
       [],
     );
     expectEqual(
       "leases-disagree",
       "the leases that the leader does not know",
-      first.leases.filter((line) => line.includes(" of 0 s")),
+      first.leases.filter(({ grantedTTL }) => grantedTTL === 0n),
       [],
     );
     return first;
   });
 }
 
-async function stateOf(member: MemberApi): Promise<ReplicatedState> {
+async function stateOf(member: MemberApi) {
   await catchUp(member);
-  const linesOf = async <Item>(items: readonly Item[], lineOf: (item: Item) => Promise<string | string[]>) =>
-    (await Promise.all(items.map(lineOf))).flat().sort();
   const [{ leases }, { users }, { roles }, authStatus, { alarms }, { members }, { downgradeInfo }] = await Promise.all([
     member.call(Lease.method.leaseLeases, {}),
     member.call(Auth.method.userList, {}),
@@ -68,29 +66,23 @@ async function stateOf(member: MemberApi): Promise<ReplicatedState> {
     member.call(Cluster.method.memberList, {}),
     member.call(Maintenance.method.status, {}),
   ]);
-  return {
-    leases: await linesOf(leases, async ({ ID }) => {
-      const { grantedTTL, keys } = await member.call(
-        Lease.method.leaseTimeToLive,
-        { ID, keys: true },
-        { isGrpc: true },
-      );
-      return grantedTTL > 0n && grantedTTL < lastingTtlMin
-        ? []
-        : `${ID} of ${grantedTTL} s: ${keys.map(textOf).sort()}`;
+  const granted = await Promise.all(
+    byId(leases).map(async ({ ID }) => {
+      const request = { ID, keys: true };
+      const { grantedTTL, keys } = await member.call(Lease.method.leaseTimeToLive, request, { isGrpc: true });
+      return { ID, grantedTTL, keys: keys.map(textOf).sort() };
     }),
-    users: await linesOf(users, async (name) => `${name}: ${await rolesOf(member, name)}`),
-    roles: await linesOf(roles, async (name) => `${name}: ${await permissionsOf(member, name)}`),
-    authentication:
-      authStatus === undefined ? [] : [`enabled ${authStatus.enabled}, revision ${authStatus.authRevision}`],
-    alarms: alarms
-      .map(({ alarm, memberID }) => `${alarm === AlarmType.CORRUPT ? "CORRUPT" : "NOSPACE"} of ${memberID}`)
-      .sort(),
-    members: members
-      .map(
-        (each) => `${each.name} ${each.ID} ${each.peerURLs} ${each.clientURLs} ${each.isLearner ? "learner" : "voter"}`,
-      )
-      .sort(),
-    downgrade: downgradeInfo?.enabled === true ? [downgradeInfo.targetVersion] : [],
+  );
+  return {
+    leases: granted.filter(({ grantedTTL }) => grantedTTL <= 0n || grantedTTL >= lastingTtlMin),
+    users: await Promise.all(users.toSorted().map(async (name) => `${name}: ${await rolesOf(member, name)}`)),
+    roles: await Promise.all(roles.toSorted().map(async (name) => `${name}: ${await permissionsOf(member, name)}`)),
+    authentication: authStatus && { enabled: authStatus.enabled, revision: authStatus.authRevision },
+    alarms: byId(alarms.toSorted((a, b) => a.alarm - b.alarm).map(({ memberID: ID, alarm }) => ({ ID, alarm }))),
+    members: byId(members).map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({ ID, name, peerURLs, clientURLs, isLearner })),
+    downgrade: downgradeInfo?.enabled === true ? downgradeInfo.targetVersion : undefined,
   };
 }
+
+const byId = <Item extends { readonly ID: bigint }>(items: readonly Item[]): Item[] =>
+  items.toSorted((a, b) => Number(a.ID - b.ID));
