@@ -8,7 +8,7 @@ import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
-import { searchScenarios } from "../../scenarios/catalog/search/index.ts";
+import { searchScenarios, storeFaults } from "../../scenarios/catalog/search/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { furtherChecks } from "../../scenarios/check/further-checks.ts";
@@ -35,6 +35,12 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
   scenarios: () => [
     ...scenarios.map((scenario) => rowOfScenario(scenario, "catalog")),
     ...searchScenarios.map((scenario) => rowOfScenario(scenario, "search")),
+    {
+      name: storeFaults.name,
+      meaning: storeFaults.why,
+      note: "real: other stores",
+      more: { of: "stores", worlds: storeFaults.worlds, checks: [] },
+    },
     ...smallScenarios.map(({ name, why }) => ({
       name,
       meaning: why,

@@ -26,6 +26,7 @@ const namesInSources = (patterns: readonly RegExp[], files = sourceFiles(product
 
 const scenarioNames = () => [
   ...[...scenarios, ...searchScenarios, ...smallScenarios].map(({ name }) => name),
+  "store-faults",
   // A file that no table of the catalog imports.
   ...namesInSources([/export default \w*[sS]cenario\(\{\s+name: "([^"]+)"/g], sourceFiles(["scenarios/catalog"])),
 ];

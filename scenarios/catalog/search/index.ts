@@ -10,3 +10,10 @@ export const searchScenarios: readonly Scenario[] = [
   combined,
   ...mainTopics.filter(({ isOnlyCombined }) => isOnlyCombined !== true).map(searchScenario),
 ];
+
+/** The scenario that searches another store. A drill generates its load and faults from the file of that store. */
+export const storeFaults = {
+  name: "store-faults",
+  why: "A store keeps its promises under each fault that it claims to survive.",
+  worlds: ["real"],
+} as const satisfies Partial<Scenario>;

@@ -2,6 +2,7 @@
  * The load that a store gets, and the scenario of its search. The search of etcd is tuned to elections of a fraction of
  * a second and to calls that stores lack, so this one takes its times from the store's `failoverMs`.
  */
+import { storeFaults } from "../../../../scenarios/catalog/search/index.ts";
 import { times } from "../../../../scenarios/catalog/search/search-scenario.ts";
 import { slowLinks } from "../../../../scenarios/generate/row-faults.ts";
 import { type FaultClass, inSuccession } from "../../../../scenarios/generate/sequence.ts";
@@ -124,9 +125,7 @@ export function storeScenario(store: StoreFacts): Scenario {
     lengthMs: { min: failoverMs, max: 3 * failoverMs },
   };
   return {
-    name: "store-faults",
-    why: "A store keeps its promises under each fault that it claims to survive.",
-    worlds: ["real"],
+    ...storeFaults,
     cluster: { voters: store.nodes, swarm: false },
     workload: (context) =>
       storeLoad(callsPerSecond)({ ...context, callsUntilMs: context.safetyMs + recoveryMsOf(store) }),
