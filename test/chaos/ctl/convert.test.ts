@@ -29,8 +29,10 @@ const convert = ({ dataDir }: ClusterMember) =>
 
 describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
   test("ranks a leader that was cut off below the others, although its revision is higher", async () => {
-    const cluster = await started({ members: 3, electionTimeoutMs: 3_000 });
-    const old = await cluster.leader();
+    // Without a quorum, m1 leads until its election timeout ends. All puts must reach it before that.
+    const cluster = await started({ members: 3, flags: (name) => (name === "m1" ? ["--election-timeout=50000"] : []) });
+    const old = cluster.member("m1");
+    await expect.poll(async () => ctl(await cluster.leader(), "move-leader m1")).toMatchObject({ code: 0 });
     await succeed(old, "put before 1");
     await old.isolate();
     const put = (value: number) =>
@@ -42,6 +44,8 @@ describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
         () => false,
       );
     const failed = Promise.all(Array.from({ length: 20 }, (_none, value) => put(value)));
+    const metrics = () => fetch(`${old.endpoint}/metrics`).then((response) => response.text());
+    await expect.poll(metrics).toMatch(/^etcd_server_proposals_pending 2\d$/m);
     const next = await cluster.leader();
     await succeed(next, "put acknowledged 1");
     await Promise.all(cluster.members.map((member) => member.kill()));
