@@ -1,7 +1,7 @@
 /*
  * Refuses a history that does not fit into V8's heap. V8 would abort the process with a stack trace instead.
  */
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { getHeapStatistics } from "node:v8";
 import { UsageError } from "../../exit-code.ts";
 
 const mebibyte = 2 ** 20;
@@ -12,9 +12,10 @@ const usableShare = 0.8;
 
 /** @param moreBytes what the next step will allocate @throws UsageError that names Node's option */
 export function requireHeap(name: string, moreBytes = 0): void {
-  const old = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith("new_"));
-  const neededBytes = old.reduce((sum, space) => sum + space.space_used_size, moreBytes);
-  const limitBytes = getHeapStatistics().heap_size_limit - youngBytes;
+  const heap = getHeapStatistics();
+  // Young objects count too: most belong to the history, and one collection can move all of them to the old space.
+  const neededBytes = heap.used_heap_size + moreBytes;
+  const limitBytes = heap.heap_size_limit - youngBytes;
   if (neededBytes <= usableShare * limitBytes) return;
   const option = `--max-old-space-size=${Math.ceil((4 * Math.max(limitBytes, neededBytes)) / mebibyte)}`;
   throw new UsageError(
