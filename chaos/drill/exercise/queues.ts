@@ -1,6 +1,7 @@
 /*
  * The Lock and Election services. Waiting clients must get their turns in order, and only after the holder has left. A
- * cancelled call must leave no key behind, because that key would block all later clients.
+ * cancelled call must leave no key behind, because that key would block all later clients. A waiter whose lease has ended
+ * must not get a lock.
  */
 import { KV, Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, type LeaderKey } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
@@ -36,14 +37,15 @@ export const queues: Exercise = async (story) => {
     const { leader } = await story.anyMember().call(Election.method.campaign, { name, lease, value: name }, options);
     return () => story.write(Election.method.resign, leader === undefined ? {} : { leader });
   };
-  await takeTurns(story, lock, takeLock);
-  await takeTurns(story, name, campaign);
+  await takeTurns(story, lock, takeLock, story.chance(50) ? "cancels" : "loses its lease");
+  // etcd's Campaign does not look at the lease again after its wait, and does not promise to.
+  await takeTurns(story, name, campaign, "cancels");
   if (story.stage.isCalm) await contend(story, story.chance(50) ? takeLock : campaign);
   await proclaim(story, bytesOf(`x/${story.name}/observed`));
 };
 
-/** A holder, a client that cancels its call, and one that waits behind it. */
-async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire): Promise<void> {
+/** A holder, a client that leaves the queue, and one that waits behind it. */
+async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire, how: "cancels" | "loses its lease"): Promise<void> {
   const [holder, quitter, waiter] = [await grantLasting(story), await grantLasting(story), await grantLasting(story)];
   const expectQueue = (rule: string, leases: readonly bigint[]): Promise<void> =>
     story.eventually(async () => {
@@ -69,7 +71,8 @@ async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire): Prom
     await expectQueue("queue-differs", [holder, quitter]);
     waiting.push(wait(waiter, ending));
     await expectQueue("queue-differs", [holder, quitter, waiter]);
-    quitting.abort();
+    if (how === "cancels") quitting.abort();
+    else await story.write(Lease.method.leaseRevoke, { ID: quitter });
     await expectQueue("cancelled-call-stays", [holder, waiter]);
     // The waiter must now wait for the holder, instead of for the key that is gone.
     await story.pause(story.upTo(100, 10));
@@ -80,6 +83,8 @@ async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire): Prom
       [],
     );
     await (story.chance(50) ? release() : story.write(Lease.method.leaseRevoke, { ID: holder }));
+    await waiting[0];
+    expectEqual("granted-without-lease", `whether lease ${quitter} got a turn in ${textOf(name)} after it had left`, granted.includes(quitter), false);
     await story.eventually(async () =>
       expectEqual("turn-not-granted", `the leases that got the next turn in ${textOf(name)}`, granted, [waiter]),
     );
@@ -88,7 +93,7 @@ async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire): Prom
     ending.abort();
     await Promise.all(waiting);
   }
-  for (const ID of [quitter, waiter]) await story.write(Lease.method.leaseRevoke, { ID });
+  for (const ID of how === "cancels" ? [quitter, waiter] : [waiter]) await story.write(Lease.method.leaseRevoke, { ID });
 }
 
 /** Clients give up each turn at once, so that a release often meets a client that is just beginning to wait. */
