@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { otherInterfaces } from "../../scenarios/catalog/search/applications.ts";
+import { lockServices } from "../../scenarios/catalog/search/applications.ts";
 import { combine, combined } from "../../scenarios/catalog/search/combined.ts";
 import { type Feature, featureKinds } from "../../scenarios/catalog/search/features.ts";
 import { anyFaults } from "../../scenarios/catalog/search/operations.ts";
@@ -90,7 +90,7 @@ test("each feature changes the plan of a run", () => {
   };
   const rows = Object.values(featureKinds).flatMap(({ features }) => Object.entries(features));
   const withoutEffect = rows.filter((row) => {
-    const host = (row[1].fits?.({}) ?? true) ? anyFaults : otherInterfaces;
+    const host = (row[1].fits?.({}) ?? true) ? anyFaults : lockServices;
     return [1, 2, 3, 4, 5, 6, 7, 8].every((seed) => planWith([row], host, seed) === planWith([], host, seed));
   });
   expect(withoutEffect.map(([name]) => name)).toEqual([]);

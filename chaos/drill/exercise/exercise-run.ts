@@ -89,6 +89,8 @@ export class ExerciseRun {
   /** Keeps the names of two runs on one cluster apart. */
   readonly #suffix: number;
   #stories = 0;
+  /** The stories that must succeed, without their retries. */
+  #required = 0;
   #finished = 0;
   #disturbedAtMs = 0;
 
@@ -209,7 +211,7 @@ export class ExerciseRun {
   }
 
   async #mustSucceed(name: string, exercise: Exercise, stage: Phase, attempts = attemptsMax): Promise<void> {
-    const choices = `${name}/${++this.#stories}`;
+    const choices = `${name}/${++this.#required}`;
     for (let attempt = 1; this.#violations.length === 0; attempt++) {
       const unsettled = await this.#attempt(name, exercise, stage, choices);
       if (unsettled === undefined || stage.signal.aborted) return;

@@ -45,7 +45,12 @@ export const queues: Exercise = async (story) => {
 };
 
 /** A holder, a client that leaves the queue, and one that waits behind it. */
-async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire, how: "cancels" | "loses its lease"): Promise<void> {
+async function takeTurns(
+  story: Story,
+  name: Uint8Array,
+  acquire: Acquire,
+  how: "cancels" | "loses its lease",
+): Promise<void> {
   const [holder, quitter, waiter] = [await grantLasting(story), await grantLasting(story), await grantLasting(story)];
   const expectQueue = (rule: string, leases: readonly bigint[]): Promise<void> =>
     story.eventually(async () => {
@@ -84,7 +89,12 @@ async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire, how: 
     );
     await (story.chance(50) ? release() : story.write(Lease.method.leaseRevoke, { ID: holder }));
     await waiting[0];
-    expectEqual("granted-without-lease", `whether lease ${quitter} got a turn in ${textOf(name)} after it had left`, granted.includes(quitter), false);
+    expectEqual(
+      "granted-without-lease",
+      `whether lease ${quitter} got a turn in ${textOf(name)} after it had left`,
+      granted.includes(quitter),
+      false,
+    );
     await story.eventually(async () =>
       expectEqual("turn-not-granted", `the leases that got the next turn in ${textOf(name)}`, granted, [waiter]),
     );
@@ -93,7 +103,8 @@ async function takeTurns(story: Story, name: Uint8Array, acquire: Acquire, how: 
     ending.abort();
     await Promise.all(waiting);
   }
-  for (const ID of how === "cancels" ? [quitter, waiter] : [waiter]) await story.write(Lease.method.leaseRevoke, { ID });
+  for (const ID of how === "cancels" ? [quitter, waiter] : [waiter])
+    await story.write(Lease.method.leaseRevoke, { ID });
 }
 
 /** Clients give up each turn at once, so that a release often meets a client that is just beginning to wait. */

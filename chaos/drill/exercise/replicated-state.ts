@@ -79,7 +79,13 @@ async function stateOf(member: MemberApi) {
     roles: await Promise.all(roles.toSorted().map(async (name) => `${name}: ${await permissionsOf(member, name)}`)),
     authentication: authStatus && { enabled: authStatus.enabled, revision: authStatus.authRevision },
     alarms: byId(alarms.toSorted((a, b) => a.alarm - b.alarm).map(({ memberID: ID, alarm }) => ({ ID, alarm }))),
-    members: byId(members).map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({ ID, name, peerURLs, clientURLs, isLearner })),
+    members: byId(members).map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
+      ID,
+      name,
+      peerURLs,
+      clientURLs,
+      isLearner,
+    })),
     downgrade: downgradeInfo?.enabled === true ? downgradeInfo.targetVersion : undefined,
   };
 }

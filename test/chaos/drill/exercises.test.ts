@@ -13,7 +13,7 @@ import { drillPlanOf, ownTarget } from "./drill-plan.ts";
 const files = new Supervisor();
 afterAll(() => files.close());
 
-/** Returns the check `exercises` of a run without faults. */
+/** Returns the check `exercises` of a run without faults. Its members accept larger requests than by default. */
 async function exercised(planned: Partial<PlannedExercises>, members = 1, changes: Partial<Plan> = {}) {
   const logs = files.temporaryDirectory("faultline-exercises-");
   const plan = drillPlanOf([], 100, members);
@@ -21,7 +21,7 @@ async function exercised(planned: Partial<PlannedExercises>, members = 1, change
     plan: {
       ...plan,
       ...changes,
-      members: plan.members.map((member) => ({ ...member, config: {}, flags: ["--bcrypt-cost=4"] })),
+      members: plan.members.map((member) => ({ ...member, config: { requestBytesMax: 2_500_000 }, flags: ["--bcrypt-cost=4"] })),
       exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
     },
     target: ownTarget,
@@ -58,6 +58,8 @@ const bugs = [join(import.meta.dirname, "exercise-bugs"), join(bugsFolder, "memb
 test.each<[string, Partial<PlannedExercises>, string]>([
   ["defragmentation-skips-roles", { after: ["rights"], procedures: ["defragment"] }, "roles-change"],
   ["gateway-does-not-cancel", { after: ["queues"], gatewayPercent: 100 }, "cancelled-call-stays-when-healed"],
+  ["grpc-limit-ignores-max-request-bytes", { after: ["keys"] }, "call-fails-when-healed"],
+  ["lock-is-granted-after-lease-ended", { after: ["queues", "queues", "queues"] }, "granted-without-lease"],
   ["health-check-needs-a-user", { after: ["rights"] }, "unhealthy-when-healed"],
   ["watch-ends-with-its-request-body", { after: ["watches"], gatewayPercent: 100 }, "watch-ends-when-healed"],
   ["snapshot-hash-misses-first-pages", { after: ["backups"] }, "snapshot-damaged"],
@@ -69,5 +71,5 @@ test.each<[string, Partial<PlannedExercises>, string]>([
     vi.stubEnv("FAULTLINE_MEMBER", member);
     return exercised(planned);
   });
-  expect(check?.violations.map((violation) => violation.rule)).toEqual([rule]);
+  expect(new Set(check?.violations.map((violation) => violation.rule))).toEqual(new Set([rule]));
 });

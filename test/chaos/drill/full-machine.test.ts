@@ -16,6 +16,9 @@ test.each<[string, string, Ability[], string]>([
 ])("a crash after %s has filled the disk", (_who, log, needs, verdict) => {
   const logs = new MemberLogs(new Map([["n1", join(temporaryFolder({ "n1.log": log }), "n1.log")]]));
   const checks = [violated("members-stay-up"), violated("durable")];
-  const excused = excuseFullDisk(checks, { member: logs.read({ mayLoseState: false }).withoutSpace, needs: new Set(needs) });
+  const excused = excuseFullDisk(checks, {
+    member: logs.read({ mayLoseState: false }).withoutSpace,
+    needs: new Set(needs),
+  });
   expect(excused).toMatchObject([{ verdict }, { verdict: "violated" }]);
 });
