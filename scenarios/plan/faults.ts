@@ -412,7 +412,7 @@ const rows = {
   }),
   /** As after a firewall has lost its state. No repair ends it: the members must connect again. The simulator skips it. */
   silenceConnections: row({
-    meaning: "The open connections between a member and its peers lose all data for good. New connections work.",
+    meaning: "The open connections between a member and its peers drop all further data. New connections work.",
     fields: { target },
     phrase: ({ members }) => `the open connections of ${members} fall silent`,
     needs: "silence",

@@ -108,8 +108,8 @@ const exhaustiveFlags = ["depth", "statesMax", "budgetS"];
 const flagsOfBoth = ["exhaustive", "out", "json", "shrink"];
 
 /** The first of the given flags with such a name, as the user writes it. */
-function givenFlag(flags: Flags, isMeant: (name: string) => boolean): string | undefined {
-  const name = Object.keys(flags).find(isMeant);
+function givenFlag(flags: Flags, matches: (name: string) => boolean): string | undefined {
+  const name = Object.keys(flags).find(matches);
   return name && `--${name.replace(/[A-Z]/g, "-$&").toLowerCase()}`;
 }
 

@@ -2,8 +2,10 @@
  * What exercises need from the cluster of a drill.
  */
 
+import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import type { MemberAddresses } from "../../cluster/member-flags.ts";
+import { shutDown } from "../faults/shutdowns.ts";
 import type { OpenTarget, Target } from "../targets/target.ts";
 
 export interface ExercisedCluster {
@@ -20,8 +22,8 @@ export interface ExercisedCluster {
   /** The drill must no longer disarm alarms by itself. */
   stopDisarming(): Promise<void>;
   readonly kill: (name: string) => Promise<unknown>;
-  /** Resolves to false if the member had to be killed. */
-  readonly shutDown: (name: string) => Promise<boolean>;
+  /** The result has a broken rule if the member is late, or ends with an error. */
+  readonly shutDown: (name: string) => Promise<FaultResult>;
   /** @param flags for this start only */
   start(name: string, flags?: readonly string[]): Promise<void>;
   /** Deletes the member's data directory, and lets `create` make a new one. */
@@ -29,7 +31,7 @@ export interface ExercisedCluster {
 }
 
 /** A member that takes longer is killed. */
-export const shutdownMs = 10_000;
+const shutdownMs = 10_000;
 
 /** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
 export function exercisedClusterOf(
@@ -48,7 +50,7 @@ export function exercisedClusterOf(
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
     stopDisarming: () => cluster.stopDisarming(),
     kill: (name) => processes.kill(name),
-    shutDown: (name) => processes.stop(name, shutdownMs),
+    shutDown: (name) => shutDown(name, { fault: "shutDown", target: name, withinMs: shutdownMs }, processes),
     start: (name, flags) => processes.startMember(name, undefined, flags),
     replaceDisk: async (name, create) => {
       await processes.wipeDisk(name);

@@ -17,7 +17,7 @@ import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
 import { idOf, setAlarm } from "./administration.ts";
 import { download } from "./backups.ts";
-import { type ExercisedCluster, shutdownMs } from "./exercised-cluster.ts";
+import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
 import { Mismatch, Unsettled } from "./outcomes.ts";
@@ -135,8 +135,11 @@ async function stopWithoutQuorum(story: Story, cluster: ExercisedCluster, member
   // etcd answers no request before it has a quorum.
   if (story.stage.isOwn) await story.eventually(() => member.http("GET", "/version"), servesWithinMs);
   await story.pause(story.upTo(1_000));
-  if (await cluster.shutDown(member.name)) return;
-  throw new Unsettled("shutdown-late", `${member.name} has no quorum, and still runs ${shutdownMs} ms after SIGTERM`);
+  const { brokenRule, detail } = await cluster.shutDown(member.name);
+  const text = `${member.name} has no quorum, and got ${detail}`;
+  if (brokenRule === "shutdown-late") throw new Unsettled(brokenRule, text);
+  // etcd promises no exit code for a start that is interrupted.
+  if (brokenRule !== undefined && story.stage.isOwn) throw new Mismatch(brokenRule, text);
 }
 
 async function expectUnavailable(story: Story, member: MemberApi): Promise<void> {

@@ -37,7 +37,8 @@ export const queues: Exercise = async (story) => {
     const { leader } = await story.anyMember().call(Election.method.campaign, { name, lease, value: name }, options);
     return () => story.write(Election.method.resign, leader === undefined ? {} : { leader });
   };
-  await takeTurns(story, lock, takeLock, story.chance(50) ? "cancels" : "loses its lease");
+  // etcd 3.4 grants the lock after the end of the lease, and the first violation ends all exercises of a run.
+  await takeTurns(story, lock, takeLock, story.chance(story.stage.isOwn ? 50 : 90) ? "cancels" : "loses its lease");
   // etcd's Campaign does not look at the lease again after its wait, and does not promise to.
   await takeTurns(story, name, campaign, "cancels");
   if (story.stage.isCalm) await contend(story, story.chance(50) ? takeLock : campaign);

@@ -13,6 +13,7 @@ import {
 import { type Event, Event_EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
 import { oneOf } from "../../../scenarios/random-values.ts";
 import { anyValue, putOf } from "./keys.ts";
+import type { CallOptions } from "./member-api.ts";
 import { Mismatch, Unsettled } from "./outcomes.ts";
 import {
   bytesOf,
@@ -21,6 +22,7 @@ import {
   expectEqual,
   plainOf,
   prefixRange,
+  retryMs,
   revisionOf,
   type Story,
   textOf,
@@ -44,17 +46,22 @@ interface Span {
   readonly prefix: string;
   readonly first: bigint;
   readonly last: bigint;
+  /** For the streams that read these events. */
+  readonly options: CallOptions;
 }
 
 export const watches: Exercise = async (story) => {
   // The keys of the load are k00, k01 and so on.
   const prefix = story.stage.mayWrite ? `x/${story.name}/` : "k0";
   const first = 1n + (await story.read(catchUp));
-  const last = story.stage.mayWrite ? await writeEvents(story, prefix) : await lastChange(story, prefix);
+  const { mayWrite, isCalm, isOwn } = story.stage;
+  const isLarge = isCalm && story.chance(30);
+  const last = mayWrite ? await writeEvents(story, prefix, isLarge) : await lastChange(story, prefix);
   if (last < first) return;
-  const span = { prefix, first, last };
+  // Each watcher then receives megabytes, and the gateway of an old etcd limits a response to 4 MiB.
+  const span = { prefix, first, last, options: isLarge ? { timeoutMs: retryMs, isGrpc: !isOwn } : {} };
   const all = await referenceEvents(story, span);
-  const watchers = Array.from({ length: story.upTo(story.stage.mayWrite ? 32 : 8, 2) }, (_none, number) =>
+  const watchers = Array.from({ length: story.upTo(isLarge ? 4 : mayWrite ? 32 : 8, 2) }, (_none, number) =>
     anyWatcher(story, prefix, number),
   );
   await compareOnOneStream(story, span, watchers, all);
@@ -69,7 +76,7 @@ async function lastChange(story: Story, prefix: string): Promise<bigint> {
 }
 
 /** Returns the revision of the last write. */
-async function writeEvents(story: Story, prefix: string): Promise<bigint> {
+async function writeEvents(story: Story, prefix: string, isLarge: boolean): Promise<bigint> {
   const anyKey = (): string => prefix + story.random.below(6);
   for (let steps = story.upTo(12, 3); steps > 0; steps--) {
     if (story.chance(25)) await story.write(KV.method.deleteRange, { key: bytesOf(anyKey()) });
@@ -79,7 +86,7 @@ async function writeEvents(story: Story, prefix: string): Promise<bigint> {
       });
   }
   // The last delete then exceeds the size of a request, and must be sent in fragments.
-  const large = story.stage.isCalm && story.chance(30) ? "L".repeat(story.stage.config.requestBytesMax >> 1) : "";
+  const large = isLarge ? "L".repeat(story.stage.config.requestBytesMax >> 1) : "";
   for (const name of large === "" ? "0" : "01234")
     await story.write(KV.method.put, { key: bytesOf(prefix + name), value: bytesOf(large) });
   return revisionOf(await story.write(KV.method.deleteRange, prefixRange(prefix)));
@@ -108,12 +115,12 @@ function createRequestOf({ key, rangeEnd, ...options }: Watcher, startRevision: 
   };
 }
 
-async function referenceEvents(story: Story, { prefix, first, last }: Span): Promise<Event[]> {
+async function referenceEvents(story: Story, { prefix, first, last, options }: Span): Promise<Event[]> {
   const value = { ...prefixRange(prefix), startRevision: first, prevKv: true };
   const events: Event[] = [];
   for await (const response of story
     .anyMember()
-    .stream(Watch.method.watch, [{ requestUnion: { case: "createRequest", value } }], { isGrpc: true })) {
+    .stream(Watch.method.watch, [{ requestUnion: { case: "createRequest", value } }], { ...options, isGrpc: true })) {
     if (response.compactRevision > 0n) throw new Unsettled("watch-ends", `revision ${first} was compacted`);
     if (response.canceled) break;
     events.push(...response.events);
@@ -180,7 +187,7 @@ async function compareOnOneStream(
       state.isInFragments = response.fragment;
     }
   };
-  for await (const response of member.stream(Watch.method.watch, requests)) {
+  for await (const response of member.stream(Watch.method.watch, requests, span.options)) {
     take(response);
     if (isCancelled && [...open.values()].every(({ missing, isInFragments }) => missing.length === 0 && !isInFragments))
       return;

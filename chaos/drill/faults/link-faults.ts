@@ -47,7 +47,7 @@ export const linkFaults = {
   silenceConnections: ifLinked(
     onMember(async (name, _fault, { processes }) => {
       const count = await processes.links.silence(name);
-      return count === 0 ? skipped("it has no open connection", [name]) : `${count} connections lose all data for good`;
+      return count === 0 ? skipped("it has no open connection", [name]) : `${count} connections drop all further data`;
     }),
   ),
 } satisfies Partial<FaultTable>;

@@ -202,13 +202,13 @@ const settings: Features = {
   initialHashes: own(setting(() => ({ initialCorruptCheck: true }))),
   versionChecks: setting(() => ({ versionCheckMs: 200 })),
   shortTokens: { ...setting((random) => ({ tokenTtlSeconds: upTo(random, 3, 2) })), isRare: true },
-  fewTxnOperations: { ...setting((random) => ({ txnOperationsMax: upTo(random, 64, 8) })), isRare: true },
-  smallRequests: { ...setting((random) => ({ requestBytesMax: upTo(random, 1e6, 65_536) })), isRare: true },
   largeLimits: {
     ...setting((random) => ({ requestBytesMax: upTo(random, 4e6, 2.2e6), txnOperationsMax: upTo(random, 512, 129) })),
     // Only exercises send such requests.
     needs: ["exercises"],
   },
+  fewTxnOperations: { ...setting((random) => ({ txnOperationsMax: upTo(random, 64, 8) })), isRare: true },
+  smallRequests: { ...setting((random) => ({ requestBytesMax: upTo(random, 1e6, 65_536) })), isRare: true },
   // The lease of a leader assumes that all members have the same election timeout.
   leaseReads: own({ ...setting(() => ({ leaseReads: true })), fits: ({ memberConfig }) => memberConfig === undefined }),
   // Such a member waits for others that a membership change may have stopped.

@@ -30,7 +30,10 @@ const convert = ({ dataDir }: ClusterMember) =>
 describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
   test("ranks a leader that was cut off below the others, although its revision is higher", async () => {
     // Without a quorum, m1 leads until its election timeout ends. All puts must reach it before that.
-    const cluster = await started({ members: 3, flags: (name) => (name === "m1" ? ["--election-timeout=50000"] : []) });
+    const cluster = await started({
+      members: 3,
+      flags: (name) => [`--election-timeout=${name === "m1" ? 50_000 : 6_000}`],
+    });
     const old = cluster.member("m1");
     await expect.poll(async () => ctl(await cluster.leader(), "move-leader m1")).toMatchObject({ code: 0 });
     await succeed(old, "put before 1");

@@ -21,7 +21,11 @@ async function exercised(planned: Partial<PlannedExercises>, members = 1, change
     plan: {
       ...plan,
       ...changes,
-      members: plan.members.map((member) => ({ ...member, config: { requestBytesMax: 2_500_000 }, flags: ["--bcrypt-cost=4"] })),
+      members: plan.members.map((member) => ({
+        ...member,
+        config: { requestBytesMax: 2_500_000 },
+        flags: ["--bcrypt-cost=4"],
+      })),
       exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
     },
     target: ownTarget,
