@@ -211,7 +211,7 @@ export class MemberApi {
   }
 
   /** @param others the protocols that it may use instead of HTTP/1.1, if the member is Faultline's */
-  #send(
+  async *#send(
     verb: string,
     path: string,
     options: HttpOptions,
@@ -221,15 +221,23 @@ export class MemberApi {
     const { random, isOwn, certificates, onRequest } = this.#options;
     onRequest?.(path.split("?")[0] ?? path);
     const hasOthers = isOwn && certificates === undefined;
-    return this.session.http.send({
+    // Node 20 collects a signal of `AbortSignal.timeout` that only `AbortSignal.any` refers to, and it then never aborts.
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), timeoutMs);
+    const pieces = this.session.http.send({
       protocol: hasOthers && withProbability(random, 20 * others.length) ? oneOf(random, others) : "http1",
       windowBytes: [oneOf(random, [1_024, 65_535, 2 ** 20]), oneOf(random, [16_384, 2 ** 20])],
       verb,
       path,
       body,
       headers: { ...(token === "" ? {} : { authorization: token }), ...options.headers },
-      signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(options.signal ? [options.signal] : [])]),
+      signal: AbortSignal.any([late.signal, ...(options.signal ? [options.signal] : [])]),
     });
+    try {
+      yield* pieces;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 }
 
