@@ -65,7 +65,12 @@ test.each<[string, Partial<PlannedExercises>, string]>([
   ["grpc-limit-ignores-max-request-bytes", { after: ["keys"] }, "call-fails-when-healed"],
   ["lock-is-granted-after-lease-ended", { after: ["queues", "queues", "queues"] }, "granted-without-lease"],
   ["health-check-needs-a-user", { after: ["rights"] }, "unhealthy-when-healed"],
-  ["watch-ends-with-its-request-body", { after: ["watches"], gatewayPercent: 100 }, "watch-ends-when-healed"],
+  // A WebSocket has no end of its request, so it takes several stories to choose another protocol.
+  [
+    "watch-ends-with-its-request-body",
+    { after: Array(5).fill("watches"), gatewayPercent: 100 },
+    "watch-ends-when-healed",
+  ],
   ["snapshot-hash-misses-first-pages", { after: ["backups"] }, "snapshot-damaged"],
 ])("the exercises find the bug %s", async (name, planned, rule) => {
   const bug = bugs.find((each) => each.name === name);
