@@ -28,7 +28,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["etcd simulator", "drill", "runbook"],
   },
   "member-logs": {
-    meaning: "No member logs an error that no client sees, such as a panic that it survived, or lost state.",
+    meaning: "No member logs an error that no client sees, such as a survived panic or a loss of state.",
     addedBy: ["etcd simulator", "drill"],
   },
   shutdowns: {

@@ -410,7 +410,7 @@ const rows = {
     needs: "slowLinks",
     repair: "healNetwork",
   }),
-  /** As after a firewall has lost its state. No repair ends it: the members must connect again. The simulator skips it. */
+  /** A firewall that loses its state does this. No repair ends it, so the members must reconnect. Only drills have it. */
   silenceConnections: row({
     meaning: "The open connections between a member and its peers drop all further data. New connections work.",
     fields: { target },

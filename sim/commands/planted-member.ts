@@ -1,5 +1,5 @@
 /*
- * Builds a member with a planted bug as the build makes the real one, with its packages and its bytecode. A search starts
+ * Bundles a member with a planted bug like the real one, with its packages and its bytecode. A search starts
  * hundreds of members, and each start of a plain bundle takes three times as much CPU time.
  */
 import { writeFileSync } from "node:fs";

@@ -76,7 +76,7 @@ export class LinkProxy {
     for (const connection of [...this.#connections]) connection.followLinks();
   }
 
-  /** The open connections from and to that member lose all further bytes, and their ends. Returns their number. */
+  /** That member's open connections no longer forward bytes, or a close. Returns the number of connections. */
   silence(name: string): number {
     const chosen = [...this.#connections].filter(({ from, to, isSilent }) => !isSilent && [from, to].includes(name));
     for (const connection of chosen) connection.isSilent = true;

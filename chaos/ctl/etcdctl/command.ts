@@ -11,7 +11,7 @@ import { endpointsFrom } from "./srv-endpoints.ts";
 type Body = (session: Session, ...args: never[]) => Promise<unknown>;
 
 export class CtlCommand extends Command {
-  /** Only the program has it: the result of the body that has run. */
+  /** The exit code of the body that has run. Only the top command sets it. */
   exitCode = 0;
   #program: CtlCommand = this;
 

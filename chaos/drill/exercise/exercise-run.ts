@@ -89,7 +89,7 @@ export class ExerciseRun {
   /** Keeps the names of two runs on one cluster apart. */
   readonly #suffix: number;
   #stories = 0;
-  /** The stories that must succeed, without their retries. */
+  /** Counts the stories that must succeed. A retry does not count, so it changes no choice of a later story. */
   #required = 0;
   #finished = 0;
   #disturbedAtMs = 0;

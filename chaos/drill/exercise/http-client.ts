@@ -13,7 +13,7 @@ export type Protocol = "http1" | "http2" | "webSocket";
 
 export interface HttpRequest {
   readonly protocol: Protocol;
-  /** For HTTP/2: the window of the stream at first, and after the response has begun. grpc-go also changes it then. */
+  /** The HTTP/2 window of the stream before and after the response begins. grpc-go also changes open windows. */
   readonly windowBytes: readonly [number, number];
   readonly verb: string;
   readonly path: string;

@@ -58,7 +58,7 @@ export interface ApiOptions {
 
 export const answerMs = 5_000;
 
-/** What all stories share of one member. */
+/** The connections to one member, and its token. All stories share them. */
 export class MemberSession {
   readonly name: string;
   readonly grpc: EtcdClient;
@@ -221,7 +221,7 @@ export class MemberApi {
     const { random, isOwn, certificates, onRequest } = this.#options;
     onRequest?.(path.split("?")[0] ?? path);
     const hasOthers = isOwn && certificates === undefined;
-    // Node 20 collects a signal of `AbortSignal.timeout` that only `AbortSignal.any` refers to, and it then never aborts.
+    // Node 20 garbage-collects an `AbortSignal.timeout` inside `AbortSignal.any`, so this needs its own timer.
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), timeoutMs);
     const pieces = this.session.http.send({

@@ -89,6 +89,7 @@ async function takeTurns(
       [],
     );
     await (story.chance(50) ? release() : story.write(Lease.method.leaseRevoke, { ID: holder }));
+    // The call of the quitter must end before its result can be checked.
     await waiting[0];
     expectEqual(
       "granted-without-lease",

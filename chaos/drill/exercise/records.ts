@@ -125,6 +125,7 @@ async function changeRole(story: Story, { roles, held }: Accounts, role: string)
 
 /** A lease without keys changes no revision, so only the list of leases shows it. */
 async function emptyLease(story: Story): Promise<void> {
+  // A retry repeats the random choices but has another name, so it asks for another id.
   const chosen = story.chance(50)
     ? 0n
     : oneOf(story.random, [1n, -1n]) * (2n ** 61n + BigInt(story.random.fork(story.name).nextUint32()));

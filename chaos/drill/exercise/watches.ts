@@ -58,7 +58,7 @@ export const watches: Exercise = async (story) => {
   const isLarge = isCalm && story.chance(30);
   const last = mayWrite ? await writeEvents(story, prefix, isLarge) : await lastChange(story, prefix);
   if (last < first) return;
-  // Each watcher then receives megabytes, and the gateway of an old etcd limits a response to 4 MiB.
+  // With large values, each watcher receives megabytes, and the gateway of an old etcd limits a response to 4 MiB.
   const span = { prefix, first, last, options: isLarge ? { timeoutMs: retryMs, isGrpc: !isOwn } : {} };
   const all = await referenceEvents(story, span);
   const watchers = Array.from({ length: story.upTo(isLarge ? 4 : mayWrite ? 32 : 8, 2) }, (_none, number) =>
