@@ -22,14 +22,10 @@ export class LostLinks {
     else this.#lost.add(memberId);
   }
 
-  afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
-    // With several inputs, the state after the step is not the one in which the request was handled.
-    if (this.#lost.size > 0 && inputs.length === 1) this.#checkInput(inputs[0] as Input, outputs);
-  }
-
-  #checkInput(input: Input, outputs: readonly Output[]): void {
+  /** @param input the only work of the step */
+  checkInput(input: Input, outputs: readonly Output[]): void {
     const { member, fail } = this.#watched;
-    if (input.type !== "clientRequest") return;
+    if (input.type !== "clientRequest" || this.#lost.size === 0) return;
     const { request, requestId } = input;
     const { leaderId } = member.raft;
     if (leaderId === undefined || !this.#lost.has(leaderId)) return;

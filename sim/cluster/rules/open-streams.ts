@@ -58,7 +58,6 @@ export class OpenStreams {
     }
     // Replies of this step may precede the close.
     for (const input of inputs) if (input.type === "streamClosed") this.#streams.delete(input.streamId);
-    if (inputs.length === 1 && inputs[0]?.type === "streamOpened") this.#checkAdmission(inputs[0]);
     if (hasTicked) for (const stream of this.#streams.values()) this.#checkDuties(stream);
   }
 
@@ -136,7 +135,8 @@ export class OpenStreams {
     }
   }
 
-  #checkAdmission({ streamId, kind, requireLeader }: InputOf<"streamOpened">): void {
+  /** Call this after `afterStep`, if the opening was the only work of the step. */
+  checkAdmission({ streamId, kind, requireLeader }: InputOf<"streamOpened">): void {
     const { member, config, fail } = this.#watched;
     const { leaderId, configuration } = member.raft;
     if (!this.#streams.has(streamId)) return;

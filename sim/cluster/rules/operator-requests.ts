@@ -52,9 +52,8 @@ export class OperatorRequests {
     else if (!this.#connectedSinceMs.has(memberId)) this.#connectedSinceMs.set(memberId, nowMs);
   }
 
-  afterStep(inputs: readonly Input[], outputs: readonly Output[]): void {
-    // With several inputs, the state in which a request was handled is unknown.
-    const input = inputs.length === 1 ? inputs[0] : undefined;
+  /** @param input the only work of the step; undefined if it had other work too */
+  afterStep(input: Input | undefined, outputs: readonly Output[]): void {
     if (input?.type === "clientRequest") {
       this.#checkRequest(input, outputs);
       this.#checkPromotions(input.request, outputs);
