@@ -3,9 +3,9 @@
  * TypeScript loader is slower. V8 gets the flags of a long campaign.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bundle } from "../../../sim/campaign/bugs/bundle.ts";
+import { checkout } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { recordingPlugin } from "../../../sim/campaign/search/recording-plugin.ts";
 import { setV8Flags } from "../../../sim/campaign/v8-flags.ts";
 import type { Bundle } from "./components.ts";
@@ -13,7 +13,8 @@ import type { runSeeds } from "./seeds.ts";
 
 export async function loadSeeds(): Promise<{ readonly runSeeds: typeof runSeeds; readonly bundle: Bundle }> {
   setV8Flags(Number.POSITIVE_INFINITY);
-  const directory = mkdtempSync(join(tmpdir(), "faultline-bench-"));
+  // The bundle imports packages, so it lies inside the checkout.
+  const directory = mkdtempSync(join(checkout, ".tsbuild", "bench-"));
   const path = join(directory, "seeds.mjs");
   try {
     await bundle("test/bench/cost/seeds.ts", path, undefined, [recordingPlugin]);

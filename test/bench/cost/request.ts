@@ -2,12 +2,12 @@
  * Measures the CPU time of a put and of a linearizable get by component, on one real member with 64 clients. The member
  * runs with the profiler, so the totals are higher than those of pair.ts.
  *
- *     npm run build && node --import tsx test/bench/cost/request.ts
+ *     node --import tsx test/bench/cost/request.ts
  */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { bundle as writeBundle } from "../../../sim/campaign/bugs/bundle.ts";
 import { runLoad } from "../load.ts";
 import { leaderOf, ours, root, type Server, startCluster } from "../servers.ts";
 import { printCosts, sharesOf } from "./components.ts";
@@ -30,15 +30,18 @@ async function measure({ pid, clientPort }: Server, call: "put" | "range") {
 }
 
 async function profileMember(directory: string): Promise<void> {
+  // The released bundle lacks the comments that name its source files.
+  const [path, main] = [join(directory, "member.mjs"), join(directory, "main.mjs")];
+  await writeBundle("chaos/etcd.ts", path);
+  writeFileSync(main, 'import { run } from "./member.mjs";\nprocess.exit(await run(process.argv.slice(2)));\n');
   const flags = ["--cpu-prof", `--cpu-prof-dir=${directory}`, "--cpu-prof-name=profile.json"];
-  const cluster = await startCluster({ name: ours.name, command: ours.command.toSpliced(1, 0, ...flags) }, 1);
+  const cluster = await startCluster({ name: ours.name, command: [process.execPath, ...flags, main] }, 1);
   try {
     const server = await leaderOf(cluster);
     const measured = { put: await measure(server, "put"), get: await measure(server, "range") };
     // Node writes the profile when the process ends.
     await server.kill("SIGTERM");
     const profile: Profiler.Profile = JSON.parse(readFileSync(join(directory, "profile.json"), "utf8"));
-    const path = join(root, "dist/bundles/etcd.cjs");
     const bundle = { path, text: readFileSync(path, "utf8") };
     for (const [what, { cpu, period }] of Object.entries(measured)) {
       printCosts(what, calls, cpu, sharesOf(profile, bundle, period));
@@ -48,7 +51,8 @@ async function profileMember(directory: string): Promise<void> {
   }
 }
 
-const directory = mkdtempSync(join(tmpdir(), "faultline-bench-"));
+// The bundle imports packages, so it lies inside the checkout.
+const directory = mkdtempSync(join(root, ".tsbuild", "bench-"));
 try {
   await profileMember(directory);
 } finally {
