@@ -61,6 +61,9 @@ const spellings: { readonly [field: string]: Spell | undefined } = {
   promoteLearners: flag("promote-learners"),
 } satisfies { readonly [Field in keyof MemberConfig]?: Spell };
 
+/** The search adds this flag, which etcd 3.4 lacks. It counts as a setting, so a run without it still has a verdict. */
+export const defragmentAtStart = "--bootstrap-defrag-threshold-megabytes=1";
+
 /** Yields each flag that it needs to know about. The caller answers whether the program has it. */
 type Asking<Result> = Generator<string, Result, boolean>;
 
@@ -88,7 +91,8 @@ export function* askForSettings(
   for (const given of member.flags ?? []) {
     const [passed] = (yield* firstAccepted(spellingsOfFlag(given))) ?? [];
     if (passed !== undefined) flags.push(passed);
-    if (passed !== given) changed.push(passed === undefined ? { given } : { given, passed });
+    if (passed === undefined && given === defragmentAtStart) lacking.push(`the target has no flag ${given}`);
+    else if (passed !== given) changed.push(passed === undefined ? { given } : { given, passed });
   }
   return { flags, lacking, changed };
 }

@@ -3,6 +3,7 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
+import { defragmentAtStart } from "../../drive/member-settings.ts";
 import { crashesAtCalls, lastingStalls, rareStalls, stalls } from "../../generate/host-faults.ts";
 import { classesOfRows } from "../../generate/row-faults.ts";
 import type { Topic, TopicOf } from "../../generate/topic.ts";
@@ -218,7 +219,7 @@ const settings: Features = {
     fits: ({ excludesFaults }) => excludesFaults !== true,
   }),
   promoteLearners: own(setting(() => ({ promoteLearners: true, learnersMax: 2 }))),
-  defragmentAtStart: flags(() => ["--bootstrap-defrag-threshold-megabytes=1"]),
+  defragmentAtStart: flags(() => [defragmentAtStart]),
   noTickAdvance: { ...flags(() => ["--initial-election-tick-advance=false"]), isRare: true },
   keepAlivePings: flags(() => ["--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=30s"]),
   extensiveMetrics: flags(() => ["--metrics=extensive", "--enable-pprof=true"]),

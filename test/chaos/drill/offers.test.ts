@@ -6,6 +6,7 @@ import { type DescMessage, fromBinary, isFieldSet, type Message } from "@bufbuil
 import { reflect } from "@bufbuild/protobuf/reflect";
 import { beforeAll, expect, test } from "vitest";
 import { placeFlagNames } from "../../../chaos/cluster/member-flags.ts";
+import { settingsOf } from "../../../chaos/cluster/settings.ts";
 import { startCluster } from "../../../chaos/cluster/start-cluster.ts";
 import { ExerciseRun } from "../../../chaos/drill/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../chaos/drill/exercise/exercised-cluster.ts";
@@ -13,7 +14,7 @@ import { serviceDefinitions } from "../../../chaos/member/calls/service-definiti
 import { flagTable } from "../../../chaos/member/flags/flag-table.ts";
 import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
-import { askForSettings } from "../../../scenarios/drive/member-settings.ts";
+import { askForSettings, defragmentAtStart } from "../../../scenarios/drive/member-settings.ts";
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -21,6 +22,8 @@ import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
 import { SimRandom } from "../../../sim/random.ts";
+import { sourceFiles } from "../../tidy/sources.ts";
+import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 
 type Reasons = readonly (readonly [names: RegExp, reason: string])[];
 
@@ -31,7 +34,12 @@ const otherCalls: Reasons = [
   [/RangeStream (sort_\w+|m(in|ax)_\w+)$/, "a member refuses them"],
 ];
 
-const otherRoutes: Reasons = [[/^\/v3\/cluster\/member\/(add|remove|promote)$/, "the membership faults use gRPC"]];
+const otherRoutes: Reasons = [
+  [/^\/v3\/cluster\/member\/(add|remove|promote)$/, "the membership faults use gRPC"],
+  [/^\/v3\/?$/, "they are the prefix of the gateway's routes"],
+  [/^\/(members|raft|faultline\/founders)$/, "they are on the peer port, where the other members use them"],
+  [/^\/(debug\/pprof|v2\/stats\/leader)$/, "no check knows their right answers"],
+];
 
 /** Flags that no generated plan has. */
 const otherFlags: Reasons = [
@@ -116,18 +124,12 @@ const search = new PlanSearch({ profile: world, firstSeed: 1, seedStep: 1, rando
 const plans = Array.from({ length: 100 }, () => search.next());
 
 const offeredCalls = methods.flatMap(({ path, input }) => [path, ...fieldsOf(input, `${path} `)]);
-const offeredRoutes = [
-  ...jsonRoutes.keys(),
-  "/health",
-  "/livez",
-  "/readyz",
-  "/metrics",
-  "/version",
-  "/debug/vars",
-  "/",
-  "/v2/members",
-  "/v2/stats/self",
-];
+/** Only the gateway has a table. The other handlers compare a path with a string, or with a pattern. */
+const comparedPaths = sourceFiles(["chaos/member/http", "chaos/member/web", "chaos/member/v2"])
+  .filter(({ path }) => !path.includes("/json/"))
+  .flatMap(({ code }) => code.match(/(?<=")\/[a-z][\w/]*(?=")/g) ?? []);
+const matchedPaths = ["/", "/livez", "/readyz", "/v2/members"];
+const offeredRoutes = [...jsonRoutes.keys(), ...comparedPaths, ...matchedPaths];
 const roundsMax = 40;
 
 beforeAll(async () => {
@@ -193,6 +195,18 @@ test("the search sends every call with every field, or has a reason", () => {
 test("the search requests every HTTP route, or has a reason", () => {
   expect(unexplained(offeredRoutes, used, otherRoutes)).toEqual([]);
 });
+
+test.skipIf(whyNoStockEtcd !== undefined)(
+  `no flag of the search leaves a run on Debian's etcd without a verdict ${whyNoStockEtcd ?? ""}`,
+  async () => {
+    const profile = { ...profiles.real, pace: world.pace };
+    const ofEtcd = new PlanSearch({ profile, firstSeed: 1, seedStep: 1, randomOf: (seed) => new SimRandom(seed) });
+    const flags = new Set(Array.from({ length: 60 }, () => ofEtcd.next().members[0]?.flags ?? []).flat());
+    expect(flags).toContain(defragmentAtStart);
+    const { changed } = await settingsOf(stockEtcd, { config: {}, flags: [...flags] });
+    expect(changed.filter(({ passed }) => passed === undefined)).toEqual([]);
+  },
+);
 
 test("the search sets every flag that has an effect, or has a reason", () => {
   const given = new Set<string>(placeFlagNames);
