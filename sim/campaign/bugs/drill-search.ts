@@ -1,12 +1,14 @@
 /*
  * Searches for one planted bug of the real member: `faultline drill --search-s` runs with members that have the bug, until
- * its first finding.
+ * its first finding. The plan of that finding then runs without the bug, because the finding could be a false alarm.
  */
-import { spawn } from "node:child_process";
+import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
+import { exitCodes } from "../../../reports/exit-code.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
 export interface DrilledBug {
@@ -38,7 +40,7 @@ interface SearchSummary {
 
 /**
  * @param member the script of a member that has the bug
- * @throws Error when the search ends without a result
+ * @throws Error when the search ends without a result, or when its finding does not need the bug
  */
 export async function searchByDrills(
   bug: PlantedBug,
@@ -47,22 +49,22 @@ export async function searchByDrills(
 ): Promise<DrilledBug> {
   const out = join(checkout, "reports", "out", `bug-${bug.name}`);
   const summaryPath = join(out, "search.json");
+  const causesPath = join(out, "causes");
   rmSync(out, { recursive: true, force: true });
-  const flags = [`--search-s=${order.budgetS}`, `--seed=${order.seed}`, "--shrink-s=0", `--out=${out}`];
-  const drill = spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
-    env: { ...process.env, FAULTLINE_MEMBER: member },
-    stdio: ["ignore", "ignore", "pipe"],
+  mkdirSync(causesPath, { recursive: true });
+  const flags = [`--search-s=${order.budgetS}`, `--seed=${order.seed}`, "--shrink-s=0", `--excuse=${causesPath}`];
+  const search = startDrill([...flags, `--out=${out}`], member);
+  // The search stores each new cause at once, in a directory of its own.
+  const watcher = watch(causesPath, () => {
+    if (!search.killed && readdirSync(causesPath, { withFileTypes: true }).some((entry) => entry.isDirectory()))
+      search.kill("SIGINT");
   });
-  const ended = once(drill, "close");
-  let lastLine = "";
-  for await (lastLine of createInterface({ input: drill.stderr })) {
-    if (/^ *\d+ s {2}violated/.test(lastLine) && !drill.killed) drill.kill("SIGINT");
-  }
-  const [code] = await ended;
+  const { code, lastLine } = await endOf(search).finally(() => watcher.close());
   if (!existsSync(summaryPath)) throw new Error(`the search ends with exit code ${code}: ${lastLine}`);
   const { seconds, runs, undecided, causes }: SearchSummary = JSON.parse(readFileSync(summaryPath, "utf8"));
   const [first] = causes;
   if (first === undefined && seconds < order.budgetS) throw new Error(`the search was interrupted after ${seconds} s`);
+  if (first !== undefined) await requireNeedsBug(first, join(out, "without-bug"));
   return {
     bug: bug.name,
     found: first !== undefined,
@@ -73,6 +75,30 @@ export async function searchByDrills(
     scenario: first?.scenario ?? null,
     run: first?.run ?? null,
   };
+}
+
+/** One run cannot prove that a rare finding needs the bug, but it shows every false alarm that repeats. */
+async function requireNeedsBug({ cause, run }: SearchSummary["causes"][number], out: string): Promise<void> {
+  const { code, lastLine } = await endOf(startDrill([`--plan=${join(run, "plan.json")}`, `--out=${out}`]));
+  if (code === exitCodes.failed) throw new Error(`the plan of "${cause}" also fails without the bug; see ${out}`);
+  if (!existsSync(out)) throw new Error(`the run without the bug ends with exit code ${code}: ${lastLine}`);
+}
+
+type Drill = ChildProcessByStdio<null, null, Readable>;
+
+/** @param member absent: the member without a bug */
+const startDrill = (flags: readonly string[], member?: string): Drill =>
+  spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
+    env: { ...process.env, FAULTLINE_MEMBER: member },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+
+async function endOf(drill: Drill): Promise<{ readonly code: number | null; readonly lastLine: string }> {
+  const ended = once(drill, "close");
+  let lastLine = "";
+  for await (const line of createInterface({ input: drill.stderr })) lastLine = line;
+  await ended;
+  return { code: drill.exitCode, lastLine };
 }
 
 /** The results as a Markdown table. */
