@@ -7,8 +7,8 @@ import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 import { roleNote } from "./fault-targets.ts";
 
-/** A shell reports an end by SIGTERM in this way. null: a signal ended the process. */
-const orderlyExitCodes: readonly (number | null)[] = [0, 143, null];
+/** A shell reports an end by SIGTERM as 143. SIGKILL comes from another fault. Any other signal is a crash. */
+const orderlyEnds: readonly (number | string | null)[] = [0, 143, "SIGTERM", "SIGKILL"];
 
 /** The member must be running or paused. */
 export async function shutDown(
@@ -21,7 +21,8 @@ export async function shutDown(
   const end = await processes.ended(name);
   const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(fault.target)}; ${how}` });
   if (!isInTime) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
-  if (orderlyExitCodes.includes(end.exitCode) || processes.isCausedByFault(end)) return result(`it ended (${end.how})`);
+  if (orderlyEnds.includes(end.exitCode ?? end.signal) || processes.isCausedByFault(end))
+    return result(`it ended (${end.how})`);
   const reason = processes.crashReason(name) ?? "its log is empty";
   return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error" };
 }

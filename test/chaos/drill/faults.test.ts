@@ -223,6 +223,7 @@ describe("the check shutdowns", () => {
   test.skipIf(whyNoStockEtcd !== undefined).each([
     ["shutdown-late", 300, "trap '' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
     ["shutdown-error", waitMsMax, "trap 'exit 3' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
+    ["shutdown-error", waitMsMax, "trap 'kill -USR1 $$' TERM; setsid setpriv --pdeathsig KILL SERVER & wait"],
   ])(`reports %s ${whyNoStockEtcd ?? ""}`, async (rule, withinMs, script) => {
     const plan = drillPlanOf([at(100).shutDown("n1", { withinMs }), at(200).restart("all")], 300, 1);
     const binary = join(files.temporaryDirectory("faultline-faulttest-"), "etcd");
