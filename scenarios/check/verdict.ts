@@ -30,7 +30,7 @@ export interface Violation extends BrokenRule {
   readonly endedAtMs?: number;
   /** The stack that the member logged with a panic, as lines. */
   readonly stack?: string;
-  /** Where a member or a program failed: a place in its code, or which command ended in which way. */
+  /** Where a member or a program failed: a place in its code, an exercise, or which command ended how. */
   readonly place?: string;
   /** For a wrong answer: the part of the right answer that differs. */
   readonly expected?: string;

@@ -36,12 +36,13 @@ export const symptomsOf = ({ checks }: Checked): string[] =>
 
 /** The checks of the stored data, the most direct one first. */
 export const storeChecks = ["linearizable", "durable", "replicas"];
-/** Wrong stored data also violates these. A single wrong answer does not. */
-const dependentChecks = ["serializable", "watch", "leases", "locks", "final-reads"];
-/** These compare the replies of a watch only with its request and with each other. No other violation explains them. */
+/** Wrong stored data also violates these, `progress` through the alarm CORRUPT. A single wrong answer does not. */
+const dependentChecks = ["serializable", "watch", "leases", "locks", "final-reads", "progress", "exercises"];
+/** These compare replies only with their request and with each other. No other violation explains them. */
 const independentRules = [
   ...["watch-progress-back", "watch-progress-early", "watch-before-start", "watch-before-created"],
   ...["watch-range", "watch-filter", "watch-after-end", "watch-after-cancel"],
+  "allowed-without-right",
 ];
 
 /** All causes of a run, with their circumstances. A wrong store comes first. */

@@ -114,6 +114,21 @@ describe("a wrong store", () => {
   });
 });
 
+test("a wrong store explains the failures of exercises and of progress, but no missing check of a right", () => {
+  const exercises = violated(
+    "exercises",
+    { rule: "hash-differs", place: "reads" },
+    { rule: "allowed-without-right", place: "rights: a nested put" },
+    { rule: "allowed-without-right", place: "rights: a watch" },
+  );
+  const others = [violated("durable", { rule: "lost-write" }), violated("progress", { rule: "no-progress" })];
+  expect(causesIn([...rightPuts, ...collision], twice, ...others, exercises)).toEqual([
+    "linearizable: revision-claimed-twice",
+    "exercises: allowed-without-right at rights: a nested put",
+    "exercises: allowed-without-right at rights: a watch",
+  ]);
+});
+
 const gaps = violated(
   "watch",
   { rule: "watch-gap", watches: [1], revision: 3, missed: { type: "put", beforeProgress: true } },

@@ -11,17 +11,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import { Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { withoutValues } from "../../../scenarios/findings/circumstances.ts";
 import { type ExerciseName, exercises, type PlannedExercises } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { administration, disarmAlarms } from "./administration.ts";
 import { backups, download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
-import { keys } from "./keys.ts";
+import { keys, refusedRead } from "./keys.ts";
 import { leases } from "./leases.ts";
 import { type ApiOptions, MemberApi, MemberSession } from "./member-api.ts";
 import { monitoring } from "./monitoring.ts";
-import { Mismatch, Unsettled } from "./outcomes.ts";
+import { type EarlyEnd, lostRevision, Mismatch, Unsettled } from "./outcomes.ts";
 import { followProcedure, followUps } from "./procedures.ts";
 import { queues } from "./queues.ts";
 import { defragmentAll } from "./quota.ts";
@@ -118,7 +119,7 @@ export class ExerciseRun {
   /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
   async finish(): Promise<void> {
     const { plan, cluster, signal } = this.#options;
-    const { after, procedures } = plan.exercises;
+    const { during, after, procedures } = plan.exercises;
     await Promise.all([...this.#running, cluster.stopDisarming()]);
     const stage = this.#stageOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, signal);
     const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], stage);
@@ -145,10 +146,12 @@ export class ExerciseRun {
       const followUp = followUps[name];
       if (followUp !== undefined) await this.#mustSucceed(name, followUp, stage);
     }
-    if (procedures.length === 0) return;
-    await verifyFacts();
-    // The cluster must also take writes again.
-    await tell("leases");
+    if (procedures.length > 0) {
+      await verifyFacts();
+      // The cluster must also take writes again.
+      await tell("leases");
+    }
+    if ([...during, ...after].includes("keys")) await this.#mustSucceed("keys", refusedRead, stage);
   }
 
   /** Ends all calls, and returns the check. */
@@ -217,8 +220,8 @@ export class ExerciseRun {
       if (unsettled === undefined || stage.signal.aborted) return;
       if (attempt < attempts) continue;
       // A slow story can lose its revision to an automatic compaction in every attempt.
-      if (stage.config.autoCompactionPeriodMs > 0 && /compacted|cleared/.test(unsettled.message)) return;
-      this.#report(name, `${unsettled.rule}-when-healed`, unsettled.message);
+      if (stage.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
+      this.#report(name, unsettled, `${unsettled.rule}-when-healed`);
     }
   }
 
@@ -236,7 +239,7 @@ export class ExerciseRun {
     } catch (error) {
       if (error instanceof Unsettled) return error;
       if (!(error instanceof Mismatch)) throw error;
-      this.#report(name, error.rule, error.message);
+      this.#report(name, error);
     }
     return undefined;
   }
@@ -252,7 +255,8 @@ export class ExerciseRun {
     };
   }
 
-  #report(name: string, rule: string, text: string): void {
-    this.#violations.push({ rule, text: `${name}: ${text}`, calls: [], watches: [] });
+  #report(name: string, end: EarlyEnd, rule = end.rule): void {
+    const place = end.call === undefined ? name : `${name}: ${withoutValues(end.call)}`;
+    this.#violations.push({ rule, text: `${name}: ${end.message}`, place, calls: [], watches: [] });
   }
 }

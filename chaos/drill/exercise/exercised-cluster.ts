@@ -22,16 +22,13 @@ export interface ExercisedCluster {
   /** The drill must no longer disarm alarms by itself. */
   stopDisarming(): Promise<void>;
   readonly kill: (name: string) => Promise<unknown>;
-  /** The result has a broken rule if the member is late, or ends with an error. */
-  readonly shutDown: (name: string) => Promise<FaultResult>;
+  /** Kills a member that is late. The result has a broken rule then, and also if it ends with an error. */
+  readonly shutDown: (name: string, withinMs: number) => Promise<FaultResult>;
   /** @param flags for this start only */
   start(name: string, flags?: readonly string[]): Promise<void>;
   /** Deletes the member's data directory, and lets `create` make a new one. */
   replaceDisk(name: string, create: (member: MemberAddresses) => Promise<void>): Promise<void>;
 }
-
-/** A member that takes longer is killed. */
-const shutdownMs = 10_000;
 
 /** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
 export function exercisedClusterOf(
@@ -50,7 +47,7 @@ export function exercisedClusterOf(
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
     stopDisarming: () => cluster.stopDisarming(),
     kill: (name) => processes.kill(name),
-    shutDown: (name) => shutDown(name, { fault: "shutDown", target: name, withinMs: shutdownMs }, processes),
+    shutDown: (name, withinMs) => shutDown(name, { fault: "shutDown", target: name, withinMs }, processes),
     start: (name, flags) => processes.startMember(name, undefined, flags),
     replaceDisk: async (name, create) => {
       await processes.wipeDisk(name);

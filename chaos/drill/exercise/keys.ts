@@ -150,6 +150,26 @@ async function manyRefusals(story: Story, prefix: string): Promise<void> {
   }
 }
 
+/**
+ * A transaction puts a key and reads a future revision. Only the client's member needs the result of the read, but all
+ * members must refuse the put. etcd before 3.7 diverges here, so this story must be the last one of a run.
+ */
+export const refusedRead: Exercise = async (story) => {
+  const key = `x/${story.name}/refused`;
+  const read: Operation = { request: { case: "requestRange", value: { key: bytesOf(key), revision: 2n ** 40n } } };
+  const call = story.write(KV.method.txn, { success: [putOf(key, "first"), read] });
+  await expectRefusal("invalid-write-accepted", "a transaction with a future revision", call, /future revision/);
+  for (const member of story.stage.members()) {
+    const { count } = await member.call(KV.method.range, { key: bytesOf(key), countOnly: true });
+    expectEqual(
+      "refused-write-applied",
+      `whether ${member.name} has the put of a refused transaction`,
+      count > 0n,
+      false,
+    );
+  }
+};
+
 /** A transaction begins with a valid put, which must not stay. */
 function refusedWrite(story: Story, prefix: string): Promise<void> {
   const { txnOperationsMax, requestBytesMax } = story.stage.config;
@@ -160,11 +180,6 @@ function refusedWrite(story: Story, prefix: string): Promise<void> {
     ["a duplicate key", /duplicate key/, () => [putOf(key, "again")]],
     ["an unknown lease", /lease not found/, () => [putOf(`${key}2`, "", 12_345n)]],
     ["the value of a missing key", /key not found/, () => [{ request: { case: "requestPut", value: missing } }]],
-    [
-      "a future revision",
-      /future revision/,
-      () => [{ request: { case: "requestRange", value: { key: missing.key, revision: 2n ** 40n } } }],
-    ],
     [
       "too many operations",
       /too many operations/,

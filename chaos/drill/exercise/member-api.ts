@@ -223,7 +223,7 @@ export class MemberApi {
     const hasOthers = isOwn && certificates === undefined;
     // Node 20 garbage-collects an `AbortSignal.timeout` inside `AbortSignal.any`, so this needs its own timer.
     const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), timeoutMs);
+    const timer = setTimeout(() => late.abort(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
     const pieces = this.session.http.send({
       protocol: hasOthers && withProbability(random, 20 * others.length) ? oneOf(random, others) : "http1",
       windowBytes: [oneOf(random, [1_024, 65_535, 2 ** 20]), oneOf(random, [16_384, 2 ** 20])],

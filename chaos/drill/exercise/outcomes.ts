@@ -1,34 +1,36 @@
 /*
- * The three ways in which a story of an exercise can end early.
+ * The ways in which a story of an exercise can end early.
  */
 
-/** An answer that no correct member gives, whatever the faults are. */
-export class Mismatch extends Error {
+export abstract class EarlyEnd extends Error {
   readonly rule: string;
+  /** The call that went wrong, where one rule covers many calls. It becomes part of the cause. */
+  readonly call: string | undefined;
 
-  constructor(rule: string, text: string) {
+  constructor(rule: string, text: string, call?: string) {
     super(text);
     this.rule = rule;
+    this.call = call;
   }
 }
+
+/** An answer that no correct member gives, whatever the faults are. */
+export class Mismatch extends EarlyEnd {}
 
 /** Something that a healthy cluster does soon has not happened. A fault or an election may explain that. */
-export class Unsettled extends Error {
-  readonly rule: string;
+export class Unsettled extends EarlyEnd {}
 
-  constructor(rule: string, text: string) {
-    super(text);
-    this.rule = rule;
-  }
-}
+/** The rule of a story whose revision a compaction has removed. */
+export const lostRevision = "revision-compacted";
 
 /** A call was refused or not answered. It may still take effect, so its story must not go on. */
 export class CallFailed extends Unsettled {
   /** The message of the member or of the connection. */
   readonly reason: string;
 
-  constructor(what: string, reason: string) {
-    super("call-fails", `${what} failed: ${reason}`);
+  constructor(call: string, reason: string) {
+    // API v2 calls a compacted history cleared.
+    super(/compacted|cleared/.test(reason) ? lostRevision : "call-fails", `${call} failed: ${reason}`, call);
     this.reason = reason;
   }
 }

@@ -20,7 +20,7 @@ import { download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
-import { Mismatch, Unsettled } from "./outcomes.ts";
+import { type EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
 import { hasShortTokens, logInAsRoot, rights, withAuthentication } from "./rights.ts";
@@ -38,6 +38,8 @@ import {
 
 /** Time for the members to start and elect a leader. */
 const servesWithinMs = 15_000;
+/** Time for a shutdown without a leadership transfer. */
+const endsWithinMs = 10_000;
 
 type Steps = (story: Story, cluster: ExercisedCluster) => Promise<void>;
 
@@ -58,7 +60,7 @@ const restartAfter =
       );
       await expectUnavailable(story, last);
     }
-    await all(names, cluster[stop]);
+    await all(names, stop === "kill" ? cluster.kill : (name) => stopInOrder(story, cluster, name));
     if (last !== undefined && names.length > 1 && story.chance(30)) await stopWithoutQuorum(story, cluster, last);
     await all(names, (name) => cluster.start(name, flags));
   };
@@ -102,7 +104,7 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
   forceNewCluster: async (story, cluster) => {
     const { name } = story.anyMember();
     // etcd keeps only the entries that its log marks as committed, and writes that mark late.
-    await all(cluster.running(), story.stage.isOwn ? cluster.kill : cluster.shutDown);
+    await all(cluster.running(), story.stage.isOwn ? cluster.kill : (each) => stopInOrder(story, cluster, each));
     await cluster.start(name, ["--force-new-cluster"]);
     if (story.chance(50)) return;
     // The removal of the other members must be durable.
@@ -121,7 +123,7 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
     const url = old.replace(/\d+$/, String(await freePorts(1)));
     const ID = await story.read(() => idOf(member));
     await story.read((any) => any.call(Cluster.method.memberUpdate, { ID, peerURLs: [url] }));
-    await cluster.shutDown(member.name);
+    await stopInOrder(story, cluster, member.name);
     await cluster.start(member.name, [`--listen-peer-urls=${url}`, `--initial-advertise-peer-urls=${url}`]);
   },
 };
@@ -129,17 +131,29 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
 /** Exercises that use what a procedure has changed. */
 export const followUps: { readonly [Name in Procedure]?: Exercise } = { signTokens: rights, setQuota: exceedQuota };
 
+/** etcd promises neither a time nor an exit code while its peers end too. */
+async function stopInOrder(story: Story, cluster: ExercisedCluster, name: string): Promise<void> {
+  const { isOwn, config } = story.stage;
+  // A leader waits for its transfer up to a request timeout, which is 5 s and two election timeouts.
+  const transferMs = isOwn ? 5_000 + 2 * config.tickMs * config.electionTicks : 0;
+  const { brokenRule, detail } = await cluster.shutDown(name, endsWithinMs + transferMs);
+  if (brokenRule !== undefined && isOwn) throw failedShutdown(brokenRule, `${name} got ${detail}`);
+}
+
+/** A busy machine can explain a late end. */
+const failedShutdown = (rule: string, text: string): EarlyEnd =>
+  rule === "shutdown-late" ? new Unsettled(rule, text) : new Mismatch(rule, text);
+
 /** A member that starts alone waits for a quorum. It must still end when it is asked to. */
 async function stopWithoutQuorum(story: Story, cluster: ExercisedCluster, member: MemberApi): Promise<void> {
   await cluster.start(member.name);
   // etcd answers no request before it has a quorum.
   if (story.stage.isOwn) await story.eventually(() => member.http("GET", "/version"), servesWithinMs);
   await story.pause(story.upTo(1_000));
-  const { brokenRule, detail } = await cluster.shutDown(member.name);
-  const text = `${member.name} has no quorum, and got ${detail}`;
-  if (brokenRule === "shutdown-late") throw new Unsettled(brokenRule, text);
+  const { brokenRule, detail } = await cluster.shutDown(member.name, endsWithinMs);
   // etcd promises no exit code for a start that is interrupted.
-  if (brokenRule !== undefined && story.stage.isOwn) throw new Mismatch(brokenRule, text);
+  if (brokenRule === "shutdown-late" || (brokenRule !== undefined && story.stage.isOwn))
+    throw failedShutdown(brokenRule, `${member.name} has no quorum, and got ${detail}`);
 }
 
 async function expectUnavailable(story: Story, member: MemberApi): Promise<void> {

@@ -79,7 +79,7 @@ async function takeTurns(
     await expectQueue("queue-differs", [holder, quitter, waiter]);
     if (how === "cancels") quitting.abort();
     else await story.write(Lease.method.leaseRevoke, { ID: quitter });
-    await expectQueue("cancelled-call-stays", [holder, waiter]);
+    await expectQueue(how === "cancels" ? "cancelled-call-stays" : "key-outlasts-lease", [holder, waiter]);
     // The waiter must now wait for the holder, instead of for the key that is gone.
     await story.pause(story.upTo(100, 10));
     expectEqual(

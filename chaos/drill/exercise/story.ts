@@ -10,7 +10,7 @@ import { KV, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc
 import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
 import { anyMagnitude, someOf, withProbability } from "../../../scenarios/random-values.ts";
 import type { CallOptions, MemberApi, Method } from "./member-api.ts";
-import { CallFailed, Mismatch, Unsettled } from "./outcomes.ts";
+import { CallFailed, EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
 
 /** Verifies at one member what a finished story has left. It must hold for the rest of the run. */
 export type Fact = (member: MemberApi) => Promise<void>;
@@ -58,7 +58,7 @@ export class Story {
 
   anyMember(): MemberApi {
     const [member] = someOf(this.random, this.stage.members(), 1);
-    if (member === undefined) throw new CallFailed(this.name, "no member runs");
+    if (member === undefined) throw new CallFailed("a call", "no member runs");
     return member;
   }
 
@@ -110,10 +110,10 @@ export class Story {
       try {
         return await work();
       } catch (error) {
-        if (!(error instanceof Mismatch || error instanceof Unsettled)) throw error;
+        if (!(error instanceof EarlyEnd)) throw error;
         // One call that waits for its time limit must not use up all attempts.
         if (attempt >= 3 && performance.now() > untilMs)
-          throw new Unsettled(error.rule, `${error.message} (for ${withinMs} ms)`);
+          throw new Unsettled(error.rule, `${error.message} (for ${withinMs} ms)`, error.call);
       }
     }
   }
@@ -152,7 +152,7 @@ export async function expectRefusal(rule: string, what: string, call: Promise<un
       call.then(() => true),
     )) === true
   ) {
-    throw new Mismatch(rule, `${what} succeeded; expected the refusal ${reason.source}`);
+    throw new Mismatch(rule, `${what} succeeded; expected the refusal ${reason.source}`, what);
   }
 }
 

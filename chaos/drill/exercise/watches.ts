@@ -14,7 +14,7 @@ import { type Event, Event_EventType } from "../../../core/wire/gen/mvccpb/kv_pb
 import { oneOf } from "../../../scenarios/random-values.ts";
 import { anyValue, putOf } from "./keys.ts";
 import type { CallOptions } from "./member-api.ts";
-import { Mismatch, Unsettled } from "./outcomes.ts";
+import { CallFailed, lostRevision, Mismatch, Unsettled } from "./outcomes.ts";
 import {
   bytesOf,
   catchUp,
@@ -121,7 +121,7 @@ async function referenceEvents(story: Story, { prefix, first, last, options }: S
   for await (const response of story
     .anyMember()
     .stream(Watch.method.watch, [{ requestUnion: { case: "createRequest", value } }], { ...options, isGrpc: true })) {
-    if (response.compactRevision > 0n) throw new Unsettled("watch-ends", `revision ${first} was compacted`);
+    if (response.compactRevision > 0n) throw new Unsettled(lostRevision, `revision ${first} was compacted`);
     if (response.canceled) break;
     events.push(...response.events);
     if (events.some((event) => modRevisionOf(event) >= last))
@@ -161,7 +161,7 @@ async function compareOnOneStream(
       if (created === watchers.length + 2)
         expectEqual("watch-id", `whether a second watch ${doomed.watchId} is refused`, response.canceled, true);
       if (watcher === undefined) return;
-      if (response.canceled) throw new Unsettled("watch-ends", `${what} was refused: ${response.cancelReason}`);
+      if (response.canceled) throw new CallFailed(what, response.cancelReason);
       expectEqual("watch-id", `whether the id of ${what} is in use`, open.has(response.watchId), false);
       if (watcher.watchId !== 0n) expectEqual("watch-id", `the id of ${what}`, response.watchId, watcher.watchId);
       open.set(response.watchId, {
@@ -169,7 +169,7 @@ async function compareOnOneStream(
         missing: all.filter((event) => isSeenBy(watcher, event)),
         isInFragments: false,
       });
-    } else if (response.compactRevision > 0n) throw new Unsettled("watch-ends", `${what} was compacted`);
+    } else if (response.compactRevision > 0n) throw new Unsettled(lostRevision, `${what} was compacted`);
     else if (response.watchId === doomed.watchId) isCancelled ||= response.canceled;
     else {
       const state = open.get(response.watchId);

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
+import { titleOf } from "../../../chaos/cluster/releases.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
@@ -8,13 +9,19 @@ import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/e
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { withPlantedMember } from "../../../sim/commands/planted-member.ts";
-import { drillPlanOf, ownTarget } from "./drill-plan.ts";
+import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
+import { drillPlanOf, etcdTarget, ownTarget } from "./drill-plan.ts";
 
 const files = new Supervisor();
 afterAll(() => files.close());
 
 /** Returns the check `exercises` of a run without faults. Its members accept larger requests than by default. */
-async function exercised(planned: Partial<PlannedExercises>, members = 1, changes: Partial<Plan> = {}) {
+async function exercised(
+  planned: Partial<PlannedExercises>,
+  members = 1,
+  changes: Partial<Plan> = {},
+  target = ownTarget,
+) {
   const logs = files.temporaryDirectory("faultline-exercises-");
   const plan = drillPlanOf([], 100, members);
   const { checks } = await runDrill({
@@ -28,8 +35,8 @@ async function exercised(planned: Partial<PlannedExercises>, members = 1, change
       })),
       exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
     },
-    target: ownTarget,
-    ...(await probeMachine(ownTarget, "proxy")),
+    target,
+    ...(await probeMachine(target, "proxy")),
     random: seededRandom("exercises"),
     sink: () => undefined,
     logFileOf: (member) => join(logs, `${member}.log`),
@@ -56,6 +63,17 @@ test("exercises act as root in a run whose users have enabled authentication", a
   const check = await exercised({ after: ["records", "leases"] }, 1, { clients: [root], watches: [] });
   expect(check).toMatchObject({ verdict: "holds" });
 });
+
+test.skipIf(whyNoStockEtcd !== undefined)(
+  `etcd before 3.7 applies a refused transaction at the other members, which has one cause ${whyNoStockEtcd ?? ""}`,
+  async () => {
+    // No story of `during` ends within this phase, so only the last story runs.
+    const phases = { safetyMs: 0, progressBoundMs: 15_000, settleMs: 0 };
+    const check = await exercised({ during: ["keys"] }, 3, { clients: [], watches: [], phases }, etcdTarget());
+    const expected = /^etcd 3\.[0-6]\./.test(await titleOf(stockEtcd)) ? ["refused-write-applied at keys"] : [];
+    expect(check?.violations.map(({ rule, place }) => `${rule} at ${place}`)).toEqual(expected);
+  },
+);
 
 const bugs = [join(import.meta.dirname, "exercise-bugs"), join(bugsFolder, "member")].flatMap((each) => readBugs(each));
 
