@@ -3,7 +3,9 @@
  */
 import { checkRange, OptionError, refuseUnknownOptions } from "./cluster-error.ts";
 import { placeFlagNames } from "./member-flags.ts";
-import { type MemberProgram, stockEtcd } from "./programs.ts";
+import type { MemberProgram } from "./member-program.ts";
+import { ownProgram } from "./own-program.ts";
+import { etcdAt, findEtcd } from "./stock-etcd.ts";
 import { checkUsers, type Users } from "./users.ts";
 
 export interface ClusterOptions {
@@ -68,9 +70,9 @@ export function settingsOf(options: ClusterOptions): ClusterSettings {
 }
 
 function programOf(target: NonNullable<ClusterOptions["target"]>): MemberProgram {
-  if (target === "faultline") return { kind: "faultline" };
-  if (target === "etcd") return stockEtcd();
-  if (typeof target.binary === "string") return stockEtcd(target.binary);
+  if (target === "faultline") return ownProgram;
+  if (target === "etcd") return etcdAt(findEtcd());
+  if (typeof target.binary === "string") return etcdAt(findEtcd(target.binary));
   throw new OptionError(`target ${JSON.stringify(target)} is unknown; use "faultline", "etcd" or { binary: PATH }`);
 }
 

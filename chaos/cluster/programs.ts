@@ -1,63 +1,12 @@
 /*
- * Finds the programs that members run: this package's compiled command line, or a stock etcd.
+ * Finds programs: the compiled files of this package, and those that are installed on this machine.
  */
 
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundledPrograms, isCurrent } from "../../reports/cli/bundles.ts";
-import { OptionError } from "./cluster-error.ts";
-import { hasSocketTable } from "./link/connection-owner.ts";
 import type { Command } from "./link/links.ts";
-
-export interface StockEtcd {
-  readonly kind: "etcd";
-  readonly binary: string;
-  /** Other releases, to which a drill may upgrade or downgrade members. */
-  readonly releases?: readonly StockEtcd[];
-}
-export type MemberProgram = { readonly kind: "faultline" } | StockEtcd;
-
-export const stockEtcdBinary = "/usr/bin/etcd";
-
-/**
- * Finds a stock etcd: the given path, FAULTLINE_ETCD, Debian's path, then PATH.
- *
- * @throws OptionError with the remedy
- */
-export function stockEtcd(
-  given = process.env["FAULTLINE_ETCD"] || undefined,
-  remedy = "install etcd-server or set FAULTLINE_ETCD to the binary",
-): StockEtcd {
-  const binary = given ?? (isProgram(stockEtcdBinary) ? undefined : programNamed("etcd")) ?? stockEtcdBinary;
-  if (isProgram(binary)) return { kind: "etcd", binary };
-  const problem = existsSync(binary) ? "is not an executable file" : "does not exist";
-  throw new OptionError(`${binary} ${problem}; ${remedy}`);
-}
-
-/** The command that starts a member with these flags. FAULTLINE_MEMBER names the script of another build of our member. */
-export function etcdCommand(program: MemberProgram, flags: readonly string[] = []): Command {
-  if (program.kind === "etcd") return { command: program.binary, args: flags };
-  const script = process.env["FAULTLINE_MEMBER"];
-  return script ? { command: process.execPath, args: [script, ...flags] } : faultlineCommand("etcd", ...flags);
-}
-
-/** Why proxies cannot break the links of this program, or of any other server; undefined if they can. */
-export const whyNoLinkFaults = (program: MemberProgram | undefined): string | undefined =>
-  program?.kind === "faultline" || hasSocketTable()
-    ? undefined
-    : "this system has no /proc/net/tcp, which shows the sender of a connection of a stock etcd";
-
-/** Whether a leader keeps the proposals that arrive while it transfers its leadership. etcd drops them. */
-export const keepsProposalsInTransfer = (program: MemberProgram): boolean => program.kind === "faultline";
-
-/** The program and the tools that belong to it, by their usual names. Empty for Faultline, whose tools are its commands. */
-export function toolsOf(program: MemberProgram): { readonly [name: string]: string | undefined } {
-  if (program.kind === "faultline") return {};
-  const find = (name: string) => [join(dirname(program.binary), name)].find(existsSync) ?? programNamed(name);
-  // Before 3.5, etcdctl has the commands of etcdutl.
-  return { etcd: program.binary, etcdctl: find("etcdctl"), etcdutl: find("etcdutl") ?? find("etcdctl") };
-}
 
 export const faultlineCommand = (...args: readonly string[]): Command => ({
   command: process.execPath,
@@ -98,13 +47,6 @@ export function isProgram(path: string): boolean {
 }
 
 export type Environment = { readonly [variable: string]: string | undefined };
-
-/** A stock etcd inherits all variables except those that would configure it, or send its peer traffic to a proxy. */
-export function memberEnvironment(program: MemberProgram): Environment {
-  if (program.kind === "faultline") return basicEnvironment();
-  const configuring = /^(?:ETCD_(?!UNSUPPORTED_ARCH)|NOTIFY_SOCKET$|(?:https?|all)_proxy$)/i;
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !configuring.test(name)));
-}
 
 /** What a program needs to start. `ETCD_NAME` would conflict with a member's flags, and `NODE_OPTIONS` is the caller's. */
 export function basicEnvironment(): Environment {

@@ -3,15 +3,14 @@
  */
 import { askForSettings, type MemberSettings, showsKnownFlag } from "../../scenarios/drive/member-settings.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
-import { etcdCommand, type MemberProgram } from "./programs.ts";
-import { askVersion } from "./releases.ts";
+import { askVersion, type MemberProgram } from "./member-program.ts";
 
 /** The flags for the settings and the further flags of a planned member, and what its program lacks. */
 export async function settingsOf(
   program: MemberProgram,
   member: Pick<PlannedMember, "config" | "flags">,
 ): Promise<MemberSettings> {
-  const asking = askForSettings(member, program.kind === "faultline");
+  const asking = askForSettings(member, program.isOwn);
   let step = asking.next();
   while (step.done !== true) step = asking.next(await hasFlag(program, step.value));
   return step.value;
@@ -25,7 +24,7 @@ const answers = new Map<string, Promise<boolean>>();
  * at its start, with its own message.
  */
 function hasFlag(program: MemberProgram, given: string): Promise<boolean> {
-  const key = JSON.stringify([etcdCommand(program), given.split("=")[0]]);
+  const key = JSON.stringify([program.command(), given.split("=")[0]]);
   const answer = answers.get(key) ?? askVersion(program, given).then(({ stderr }) => showsKnownFlag(stderr));
   answers.set(key, answer);
   return answer;

@@ -7,9 +7,9 @@ import type { Link, LinkState } from "./link/links.ts";
 import { ProxyLinks } from "./link/proxy-links.ts";
 import { LocalMembers } from "./local-members.ts";
 import { jsonLogFlags, memberFlags } from "./member-flags.ts";
+import { whyNoLinkFaults } from "./member-program.ts";
 import type { ClusterSettings } from "./options.ts";
 import { logExcerpt } from "./process/crash-reason.ts";
-import { etcdCommand, memberEnvironment, whyNoLinkFaults } from "./programs.ts";
 
 export class TemporaryMembers extends LocalMembers {
   readonly #settings: ClusterSettings;
@@ -26,8 +26,8 @@ export class TemporaryMembers extends LocalMembers {
     const { program, members } = this.#settings;
     const starts = names.map(async (name) => {
       const place = memberFlags(this.addressOf(name), this.clusterOf(this.names, "new"));
-      const command = etcdCommand(program, [...place, ...jsonLogFlags, ...(members.get(name) ?? [])]);
-      if (this.stateOf(name) === "down") await this.launch(name, { ...command, env: memberEnvironment(program) });
+      const command = program.command([...place, ...jsonLogFlags, ...(members.get(name) ?? [])]);
+      if (this.stateOf(name) === "down") await this.launch(name, { ...command, env: program.environment() });
     });
     await Promise.all(starts);
   }

@@ -55,8 +55,8 @@ export class LocalSite {
     return {
       machines,
       size: standardSize,
-      program: target.kind,
-      service: target.kind,
+      program: target.name,
+      service: target.name,
       user,
       clientTls: tls,
       peerTls: tls,

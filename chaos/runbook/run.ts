@@ -22,7 +22,6 @@ import {
 import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import type { ProcessEnd } from "../cluster/process/supervisor.ts";
-import { keepsProposalsInTransfer } from "../cluster/programs.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
@@ -91,7 +90,7 @@ export class RunbookRun {
       scenario,
       seed,
       world: "real",
-      target: target.kind,
+      target: target.name,
       tested: options.tested,
       members,
       startRevision: 1,
@@ -234,7 +233,7 @@ export class RunbookRun {
       ...(await checkHistory(this.history, plan, this.#options.signal)),
       resultOf("members-stay-up", this.crashes, plan.members.length, "no member's process ended by itself"),
     ];
-    if (runbook.failsNoRequest === true && keepsProposalsInTransfer(target))
+    if (runbook.failsNoRequest === true && target.keepsProposalsInTransfer)
       checks.push(checkNoFailedRequest(this.history, plan));
     if (outcome?.interrupted === false) {
       return [

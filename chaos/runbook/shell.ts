@@ -8,8 +8,9 @@ import { delimiter, join } from "node:path";
 import { shellWord } from "../../core/text.ts";
 import type { Answer, Variables } from "../../scenarios/runbooks/runbook.ts";
 import type { Command } from "../cluster/link/links.ts";
+import type { MemberProgram } from "../cluster/member-program.ts";
 import { runProgram } from "../cluster/process/run-program.ts";
-import { basicEnvironment, faultlineCommand, type MemberProgram, toolsOf } from "../cluster/programs.ts";
+import { basicEnvironment, faultlineCommand } from "../cluster/programs.ts";
 
 export interface Programs {
   readonly target: MemberProgram;
@@ -69,7 +70,7 @@ function commandsOf({ target, etcdctl }: Programs): ReadonlyMap<string, Command>
     ["faultline-etcdutl", faultlineCommand("etcdutl")],
     ["etcdctl", faultlineCommand("etcdctl")],
   ]);
-  for (const [name, command] of [...Object.entries(toolsOf(target)), ["etcdctl", etcdctl] as const]) {
+  for (const [name, command] of [...Object.entries(target.tools()), ["etcdctl", etcdctl] as const]) {
     if (command !== undefined) commands.set(name, { command, args: [] });
   }
   return commands;

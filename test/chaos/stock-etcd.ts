@@ -3,9 +3,9 @@
  * always run, so that a missing etcd is an error there.
  */
 import { existsSync } from "node:fs";
-import { type StockEtcd, stockEtcdBinary } from "../../chaos/cluster/programs.ts";
+import { etcdAt, stockEtcdBinary } from "../../chaos/cluster/stock-etcd.ts";
 
-export const stockEtcd: StockEtcd = { kind: "etcd", binary: process.env["FAULTLINE_ETCD"] ?? stockEtcdBinary };
+export const stockEtcd = etcdAt(process.env["FAULTLINE_ETCD"] ?? stockEtcdBinary);
 
 /** The reason to skip tests; undefined if etcd is installed. */
 export const whyNoStockEtcd: string | undefined =

@@ -195,7 +195,7 @@ suite(`every call of npm etcd3${whyNoStockEtcd === undefined ? "" : `: skipped, 
   const called = new Set<string>();
 
   beforeAll(async () => {
-    const binary = stockEtcd.kind === "etcd" ? stockEtcd.binary : "";
+    const binary = stockEtcd.binary;
     clusters.push(await startCluster(1), await startCluster(1, [], { etcd: binary }));
     for (const cluster of clusters) {
       await cluster.ready();

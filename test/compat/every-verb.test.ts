@@ -247,7 +247,7 @@ suite(`every command gives the result of etcdctl 3.4 with stock etcd${whyNot ===
   let ourMembers: Side;
   let ourCtl: Side;
   beforeAll(async () => {
-    const stock = { etcd: stockEtcd.kind === "etcd" ? stockEtcd.binary : "" };
+    const stock = { etcd: stockEtcd.binary };
     [reference, ourMembers, ourCtl] = await Promise.all([
       startSide(stock, "stock"),
       startSide("ours", "stock"),

@@ -33,7 +33,7 @@ suite(`JSON beside etcd 3.4${whyNoStockEtcd === undefined ? "" : `: skipped, ${w
     const clientUrl = `http://127.0.0.1:${client}`;
     const peerUrl = `http://127.0.0.1:${peer}`;
     stock = spawn(
-      stockEtcd.kind === "etcd" ? stockEtcd.binary : "",
+      stockEtcd.binary,
       [
         ...["--name", "m1", "--data-dir", join(directory, "m1"), "--listen-client-urls", clientUrl],
         ...["--advertise-client-urls", clientUrl, "--listen-peer-urls", peerUrl],

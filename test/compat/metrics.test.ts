@@ -38,7 +38,6 @@ const suite = whyNoStockEtcd === undefined ? test : test.skip;
 suite(`a member has each metric of a stock etcd with the same type, labels and buckets${whyNoStockEtcd === undefined ? "" : `: skipped, ${whyNoStockEtcd}`}`, {
   timeout: 300_000,
 }, async () => {
-  if (stockEtcd.kind !== "etcd") throw new Error("the stock etcd is a program here");
   const flags = ["--metrics=extensive"];
   const clusters = [await startCluster(1, flags), await startCluster(1, flags, { etcd: stockEtcd.binary })];
   try {

@@ -53,7 +53,7 @@ suite(`snapshot files${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () 
       member.start();
     };
   const startOurs = starter("ours");
-  const startStock = starter({ etcd: stockEtcd.kind === "etcd" ? stockEtcd.binary : "" });
+  const startStock = starter({ etcd: stockEtcd.binary });
   const twoPorts = async (): Promise<{ client: number; peer: number }> => {
     const [client = 0, peer = 0] = await freePorts(2);
     return { client, peer };

@@ -20,7 +20,6 @@ const reason = whyNoStockEtcd === undefined ? "" : `: skipped, ${whyNoStockEtcd}
 suite(`the simulated cluster, a Faultline process and a stock etcd give equal answers (seed ${seed})${reason}`, () => {
   let lane: Lane;
   beforeAll(async () => {
-    if (stockEtcd.kind !== "etcd") throw new Error("the stock etcd is a program here");
     lane = await Lane.start({ stock: stockEtcd.binary, members: 3, seed });
   });
   afterAll(() => lane?.close());
@@ -35,7 +34,6 @@ suite(`the simulated cluster, a Faultline process and a stock etcd give equal an
 
 suite(`leases that expire${reason}`, () => {
   test("delete their keys in one revision, notify watches and are unknown afterwards, on all three targets", async () => {
-    if (stockEtcd.kind !== "etcd") throw new Error("the stock etcd is a program here");
     const lane = await Lane.start({ stock: stockEtcd.binary, members: 3, seed });
     try {
       const put = (key: string, lease: number) => call("Put", { key, value: "v", lease });
@@ -68,7 +66,6 @@ suite(`differences that random sequences avoid${reason}`, () => {
   let process: GrpcTarget;
   let stock: GrpcTarget;
   beforeAll(async () => {
-    if (stockEtcd.kind !== "etcd") throw new Error("the stock etcd is a program here");
     process = await GrpcTarget.start(ours, ["--bcrypt-cost=4"]);
     stock = await GrpcTarget.start(stockEtcd.binary, ["--bcrypt-cost=4"]);
   });

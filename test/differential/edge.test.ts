@@ -41,7 +41,6 @@ suite(`invalid requests${whyNoStockEtcd === undefined ? "" : `: skipped, ${whyNo
   let process: GrpcTarget;
   let stock: GrpcTarget;
   beforeAll(async () => {
-    if (stockEtcd.kind !== "etcd") throw new Error("the stock etcd is a program here");
     process = await GrpcTarget.start(ours);
     stock = await GrpcTarget.start(stockEtcd.binary);
   });

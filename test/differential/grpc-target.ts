@@ -3,8 +3,11 @@ import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata, type ServiceError, status as statusNumbers } from "@grpc/grpc-js";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
+import type { MemberProgram } from "../../chaos/cluster/member-program.ts";
+import { ownProgram } from "../../chaos/cluster/own-program.ts";
 import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
-import { basicEnvironment, etcdCommand, type MemberProgram } from "../../chaos/cluster/programs.ts";
+import { basicEnvironment } from "../../chaos/cluster/programs.ts";
+import { etcdAt } from "../../chaos/cluster/stock-etcd.ts";
 import { MemberListResponseSchema } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Caller, type OpenStream, type Outcome, okStatus, type PendingCall, type Target } from "./target.ts";
 
@@ -26,7 +29,7 @@ export class GrpcTarget implements Target {
 
   private constructor(program: string, flags: readonly string[]) {
     this.name = program === ours ? "process" : "etcd";
-    this.#program = program === ours ? { kind: "faultline" } : { kind: "etcd", binary: program };
+    this.#program = program === ours ? ownProgram : etcdAt(program);
     this.#flags = flags;
   }
 
@@ -129,7 +132,7 @@ export class GrpcTarget implements Target {
     const [clientPort, peerPort] = await freePorts(2);
     const clientUrl = `http://127.0.0.1:${clientPort}`;
     const peerUrl = `http://127.0.0.1:${peerPort}`;
-    const command = etcdCommand(this.#program, [
+    const command = this.#program.command([
       ...["--name=one", `--data-dir=${join(directory, "one")}`, "--initial-cluster-token=differential"],
       ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
       ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],

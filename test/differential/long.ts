@@ -51,8 +51,8 @@ function optionsOf(args: readonly string[]): Options | { readonly problem: strin
 }
 
 async function main(options: Options): Promise<number> {
-  if (whyNoStockEtcd !== undefined || stockEtcd.kind !== "etcd") {
-    process.stderr.write(`nothing to compare with: ${whyNoStockEtcd ?? "no etcd"}\n`);
+  if (whyNoStockEtcd !== undefined) {
+    process.stderr.write(`nothing to compare with: ${whyNoStockEtcd}\n`);
     return 3;
   }
   const stock = stockEtcd.binary;

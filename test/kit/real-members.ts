@@ -2,14 +2,16 @@
  * A thin layer over chaos/cluster for tests of the member itself: they choose every flag, send any signal, and look at
  * members that never become ready. Other tests use `startCluster` of chaos/cluster/start-cluster.ts.
  */
+
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import type { Command } from "../../chaos/cluster/link/links.ts";
 import { memberFlags } from "../../chaos/cluster/member-flags.ts";
+import { ownProgram } from "../../chaos/cluster/own-program.ts";
 import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
-import { etcdCommand } from "../../chaos/cluster/programs.ts";
+import { etcdAt } from "../../chaos/cluster/stock-etcd.ts";
 import { waitMsMax, waitUntil } from "./wait-until.ts";
 
 const root = join(import.meta.dirname, "../..");
@@ -26,8 +28,8 @@ export interface Ended {
 export type Program = "ours" | { readonly etcd: string } | { readonly shell: string };
 
 function commandOf(program: Program, flags: readonly string[]): Command {
-  if (program === "ours") return etcdCommand({ kind: "faultline" }, flags);
-  if ("etcd" in program) return etcdCommand({ kind: "etcd", binary: program.etcd }, flags);
+  if (program === "ours") return ownProgram.command(flags);
+  if ("etcd" in program) return etcdAt(program.etcd).command(flags);
   return { command: "/bin/sh", args: ["-c", program.shell, "sh", ...flags] };
 }
 

@@ -7,9 +7,8 @@ import { resolveImport, sourceFiles } from "./sources.ts";
 const files = sourceFiles(["chaos/cluster", "chaos/drill", "chaos/program", "chaos/runbook"]);
 const others = files.filter(({ path }) => !path.startsWith("chaos/drill/targets/"));
 
-/** These files describe the two programs that take etcd's flags, or read an option that names one. */
-const knowsPrograms =
-  /^chaos\/(?:cluster\/(?:options|programs|releases|settings|tested)|runbook\/commands\/runbook-command)\.ts$/;
+/** These files read an option that names a program. */
+const knowsPrograms = /^chaos\/(?:cluster\/options|runbook\/commands\/runbook-command)\.ts$/;
 const asksForKind =
   /(?:[!=]==|case) "(?:faultline|etcd|server|endpoints|nodes)(?:-tls)?"|[tT]arget\??\.(?:name|shortName)(?: [!=]==|\.)/;
 

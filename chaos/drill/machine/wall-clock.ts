@@ -7,8 +7,8 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { jsonLogFlags } from "../../cluster/member-flags.ts";
+import type { MemberProgram } from "../../cluster/member-program.ts";
 import { type ProgramResult, type RunOptions, runProgram } from "../../cluster/process/run-program.ts";
-import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
 import type { Answer } from "./abilities.ts";
 
 const libraryName = "libfaketimeMT.so.1";
@@ -82,8 +82,8 @@ const probeTimeoutMs = 60_000;
 export async function probeWallClock(target: MemberProgram, scratch: string): Promise<Answer> {
   const library = findLibrary();
   if (library === undefined) return { whyNot: "libfaketime is not installed" };
-  const { command, args } = etcdCommand(target, [...jsonLogFlags, "--heartbeat-interval=0"]);
-  const options = { env: memberEnvironment(target), signal: AbortSignal.timeout(probeTimeoutMs) };
+  const { command, args } = target.command([...jsonLogFlags, "--heartbeat-interval=0"]);
+  const options = { env: target.environment(), signal: AbortSignal.timeout(probeTimeoutMs) };
   const { stderr: log } = await runWithOffset([command, ...args], options, scratch);
   const shown = /"ts":"([^"]+)"/.exec(log)?.[1];
   if (shown === undefined) return { whyNot: `libfaketime cannot be tried: ${command} writes no time to its log` };

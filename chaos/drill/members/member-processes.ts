@@ -17,7 +17,7 @@ import { LocalMembers } from "../../cluster/local-members.ts";
 import type { InitialCluster, MemberAddresses } from "../../cluster/member-flags.ts";
 import type { ProcessEnd, ProcessStart } from "../../cluster/process/supervisor.ts";
 import type { Environment } from "../../cluster/programs.ts";
-import { failpointVariable } from "../../cluster/releases.ts";
+import { failpointVariable } from "../../cluster/stock-etcd.ts";
 import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
 import type { Disks } from "../disk/disks.ts";
 import { FaultPointFiles } from "../disk/fault-point-files.ts";

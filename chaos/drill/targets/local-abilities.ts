@@ -6,9 +6,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Ability, abilities, abilityNames, type DrilledAbility } from "../../../scenarios/plan/abilities.ts";
+import { type MemberProgram, whyNoLinkFaults } from "../../cluster/member-program.ts";
 import { createTemporaryDirectory } from "../../cluster/process/temporary-directory.ts";
-import { type MemberProgram, whyNoLinkFaults } from "../../cluster/programs.ts";
-import { hasFailpoints, releasesOf } from "../../cluster/releases.ts";
 import { probeServedDisks } from "../disk/served-disks.ts";
 import { type Answer, type Capabilities, type NetworkKind, whyNot } from "../machine/abilities.ts";
 import { problemOf, runTool } from "../machine/tools.ts";
@@ -26,7 +25,7 @@ export async function localAbilities(program: MemberProgram | undefined, network
 
 async function probe(target: MemberProgram | undefined, network: NetworkKind, scratch: string): Promise<Capabilities> {
   const servedDisks = await probeServedDisks();
-  const isOurs = target?.kind === "faultline";
+  const isOurs = target?.isOwn === true;
   const faultPoint = { how: "a fault point of the member" };
   const lacksFuse = whyNot(servedDisks);
   const trusting = { how: `only by the member's own record of its syncs, and without renames; the rest ${lacksFuse}` };
@@ -62,7 +61,7 @@ async function probe(target: MemberProgram | undefined, network: NetworkKind, sc
     otherRelease: () =>
       target === undefined ? { whyNot: "the command starts only one release" } : probeReleases(target),
     failpoints: async () =>
-      target?.kind === "etcd" && (await hasFailpoints(target))
+      (await target?.hasFailpoints())
         ? { how: "gofail's HTTP interface" }
         : { whyNot: "this binary was not built with gofail (make gofail-enable build)" },
   };
@@ -78,9 +77,8 @@ async function probe(target: MemberProgram | undefined, network: NetworkKind, sc
 }
 
 async function probeReleases(target: MemberProgram): Promise<Answer> {
-  if (target.kind !== "etcd" || (target.releases ?? []).length === 0)
-    return { whyNot: "needs a second binary; add one with --release BINARY" };
-  return { how: `members restart with ${(await releasesOf(target)).map(({ version }) => version).join(" or ")}` };
+  if (target.otherReleases.length === 0) return { whyNot: "needs a second binary; add one with --release BINARY" };
+  return { how: `members restart with ${(await target.releases()).map(({ version }) => version).join(" or ")}` };
 }
 
 type LinkAnswers = Pick<Capabilities, "cut" | "loss" | "delay" | "clog">;

@@ -7,7 +7,8 @@ import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { issueText } from "../../../scenarios/shape.ts";
 import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
-import { stockEtcd } from "../../cluster/programs.ts";
+import { ownProgram } from "../../cluster/own-program.ts";
+import { etcdAt, findEtcd } from "../../cluster/stock-etcd.ts";
 import { nodesTarget } from "./nodes/nodes.ts";
 import { readNodesFile } from "./nodes/nodes-file.ts";
 import { storeNodesTarget } from "./nodes/store-nodes.ts";
@@ -80,14 +81,9 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
     const [issue] = flags.flatMap((flag) => memberFlag(flag, "--member-flag") ?? []);
     if (issue !== undefined) throw new OptionError(issueText(issue));
     const setup = { flags, fileSystem, tls: options.tls === true || overTls !== undefined };
-    if (program === "faultline") return programTarget({ kind: "faultline" }, setup);
-    return programTarget(
-      {
-        ...withPrefix(`${options.optionName ?? "--target"} etcd:`, () => stockEtcd()),
-        releases: release.map(releaseAt),
-      },
-      setup,
-    );
+    if (program === "faultline") return programTarget(ownProgram, setup);
+    const binary = withPrefix(`${options.optionName ?? "--target"} etcd:`, () => findEtcd());
+    return programTarget(etcdAt(binary, release.map(releaseAt)), setup);
   }
   refuseIf(options.tls, "--tls works with --target faultline or etcd only: other servers have their own certificates");
   if (kind === "command") {
@@ -131,4 +127,4 @@ function withPrefix<Result>(prefix: string, body: () => Result): Result {
 
 const about = <Result>(kind: string, body: () => Result): Result => withPrefix(`--target ${kind}:`, body);
 const releaseAt = (binary: string) =>
-  withPrefix("--release", () => stockEtcd(binary, "give the path of an etcd binary"));
+  withPrefix("--release", () => findEtcd(binary, "give the path of an etcd binary"));

@@ -2,10 +2,8 @@
  * The targets `faultline` and `etcd`: programs that take etcd's flags, and so get the settings of a scenario.
  */
 import { jsonLogFlags, memberFlags } from "../../cluster/member-flags.ts";
-import { etcdCommand, type MemberProgram, memberEnvironment } from "../../cluster/programs.ts";
-import { releasesOf, titleOf } from "../../cluster/releases.ts";
+import type { MemberProgram } from "../../cluster/member-program.ts";
 import { settingsOf } from "../../cluster/settings.ts";
-import { environmentOfProgram, testedProgram } from "../../cluster/tested.ts";
 import type { Launcher, MemberSetup } from "../members/member-processes.ts";
 import { openLocal } from "./local.ts";
 import { localAbilities } from "./local-abilities.ts";
@@ -20,24 +18,20 @@ export function programTarget(
     fileSystem,
   }: Pick<MemberSetup, "tls" | "fileSystem"> & { readonly flags?: readonly string[] } = {},
 ): Target {
-  const isOurs = program.kind === "faultline";
-  const others = isOurs ? [] : (program.releases ?? []);
+  const { name, isOwn, otherReleases } = program;
   const launcher = launcherOf(program);
-  const launchers = [launcher, ...others.map(launcherOf)];
+  const launchers = [launcher, ...otherReleases.map(launcherOf)];
   const releases = async () =>
-    (isOurs ? [] : await releasesOf(program)).map(({ version }, at) => ({
-      version,
-      launcher: launchers[at] ?? launcher,
-    }));
+    (await program.releases()).map(({ version }, at) => ({ version, launcher: launchers[at] ?? launcher }));
   const options = [
-    ...others.flatMap(({ binary }) => ["--release", binary]),
+    ...otherReleases.flatMap(({ binary }) => ["--release", binary]),
     ...(fileSystem ? ["--file-system", fileSystem] : []),
   ];
   return {
-    name: `${program.kind}${tls ? "-tls" : ""}`,
-    selection: { options, environment: environmentOfProgram(program) },
+    name: `${name}${tls ? "-tls" : ""}`,
+    selection: { options, environment: program.selection() },
     startsMembers: true,
-    facilities: ["flags", "users", "exercises", ...(isOurs ? ["ownMember" as const] : [])],
+    facilities: ["flags", "users", "exercises", ...(isOwn ? ["ownMember" as const] : [])],
     abilities: (network) => localAbilities(program, network),
     fit: (plan) =>
       flags.length === 0
@@ -48,9 +42,9 @@ export function programTarget(
           },
     async tested(members) {
       const settings = await Promise.all(members.map((member) => settingsOf(program, member)));
-      return testedProgram(program, [...new Set(settings.flatMap((each) => each.flags))]);
+      return program.tested([...new Set(settings.flatMap((each) => each.flags))]);
     },
-    open: (cluster) => openLocal({ launcher, releases, hasFaultPoints: isOurs, tls, fileSystem }, cluster),
+    open: (cluster) => openLocal({ launcher, releases, hasFaultPoints: isOwn, tls, fileSystem }, cluster),
   };
 }
 
@@ -58,10 +52,10 @@ const launcherOf =
   (program: MemberProgram): Launcher =>
   async (member, cluster) => {
     const { flags, lacking, changed } = await settingsOf(program, member);
-    const title = changed.length === 0 ? "" : await titleOf(program);
+    const title = changed.length === 0 ? "" : await program.title();
     return {
-      ...etcdCommand(program, [...memberFlags(member, cluster), ...jsonLogFlags, ...flags]),
-      env: memberEnvironment(program),
+      ...program.command([...memberFlags(member, cluster), ...jsonLogFlags, ...flags]),
+      env: program.environment(),
       notes: [...lacking.map((detail) => ({ detail })), ...changed.map((flag) => ({ ...flag, program: title }))],
     };
   };

@@ -17,7 +17,6 @@ import { loadPlan } from "../../../scenarios/runbooks/load.ts";
 import { type Runbook, stepSDefault, typedCommand } from "../../../scenarios/runbooks/runbook.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
-import { testedProgram } from "../../cluster/tested.ts";
 import { seededRandom } from "../../member/random.ts";
 import { type Mismatch, RunbookRun } from "../run.ts";
 import type { Programs } from "../shell.ts";
@@ -84,9 +83,9 @@ async function openRun(job: Job, terminal: Terminal, signal: AbortSignal): Promi
   const random = seededRandom(String(seed));
   const complete = loadPlan(runbook, { seed, random });
   const plan = { ...complete, clients: complete.clients.map((client) => ({ ...client, calls: [] })) };
-  const report = RunDirectory.create(join(job.out, fileNameOf(`${plan.scenario}-${seed}-${target.kind}`)), plan);
+  const report = RunDirectory.create(join(job.out, fileNameOf(`${plan.scenario}-${seed}-${target.name}`)), plan);
   // The steps of the runbook give the flags.
-  const tested = await testedProgram(target);
+  const tested = await target.tested();
   const run = await RunbookRun.open({
     ...{ ...job, plan: complete, tested, random, signal },
     logFileOf: (member) => resolve(report.memberLog(member)),
@@ -135,7 +134,7 @@ function mismatchLines({ step, answer }: Mismatch): string[] {
 
 /** The arguments that run the same steps under the same load. */
 const argumentsOf = ({ runbook, seed, target, tls, etcdctl, stepMs }: Job): string[] => [
-  ...["runbook", runbook.name, "--target", target.kind, "--seed", String(seed)],
+  ...["runbook", runbook.name, "--target", target.name, "--seed", String(seed)],
   ...(tls ? ["--tls"] : []),
   ...(etcdctl === undefined ? [] : ["--etcdctl", etcdctl]),
   ...(stepMs === stepSDefault * 1_000 ? [] : ["--step-timeout", String(stepMs / 1_000)]),
@@ -147,7 +146,7 @@ function writeReport(
 ): RunResult {
   const { seed, target } = job;
   const result: RunResult = {
-    ...{ scenario: plan.scenario, seed, target: target.kind, tested, plan, history, checks },
+    ...{ scenario: plan.scenario, seed, target: target.name, tested, plan, history, checks },
     world: "real",
     verdict: worstVerdict(checks.map((check) => check.verdict)),
     wallMs: Math.round(performance.now()),

@@ -18,9 +18,12 @@ import type { Program } from "../../../scenarios/runbooks/site.ts";
 import { standardSize } from "../../../scenarios/runbooks/site.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
+import type { MemberProgram } from "../../cluster/member-program.ts";
+import { ownProgram } from "../../cluster/own-program.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import { createTemporaryDirectory } from "../../cluster/process/temporary-directory.ts";
-import { faultlineCommand, type MemberProgram, programNamed, stockEtcd } from "../../cluster/programs.ts";
+import { faultlineCommand, programNamed } from "../../cluster/programs.ts";
+import { etcdAt, findEtcd } from "../../cluster/stock-etcd.ts";
 import { attach, socketIn, type TerminalRequest } from "../terminal.ts";
 import type { Job, Started } from "./background-command.ts";
 import { type PageFlags, pageFor } from "./print-command.ts";
@@ -144,8 +147,7 @@ function select(name: string, flags: RunbookFlags): { runbook: Runbook; program:
 
 function targetOf(program: Program): MemberProgram {
   try {
-    const target = program === "etcd" ? stockEtcd() : undefined;
-    return target === undefined ? { kind: "faultline" } : { ...target, binary: resolve(target.binary) };
+    return program === "etcd" ? etcdAt(resolve(findEtcd())) : ownProgram;
   } catch (error) {
     throw error instanceof OptionError ? new UsageError(`this run needs a stock etcd: ${error.message}`) : error;
   }

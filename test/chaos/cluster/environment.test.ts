@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { basicEnvironment, memberEnvironment } from "../../../chaos/cluster/programs.ts";
+import { basicEnvironment } from "../../../chaos/cluster/programs.ts";
+import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -13,6 +14,6 @@ test("children get the loaders of Yarn's Plug'n'Play, and no other option of Nod
 
 test("a stock etcd inherits the environment, except for its own settings and proxies", () => {
   for (const name of ["GODEBUG", "ETCD_NAME", "https_proxy"]) vi.stubEnv(name, "set");
-  const { GODEBUG, ETCD_NAME, https_proxy } = memberEnvironment({ kind: "etcd", binary: "etcd" });
+  const { GODEBUG, ETCD_NAME, https_proxy } = etcdAt("etcd").environment();
   expect([GODEBUG, ETCD_NAME, https_proxy]).toEqual(["set", undefined, undefined]);
 });

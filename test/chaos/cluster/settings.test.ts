@@ -2,8 +2,10 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { StockEtcd } from "../../../chaos/cluster/programs.ts";
+import type { StockEtcd } from "../../../chaos/cluster/member-program.ts";
+import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { settingsOf } from "../../../chaos/cluster/settings.ts";
+import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "faultline-settings-"));
@@ -18,7 +20,7 @@ function releaseWith(name: string, flags: readonly string[]): StockEtcd {
     `#!/bin/sh\ncase $1 in ${known}) ;; *) echo "flag provided but not defined" >&2; exit 2 ;; esac\n`,
   );
   chmodSync(binary, 0o755);
-  return { kind: "etcd", binary };
+  return etcdAt(binary);
 }
 const old = releaseWith("old", ["experimental-corrupt-check-time", "experimental-initial-corrupt-check"]);
 const recent = releaseWith("recent", ["corrupt-check-time", "feature-gates", "snapshot-catchup-entries"]);
@@ -53,7 +55,7 @@ test("a further flag gains or loses its prefix, an unknown one is dropped, and b
 });
 
 test("a setting that only the simulator has is reported for Faultline's member too", async () => {
-  const { lacking } = await settingsOf({ kind: "faultline" }, { config: { appendBytesMax: 0 } });
+  const { lacking } = await settingsOf(ownProgram, { config: { appendBytesMax: 0 } });
   expect(lacking).toEqual(["the target has no flag for appendBytesMax=0"]);
 });
 

@@ -1,11 +1,13 @@
 /*
  * `etcdutl convert` after the histories in which etcd's files mislead. FAULTLINE_ETCD selects the release.
  */
+
 import { spawnSync } from "node:child_process";
 import { readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { programNamed, stockEtcd } from "../../../chaos/cluster/programs.ts";
+import { programNamed } from "../../../chaos/cluster/programs.ts";
+import { findEtcd } from "../../../chaos/cluster/stock-etcd.ts";
 import { run as etcdctl } from "../../../chaos/ctl/etcdctl.ts";
 import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { type ClusterMember, type ClusterOptions, startCluster } from "../../../index.ts";
@@ -87,7 +89,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)("a conversion", () => {
     await succeed(member, `snapshot save ${snapshot}`);
     await Promise.all(cluster.members.map((each) => each.kill()));
     rmSync(member.dataDir, { recursive: true });
-    const tools = ["etcdutl", "etcdctl"].map((name) => join(dirname(stockEtcd().binary), name));
+    const tools = ["etcdutl", "etcdctl"].map((name) => join(dirname(findEtcd()), name));
     const tool = tools.find((path) => spawnSync(path, ["version"]).status === 0) ?? programNamed("etcdctl") ?? "";
     const identity = [`--initial-cluster=m1=${member.peerUrl}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
     const flags = ["--name=m1", "--initial-cluster-token=new", `--data-dir=${member.dataDir}`, ...identity];

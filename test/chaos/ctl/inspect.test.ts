@@ -24,7 +24,7 @@ const object = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "c" } };
 
 for (const [name, program, whyNot] of [
   ["Faultline", "ours", undefined],
-  ["a stock etcd", { etcd: stockEtcd.kind === "etcd" ? stockEtcd.binary : "" }, whyNoStockEtcd],
+  ["a stock etcd", { etcd: stockEtcd.binary }, whyNoStockEtcd],
 ] as const) {
   describe.skipIf(whyNot !== undefined)(`the files of ${name} ${whyNot ?? ""}`, () => {
     let cluster: RealCluster;

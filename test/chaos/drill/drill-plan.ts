@@ -3,6 +3,8 @@
  */
 
 import { ClusterError } from "../../../chaos/cluster/cluster-error.ts";
+import { ownProgram } from "../../../chaos/cluster/own-program.ts";
+import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
@@ -99,5 +101,5 @@ function slowed(plan: Plan, factor: number): Plan {
   };
 }
 
-export const ownTarget = programTarget({ kind: "faultline" });
-export const etcdTarget = (binary = stockEtcd.binary) => programTarget({ kind: "etcd", binary });
+export const ownTarget = programTarget(ownProgram);
+export const etcdTarget = (binary = stockEtcd.binary) => programTarget(etcdAt(binary));

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
+import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
@@ -133,7 +134,7 @@ test("with TLS on every port, a leader is isolated and killed under load, and al
   );
   const run = await atMachineSpeed(
     plan,
-    (timed) => drill(timed, programTarget({ kind: "faultline" }, { tls: true })),
+    (timed) => drill(timed, programTarget(ownProgram, { tls: true })),
     hasNewLeader,
   );
   expect(failedChecks(run)).toEqual([]);

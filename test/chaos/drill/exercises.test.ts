@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
-import { titleOf } from "../../../chaos/cluster/releases.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
@@ -70,7 +69,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     // No story of `during` ends within this phase, so only the last story runs.
     const phases = { safetyMs: 0, progressBoundMs: 15_000, settleMs: 0 };
     const check = await exercised({ during: ["keys"] }, 3, { clients: [], watches: [], phases }, etcdTarget());
-    const expected = /^etcd 3\.[0-6]\./.test(await titleOf(stockEtcd)) ? ["refused-write-applied at keys"] : [];
+    const expected = /^etcd 3\.[0-6]\./.test(await stockEtcd.title()) ? ["refused-write-applied at keys"] : [];
     expect(check?.violations.map(({ rule, place }) => `${rule} at ${place}`)).toEqual(expected);
   },
 );

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { compiledFile } from "../../../chaos/cluster/programs.ts";
+import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
 import { isPromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import type { Target } from "../../../chaos/drill/targets/target.ts";
@@ -139,10 +140,7 @@ esac`;
     writeFileSync(binary, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     const plan = drillPlanOf([at(0).changeRelease("n1", "3.4.99")], 100, 1);
     const members = plan.members.map((member) => ({ ...member, flags: ["--max-txn-ops=200"] }));
-    const { history } = await drill(
-      { ...plan, members },
-      programTarget({ ...stockEtcd, releases: [{ kind: "etcd", binary }] }),
-    );
+    const { history } = await drill({ ...plan, members }, programTarget(etcdAt(stockEtcd.binary, [binary])));
     expect(history.filter(({ type }) => type === "flag")).toEqual([
       { type: "flag", atMs: expect.any(Number), given: "--max-txn-ops=200", program: "etcd 3.4.99" },
     ]);

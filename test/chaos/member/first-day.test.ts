@@ -4,7 +4,7 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { stockEtcd } from "../../../chaos/cluster/programs.ts";
+import { findEtcd } from "../../../chaos/cluster/stock-etcd.ts";
 import { run as runEtcdctl } from "../../../chaos/ctl/etcdctl.ts";
 import { run as runEtcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { readIdentity } from "../../../chaos/member/bootstrap/identity.ts";
@@ -66,7 +66,7 @@ test("a wiped member prints two commands that bring it back; without a quorum, e
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
   test("members that were restored from different snapshots refuse each other", async () => {
-    const cluster = await started(2, [], { etcd: stockEtcd().binary });
+    const cluster = await started(2, [], { etcd: findEtcd() });
     const { directory, peerPorts } = cluster;
     for (const name of ["m1", "m2"]) {
       await answerOf(`--endpoints=${cluster.endpoints} put key ${name}`);
@@ -95,7 +95,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`data of a stock etcd ${whyNoStock
   });
 
   test("the offered command converts a directory, with the writes that only its log has", async () => {
-    const cluster = await started(1, ["--bcrypt-cost=4"], { etcd: stockEtcd().binary });
+    const cluster = await started(1, ["--bcrypt-cost=4"], { etcd: findEtcd() });
     const dataDirectory = join(cluster.directory, "m1");
     const [backend, early] = [join(dataDirectory, "member/snap/db"), join(cluster.directory, "early.db")];
     const ask = (line: string) => answerOf(`--endpoints=${cluster.endpoints} ${line}`);

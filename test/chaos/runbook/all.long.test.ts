@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { programNamed } from "../../../chaos/cluster/programs.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { RunbookRun } from "../../../chaos/runbook/run.ts";
@@ -52,7 +53,7 @@ test("the checks detect a runbook that loses writes although all its answers are
   const run = await RunbookRun.open({
     tested: ownMember,
     ...{ runbook, random, plan: loadPlan(runbook, { seed: 1, random }), tls: false, stepMs: 240_000 },
-    target: { kind: "faultline" },
+    target: ownProgram,
     logFileOf: (member) => join(directory, `${member}.log`),
     onStep: () => {},
     signal: new AbortController().signal,

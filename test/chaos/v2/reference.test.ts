@@ -52,7 +52,7 @@ const generatedRequest = fc
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`API v2 and a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
   beforeAll(async () => {
-    const stock = { etcd: stockEtcd.kind === "etcd" ? stockEtcd.binary : "" };
+    const stock = { etcd: stockEtcd.binary };
     clusters = [await startCluster(1, ["--enable-v2"]), await startCluster(1, ["--enable-v2"], stock)];
     for (const cluster of clusters) {
       await cluster.ready();

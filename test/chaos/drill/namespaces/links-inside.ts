@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { networkInterfaces } from "node:os";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
+import { ownProgram } from "../../../../chaos/cluster/own-program.ts";
 import { NamespaceLinks, peerPort } from "../../../../chaos/drill/link/namespace-links.ts";
 import { programTarget } from "../../../../chaos/drill/targets/program.ts";
 import { probeMachine } from "../../../../chaos/drill/targets/target.ts";
@@ -42,7 +43,7 @@ require("node:readline").createInterface({ input: process.stdin }).on("line", (l
 
 const links = new NamespaceLinks({
   directory: process.argv[2] ?? "",
-  capabilities: (await probeMachine(programTarget({ kind: "faultline" }), "netns")).capabilities,
+  capabilities: (await probeMachine(programTarget(ownProgram), "netns")).capabilities,
   random: seededRandom("links"),
 });
 const names = ["a", "b", "c"];
