@@ -108,12 +108,12 @@ export class ExerciseRun {
     const faultsOver = new AbortController();
     setTimeout(() => faultsOver.abort(), this.#options.plan.phases.safetyMs).unref();
     const mayWrite = during.some((name) => exercises[name].beside === "unordered");
-    const stage = this.#stageOf({ isCalm: false, mayWrite, pauseMs }, faultsOver.signal);
+    const phase = this.#phaseOf({ isCalm: false, mayWrite, pauseMs }, faultsOver.signal);
     const verifyOne: Exercise = async (story) => {
       for (const fact of someOf(story.random, this.#facts, 1)) await story.read(fact);
     };
-    for (const name of during) this.#inBackground(this.#repeat(name, exerciseOf[name], stage));
-    if (during.length > 0) this.#inBackground(this.#repeat("facts", verifyOne, stage));
+    for (const name of during) this.#inBackground(this.#repeat(name, exerciseOf[name], phase));
+    if (during.length > 0) this.#inBackground(this.#repeat("facts", verifyOne, phase));
   }
 
   /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
@@ -121,37 +121,37 @@ export class ExerciseRun {
     const { plan, cluster, signal } = this.#options;
     const { during, after, procedures } = plan.exercises;
     await Promise.all([...this.#running, cluster.stopDisarming()]);
-    const stage = this.#stageOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, signal);
-    const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], stage);
+    const phase = this.#phaseOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, signal);
+    const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], phase);
     const verifyFacts = () =>
       this.#mustSucceed(
         "facts",
         async ({ stage: { members } }) =>
           void (await Promise.all(this.#facts.slice(-factsVerifiedMax).flatMap((fact) => members().map(fact)))),
-        stage,
+        phase,
       );
     // A disk may have been full until the faults ended.
-    await this.#mustSucceed("state", disarmAlarms, stage);
+    await this.#mustSucceed("state", disarmAlarms, phase);
     // A task that failed under a fault must leave nothing behind that fails the next one.
-    await this.#mustSucceed("state", async (story) => void (await defragmentAll(story)), stage, 1);
+    await this.#mustSucceed("state", async (story) => void (await defragmentAll(story)), phase, 1);
     await Promise.all(after.filter((name) => !inTurn.includes(name)).map(tell));
     await Promise.all(this.#running);
     for (const name of inTurn.filter((each) => after.includes(each))) await tell(name);
     await verifyFacts();
     if (procedures.length === 0)
-      await this.#mustSucceed("state", async (story) => void (await agreedState(story)), stage, 1);
+      await this.#mustSucceed("state", async (story) => void (await agreedState(story)), phase, 1);
     const hasUsers = plan.clients.some(({ user }) => user !== undefined);
     for (const name of procedures) {
-      await this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), stage, 1);
+      await this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), phase, 1);
       const followUp = followUps[name];
-      if (followUp !== undefined) await this.#mustSucceed(name, followUp, stage);
+      if (followUp !== undefined) await this.#mustSucceed(name, followUp, phase);
     }
     if (procedures.length > 0) {
       await verifyFacts();
       // The cluster must also take writes again.
       await tell("leases");
     }
-    if ([...during, ...after].includes("keys")) await this.#mustSucceed("keys", refusedRead, stage);
+    if ([...during, ...after].includes("keys")) await this.#mustSucceed("keys", refusedRead, phase);
   }
 
   /** Ends all calls, and returns the check. */
@@ -167,34 +167,34 @@ export class ExerciseRun {
     );
   }
 
-  #stageOf(phase: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Phase {
+  #phaseOf(kind: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Phase {
     const { plan, cluster, signal } = this.#options;
     const { during, after } = plan.exercises;
-    const stage: Phase = {
-      ...phase,
+    const phase: Phase = {
+      ...kind,
       config: { ...defaultMemberConfig, ...plan.members[0]?.config },
       isOwn: cluster.isOwn,
       hasV2: [...during, ...after].includes("v2"),
       signal: AbortSignal.any([signal, end, this.#closing.signal]),
-      disturb: () => this.#disturb(stage),
+      disturb: () => this.#disturb(phase),
       keep: (fact) => void this.#facts.push(fact),
     };
     // Each call of a story listens to it.
-    setMaxListeners(0, stage.signal);
-    return stage;
+    setMaxListeners(0, phase.signal);
+    return phase;
   }
 
   /** Starts a task that takes a view of the backend, or replaces it. */
-  #disturb(stage: Phase): void {
-    if (performance.now() < this.#disturbedAtMs + disturbanceGapMs || stage.signal.aborted) return;
+  #disturb(phase: Phase): void {
+    if (performance.now() < this.#disturbedAtMs + disturbanceGapMs || phase.signal.aborted) return;
     this.#disturbedAtMs = performance.now();
     const task: Exercise = async (story) => {
       const member = story.anyMember();
       if (withProbability(story.random, 30)) await download(member, 0);
       else
-        await (stage.isCalm ? member.call(Maintenance.method.defragment, {}) : this.#options.defragment(member.name));
+        await (phase.isCalm ? member.call(Maintenance.method.defragment, {}) : this.#options.defragment(member.name));
     };
-    this.#inBackground(this.#attempt("disturbance", task, stage));
+    this.#inBackground(this.#attempt("disturbance", task, phase));
   }
 
   #inBackground(work: Promise<unknown>): void {
@@ -203,24 +203,24 @@ export class ExerciseRun {
     this.#running.push(work);
   }
 
-  async #repeat(name: string, exercise: Exercise, stage: Phase): Promise<void> {
-    while (!stage.signal.aborted && this.#violations.length === 0) {
+  async #repeat(name: string, exercise: Exercise, phase: Phase): Promise<void> {
+    while (!phase.signal.aborted && this.#violations.length === 0) {
       const cpuFromMs = performance.eventLoopUtilization().active;
-      await this.#attempt(name, exercise, stage);
+      await this.#attempt(name, exercise, phase);
       // The load shares this thread, so a costly story waits longer.
       const busyMs = Math.min(1_000, performance.eventLoopUtilization().active - cpuFromMs);
-      await delay(stage.pauseMs + 2 * busyMs, undefined, { signal: stage.signal }).catch(() => undefined);
+      await delay(phase.pauseMs + 2 * busyMs, undefined, { signal: phase.signal }).catch(() => undefined);
     }
   }
 
-  async #mustSucceed(name: string, exercise: Exercise, stage: Phase, attempts = attemptsMax): Promise<void> {
+  async #mustSucceed(name: string, exercise: Exercise, phase: Phase, attempts = attemptsMax): Promise<void> {
     const choices = `${name}/${++this.#required}`;
     for (let attempt = 1; this.#violations.length === 0; attempt++) {
-      const unsettled = await this.#attempt(name, exercise, stage, choices);
-      if (unsettled === undefined || stage.signal.aborted) return;
+      const unsettled = await this.#attempt(name, exercise, phase, choices);
+      if (unsettled === undefined || phase.signal.aborted) return;
       if (attempt < attempts) continue;
       // A slow story can lose its revision to an automatic compaction in every attempt.
-      if (stage.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
+      if (phase.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
       this.#report(name, unsettled, `${unsettled.rule}-when-healed`);
     }
   }
@@ -230,11 +230,11 @@ export class ExerciseRun {
    *
    * @param choices the name of its random stream; absent: a new one
    */
-  async #attempt(name: string, exercise: Exercise, stage: Phase, choices?: string): Promise<Unsettled | undefined> {
+  async #attempt(name: string, exercise: Exercise, phase: Phase, choices?: string): Promise<Unsettled | undefined> {
     const storyName = `${name}${++this.#stories}-${this.#suffix}`;
     const random = this.#options.random.fork(choices ?? storyName);
     try {
-      await exercise(new Story({ ...stage, members: this.#votersOf(random) }, storyName, random));
+      await exercise(new Story({ ...phase, members: this.#votersOf(random) }, storyName, random));
       this.#finished += 1;
     } catch (error) {
       if (error instanceof Unsettled) return error;
