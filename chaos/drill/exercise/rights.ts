@@ -125,7 +125,7 @@ const rightsOfUser: Exercise = async (story) => {
       );
     }
     if (story.stage.hasV2) await forbiddenInV2(story);
-    const [how, takeAway] = oneOf<readonly [string, () => Promise<unknown>]>(story.random, [
+    const [how, takeAway, newPassword] = oneOf<readonly [string, () => Promise<unknown>, string?]>(story.random, [
       [
         "its permission was revoked",
         () => story.write(Auth.method.roleRevokePermission, { role: name, ...prefixRange(own) }),
@@ -141,6 +141,7 @@ const rightsOfUser: Exercise = async (story) => {
             password: "second",
             hashedPassword: await hashedPasswordOf("second"),
           }),
+        "second",
       ],
     ]);
     await takeAway();
@@ -155,9 +156,9 @@ const rightsOfUser: Exercise = async (story) => {
         denied,
       );
     }
-    if (how === "its password changed") {
+    if (newPassword !== undefined) {
       await expectRefusal("login-accepted", "a login with the previous password", logIn(name, "first"), wrongPassword);
-      await logIn(name, "second");
+      await logIn(name, newPassword);
     }
   });
 };
