@@ -56,7 +56,7 @@ export function flagsOf(options: MemberOptions): { readonly flags: MemberFlags; 
 
 function readConfig({ config, configFile }: MemberOptions): FileRead {
   if (config === undefined) {
-    return configFile === undefined ? { given: new Map(), warnings: [] } : readConfigFile(configFile);
+    return configFile === undefined ? { given: new Map(), warnings: [], ignored: [] } : readConfigFile(configFile);
   }
   if (configFile !== undefined) throw new OptionError("config and configFile exclude each other; remove one");
   if (typeof config === "string" && /^\S+\.(ya?ml|json)$/.test(config)) {
@@ -64,7 +64,9 @@ function readConfig({ config, configFile }: MemberOptions): FileRead {
   }
   const read = configOf(typeof config === "string" ? config : JSON.stringify(config), "config");
   // A file may be shared with another release of etcd. In a program, an unknown key is a mistake that no log would show.
-  const ignored = read.warnings.find((warning) => warning.includes(" is ignored: "));
+  const [ignored] = read.ignored;
   if (ignored === undefined) return read;
-  throw new OptionError(`${ignored.replace(" is ignored", "")}; keys are the flags of faultline etcd --help`);
+  throw new OptionError(
+    `${ignored.place}: "${ignored.key}": ${ignored.why}; keys are the flags of faultline etcd --help`,
+  );
 }

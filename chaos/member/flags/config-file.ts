@@ -20,6 +20,15 @@ const yaml = (): typeof Yaml => createRequire(import.meta.url)("yaml");
 export interface FileRead {
   readonly given: Given;
   readonly warnings: readonly string[];
+  /** The keys that are unknown or in the wrong place. Each also has a warning. */
+  readonly ignored: readonly IgnoredKey[];
+}
+
+interface IgnoredKey {
+  /** The file and the line. */
+  readonly place: string;
+  readonly key: string;
+  readonly why: string;
 }
 
 /** @throws FlagError that names the file, the line and the key */
@@ -112,6 +121,7 @@ const listedFlags: readonly string[] = [
 class FileReader implements FileRead {
   readonly given: Given = new Map();
   readonly warnings: string[] = [];
+  readonly ignored: IgnoredKey[] = [];
   readonly #path: string;
   readonly #lines: Yaml.LineCounter;
 
@@ -128,11 +138,11 @@ class FileReader implements FileRead {
       const name = formerFlags[key] ?? key;
       if (section !== undefined) this.#readSection(key, section, pair);
       else if (sectionOf.has(name)) {
-        this.warnings.push(`${place}: "${key}" is ignored: it belongs to section ${sectionOf.get(name)}`);
+        this.#ignore({ place, key, why: `it belongs to section ${sectionOf.get(name)}` });
       } else if (Object.hasOwn(goneFlags, key)) {
         if (!isNull(pair.value)) this.warnings.push(`${place}: ${goneWarning(key, scalarText(pair.value))}`);
       } else if (!isFlagName(name) || name === "config-file") {
-        this.warnings.push(`${place}: "${key}" is ignored: unknown key`);
+        this.#ignore({ place, key, why: "unknown key" });
       } else this.#take(name, key, pair);
     }
   }
@@ -147,9 +157,14 @@ class FileReader implements FileRead {
       const key = keyOf(inner);
       const name = Object.hasOwn(keys, key) ? keys[key] : undefined;
       if (name === undefined) {
-        this.warnings.push(`${this.#placeOf(inner)}: "${section}.${key}" is ignored: unknown key`);
+        this.#ignore({ place: this.#placeOf(inner), key: `${section}.${key}`, why: "unknown key" });
       } else if (name !== "no effect") this.#take(name, `${section}.${key}`, inner);
     }
+  }
+
+  #ignore(ignored: IgnoredKey): void {
+    this.ignored.push(ignored);
+    this.warnings.push(`${ignored.place}: "${ignored.key}" is ignored: ${ignored.why}`);
   }
 
   #take(name: FlagName, key: string, pair: Yaml.Pair): void {
