@@ -6,7 +6,7 @@ import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts"
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import { skippedOf, skippedText } from "../../scenarios/history/figures.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
-import { isOwnTarget, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
+import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
@@ -43,7 +43,7 @@ export function findingOf({
   // The failure of a user's program says nothing about the members.
   if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
   if (verdict !== "violated" || world !== "real" || isOwnTarget(target)) return undefined;
-  if (target.startsWith("nodes:")) return "this is how your cluster behaves under these faults";
+  if (ranOnNodes({ world, target })) return "this is how your cluster behaves under these faults";
   return `this is how ${target} itself behaves under these faults; no Faultline member took part`;
 }
 

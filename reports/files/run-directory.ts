@@ -8,7 +8,7 @@ import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { faultCountsOf, latencyOf, skippedOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
-import { faultlineVersion, testedOf } from "../../scenarios/history/tested.ts";
+import { faultlineVersion, simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
@@ -170,7 +170,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   const { plan: _plan, history, trace: _trace, ...rest } = run;
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
-  const skipped = run.world === "real" || run.target !== "faultline" ? skippedOf(history) : [];
+  const skipped = simulatesOwnCore(run) ? [] : skippedOf(history);
   return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tested: testedOf(run), tool: toolVersion };
 }
 

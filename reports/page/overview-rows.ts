@@ -3,6 +3,7 @@
  * replayed in the browser from its seed.
  */
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import { escapeHtml } from "../html.ts";
 import { modeOfChecks, replayButton } from "./replay-section.ts";
@@ -15,8 +16,7 @@ export interface OverviewRow {
 
 /** Whether the seed alone gives the plan. The browser knows only the built-in scenarios. */
 export const isReplayable = ({ world, target, scope, scenario, varied, known, repeat = "" }: RunSummary): boolean =>
-  world === "sim" &&
-  target === "faultline" &&
+  simulatesOwnCore({ world, target }) &&
   varied === undefined &&
   known === undefined &&
   (scope !== undefined || (scenarioNamed(scenario) !== undefined && !repeat.includes("--from")));

@@ -4,6 +4,7 @@
  */
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
+import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
@@ -143,7 +144,7 @@ function replayButtons(run: PicturedRun, shrunk: PicturedRun | undefined): strin
 /** The plan of a program lacks its calls, because the program makes them. A page contains only Faultline's own core. */
 function replayablePlanOf({ world, target, scope, story, plan }: PicturedRun): AnyPlan | undefined {
   const isProgram = scope === undefined && story !== undefined;
-  return world === "sim" && target === "faultline" && !isProgram ? plan : undefined;
+  return simulatesOwnCore({ world, target }) && !isProgram ? plan : undefined;
 }
 
 /** Shows the shrunk run if it has the members' logs, because the whole run then lacks them. */

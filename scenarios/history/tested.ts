@@ -1,6 +1,6 @@
 /*
  * What a run tested: the program of the members, its version and its flags. Histories and results carry it, so that
- * every report can name it.
+ * every report can name it. A stored run has only the name of its target, and no other file derives facts from that name.
  */
 
 import { shellWord } from "../../core/text.ts";
@@ -39,6 +39,12 @@ interface TestingRun {
 /** Whether the target of a run names Faultline's own members, with or without TLS. */
 export const isOwnTarget = (target: string | undefined): boolean =>
   target === "faultline" || target === "faultline-tls";
+
+/** Whether the run simulated Faultline's own core, and not a stock etcd. */
+export const simulatesOwnCore = ({ world, target }: TestingRun): boolean => world === "sim" && target === "faultline";
+
+/** Whether the members of the run were an operator's own nodes. */
+export const ranOnNodes = ({ target }: TestingRun): boolean => target.startsWith("nodes:");
 
 /** For a run or the first event of its history. Old files of a drill name only its target. */
 export const testedOf = ({ tested, world, target }: TestingRun): Tested =>
