@@ -2,7 +2,7 @@
  * Renders a runbook as a Markdown page that an operator follows by hand.
  */
 import { type Runbook, type Step, typedCommand } from "./runbook.ts";
-import { clientUrl, peerUrl, type Site, workstationVariables } from "./site.ts";
+import { clientUrl, installations, peerUrl, type Site, workstationVariables } from "./site.ts";
 
 export function pageOf(runbook: Runbook, site: Site): string {
   const steps = runbook.steps(site).filter(({ isRehearsal }) => isRehearsal !== true);
@@ -22,10 +22,7 @@ export function pageOf(runbook: Runbook, site: Site): string {
 }
 
 function prerequisites(site: Site): string[] {
-  const tools =
-    site.program === "etcd"
-      ? "With etcd 3.4, type `etcdctl` for `etcdutl`."
-      : "`etcdctl` is etcd's own, or `alias etcdctl=faultline-etcdctl`.";
+  const tools = installations[site.program].toolsNote;
   const exports = Object.entries(workstationVariables(site)).map(([name, value]) => `export ${name}=${value}`);
   return [
     `Each machine needs the programs of ${site.program} and their user (\`useradd --system ${site.user}\`). ${tools}`,

@@ -2,7 +2,7 @@
  * Steps on the machine of a member: its settings, its systemd service and its files.
  */
 import type { Step } from "./runbook.ts";
-import { clientUrl, type Machine, peerUrl, type Site, toolOf, urlOf } from "./site.ts";
+import { clientUrl, installations, type Machine, peerUrl, type Site, toolOf, urlOf } from "./site.ts";
 
 /** Values by the name of their flag. */
 export type Settings = { readonly [flag: string]: string };
@@ -71,9 +71,7 @@ export const unitLines = (site: Site, on: Machine): readonly string[] => [
   "TimeoutStartSec=infinity",
   "Restart=on-failure",
   "RestartSec=5",
-  ...(site.program === "faultline"
-    ? ["# 74: the disk failed, and a restart alone does not help.", "RestartPreventExitStatus=74"]
-    : []),
+  ...installations[site.program].restartLimits,
   "LimitNOFILE=65536",
   "NoNewPrivileges=true",
   "ProtectSystem=full",

@@ -5,6 +5,24 @@
 
 export type Program = "faultline" | "etcd";
 
+interface Installation {
+  /** Precedes the names `etcd` and `etcdutl`. */
+  readonly toolPrefix: string;
+  /** What a page says about the tools. */
+  readonly toolsNote: string;
+  /** The lines of a systemd unit that limit restarts. */
+  readonly restartLimits: readonly string[];
+}
+
+export const installations: { readonly [Name in Program]: Installation } = {
+  faultline: {
+    toolPrefix: "faultline-",
+    toolsNote: "`etcdctl` is etcd's own, or `alias etcdctl=faultline-etcdctl`.",
+    restartLimits: ["# 74: the disk failed, and a restart alone does not help.", "RestartPreventExitStatus=74"],
+  },
+  etcd: { toolPrefix: "", toolsNote: "With etcd 3.4, type `etcdctl` for `etcdutl`.", restartLimits: [] },
+};
+
 export interface Machine {
   /** Name of the member. */
   readonly name: string;
@@ -66,8 +84,7 @@ export const peerUrl = (site: Site, { peer }: Machine): string => urlOf(peer, si
 export const isIpAddress = (host: string): boolean => /^[\d.]+$|:/.test(host);
 
 /** The name under which a program of Faultline or etcd is installed. */
-export const toolOf = (program: Program, tool: "etcd" | "etcdutl"): string =>
-  program === "etcd" ? tool : `faultline-${tool}`;
+export const toolOf = (program: Program, tool: "etcd" | "etcdutl"): string => installations[program].toolPrefix + tool;
 
 /** The start of an etcdctl command that talks to these members. */
 export const etcdctl = (site: Site, members: readonly Machine[]): string =>
