@@ -12,14 +12,20 @@ import { etcdSourceOf } from "../guest/build/etcd-source.ts";
 import { type Build, isEtcdPlan, withBuilds } from "../guest/etcd/target.ts";
 import { withAbortSignal } from "./abort-signal.ts";
 
-/** Returns undefined for Faultline's own core. @throws UsageError */
-export async function buildsOfTarget(target = "faultline"): Promise<readonly Build[] | undefined> {
-  if (target === "faultline") return undefined;
+/** Returns the releases and checkouts of etcd that `--target` names. Empty for Faultline's own core. @throws UsageError */
+export function etcdSourcesOf(target = "faultline"): readonly string[] {
+  if (target === "faultline") return [];
   const sources = /^etcd@(.+)$/s.exec(target)?.[1]?.split(/,(?:etcd@)?/);
   if (sources === undefined || sources.includes("")) {
     throw new UsageError(`--target ${target}: give etcd@RELEASE such as etcd@3.7.5, or etcd@PATH of a checkout`);
   }
-  return buildAll(sources);
+  return sources;
+}
+
+/** Returns undefined for Faultline's own core. @throws UsageError */
+export async function buildsOfTarget(target: string | undefined): Promise<readonly Build[] | undefined> {
+  const sources = etcdSourcesOf(target);
+  return sources.length === 0 ? undefined : buildAll(sources);
 }
 
 /**
@@ -34,7 +40,7 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
     return { ...plan, builds: await presentBuildsOf(plan.builds) };
   }
   if (isStepPlan(plan)) {
-    if (target === "faultline") return plan;
+    if (etcdSourcesOf(target).length === 0) return plan;
     throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
   }
   const { builds: _recorded, ...bare } = plan;

@@ -14,7 +14,7 @@ import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
-import { buildsOfTarget } from "../campaign/etcd-builds.ts";
+import { buildsOfTarget, etcdSourcesOf } from "../campaign/etcd-builds.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
@@ -248,7 +248,7 @@ function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
   throw new UsageError(`scenario ${name} does not run in the simulator: ${worldsWhy ?? "use faultline drill"}`);
 }
 
-const isEtcdTarget = ({ target = "faultline" }: CampaignFlags): boolean => target !== "faultline";
+const isEtcdTarget = ({ target }: CampaignFlags): boolean => etcdSourcesOf(target).length > 0;
 
 function requireRunsOnEtcd(scenario: Scenario): void {
   const reason = whyNotOnEtcd(scenario);
