@@ -245,7 +245,7 @@ export class Campaign<Result> {
   async #shrunk(first: Failure): Promise<ProgramFailure & Failure> {
     const settings = this.#settings;
     const { seeds, selected } = settings;
-    const shrinks = settings.shrink && settings.target === "sim" && selected === undefined;
+    const shrinks = settings.shrink && settings.isSimulated && selected === undefined;
     const laterSeeds = seeds.slice(seeds.indexOf(first.run.seed) + 1);
     const shrunk = shrinks ? await shrinkFailure(first, laterSeeds, this.#rerun) : undefined;
     const failure = shrunk?.failure ?? first;

@@ -89,7 +89,15 @@ export interface SimulateOptions<Fixture = unknown> {
 
 type Defaulted = "budgetMs" | "limitMs" | "shrink" | "out" | "reportAll";
 
-export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, PlanSettings, SeedChoice {
+/** What the option `target` means. */
+interface TargetSettings extends Pick<PlanSettings, "isSimulated" | "keepsV2InKeys"> {
+  /** As the user gave it. */
+  readonly target: string;
+  /** The release or the checkout of a simulated etcd. */
+  readonly etcdSource: string | undefined;
+}
+
+export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, PlanSettings, TargetSettings, SeedChoice {
   /**
    * True: each seed first runs with only the basic kinds. A regression test that names its seed and `"all"` thus keeps
    * its faults, however many kinds `"all"` has. Further faults would change the timing, and mostly hide its bug.
@@ -149,16 +157,17 @@ export function settingsOf(options: SimulateOptions): Settings {
   if (issue !== undefined)
     throw new MisuseError(issueText({ ...issue, remedy: remedies[issue.place] ?? issue.remedy }));
   const { members = 3, limitMs = 600_000, shrink = true, out = "reports/out" } = options;
-  const target = isRelease(options.target) ? "sim" : (options.target ?? "sim");
+  const target = targetSettingsOf(options.target);
+  const { isSimulated, etcdSource } = target;
   const { budgetMs, progress = true, checks = [], ignore: ignored = [], recoverMs, reportAll = false } = options;
   const faults = options.faults === "all" ? programFaultKinds : (options.faults ?? []);
   const choice = chooseSeeds(options.seeds ?? (budgetMs === undefined ? 1 : seedsMax));
   const settings: Settings = {
     ...choice,
-    alsoRunsBasic: choice.areNamed && choice.selected === undefined && options.faults === "all" && target === "sim",
+    alsoRunsBasic: choice.areNamed && choice.selected === undefined && options.faults === "all" && isSimulated,
     members,
     limitMs,
-    target,
+    ...target,
     shrink,
     out,
     reportAll,
@@ -175,14 +184,20 @@ export function settingsOf(options: SimulateOptions): Settings {
     planned: faults.filter((item) => typeof item !== "string"),
   };
   const simulated = simulatedSettings.find((setting) => options.memberSettings?.[setting] !== undefined);
-  if (isRelease(options.target) && options.users !== undefined) {
+  if (etcdSource !== undefined && options.users !== undefined) {
     throw new MisuseError(
       `options.users: ${options.target} in virtual time takes no users; remove it, or give target "etcd"`,
     );
   }
-  if ((options.target ?? "sim") !== "sim" && simulated !== undefined) {
+  if ((!isSimulated || etcdSource !== undefined) && simulated !== undefined) {
     throw new MisuseError(`options.memberSettings.${simulated}: only simulated members take it; remove it or target`);
   }
   assertPlan(planOf(settings, 1, []), settings.planned, "options.faults");
   return settings;
+}
+
+function targetSettingsOf(target = "sim"): TargetSettings {
+  const etcdSource = isRelease(target) ? target.slice("etcd@".length) : undefined;
+  const isSimulated = target === "sim" || etcdSource !== undefined;
+  return { target, etcdSource, isSimulated, keepsV2InKeys: target === "faultline" };
 }

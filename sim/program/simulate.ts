@@ -36,11 +36,12 @@ export async function simulateIn<Result, Fixture>(
   isRunning = true;
   try {
     redirectGrpcChannels();
-    const { users, seeds = 0, target, signal } = options;
-    const settings = target?.startsWith("etcd@") ? onBuilds(given, [await compileEtcd(target, signal)]) : given;
+    const { users, seeds = 0, signal } = options;
+    const { etcdSource } = given;
+    const settings = etcdSource === undefined ? given : onBuilds(given, [await compileEtcd(etcdSource, signal)]);
     const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
     const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
-    const real = settings.target === "sim" ? undefined : await environment.realWorld(settings);
+    const real = settings.isSimulated ? undefined : await environment.realWorld(settings);
     const code = { userRequests, prepare: preparationOf(options, program) };
     return await new Campaign({ environment, settings, code, real, histories }).run();
   } finally {

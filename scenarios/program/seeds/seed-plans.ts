@@ -20,7 +20,10 @@ export interface PlanSettings {
   readonly memberConfig: PlannedMember["config"];
   /** Further flags of real members. */
   readonly memberFlags?: readonly string[];
-  readonly target: "sim" | "faultline" | "etcd";
+  /** False: the members are real processes. */
+  readonly isSimulated: boolean;
+  /** The members store the data of API v2 in keys, if a flag enables that API. */
+  readonly keepsV2InKeys: boolean;
   /** Given: the simulated members are these builds of etcd. */
   readonly builds?: Plan["builds"];
   readonly kinds: readonly ProgramFaultKind[];
@@ -71,14 +74,14 @@ function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]
   return positions.sort((a, b) => a - b);
 }
 
-/** Faultline's members keep the data of API v2 in keys. The history lacks these writes, which most checks need. */
-export const hidesWrites = ({ target, memberFlags = [] }: PlanSettings): boolean =>
-  target === "faultline" && memberFlags.some((flag) => /^--enable-v2(?:=true)?$/.test(flag));
+/** The history lacks the writes of API v2, and most checks need all writes of keys. */
+export const hidesWrites = ({ keepsV2InKeys, memberFlags = [] }: PlanSettings): boolean =>
+  keepsV2InKeys && memberFlags.some((flag) => /^--enable-v2(?:=true)?$/.test(flag));
 
 /** Links lose nothing, so only the listed faults can explain a failure. */
 export function planOf(settings: PlanSettings, seed: number, faults: readonly ProgramFault[]): Plan {
   const random = settings.randomOf(seed).fork("program/cluster");
-  const isSimulated = settings.target === "sim";
+  const { isSimulated } = settings;
   const [minDelayMs, maxDelayMs] = isSimulated ? [1, oneOf(random, [2, 5, 10, 20])] : [0, 0];
   const config = settings.memberConfig;
   const flags = settings.memberFlags?.length ? { flags: settings.memberFlags } : undefined;

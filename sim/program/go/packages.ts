@@ -40,10 +40,10 @@ export async function compilePackage(path: string, signal: AbortSignal | undefin
   });
 }
 
-/** @param target such as etcd@3.7.5 @throws MisuseError */
-export function compileEtcd(target: string, signal: AbortSignal | undefined): Promise<Build> {
+/** @param name a release such as 3.7.5, or the path of a checkout @throws MisuseError */
+export function compileEtcd(name: string, signal: AbortSignal | undefined): Promise<Build> {
   return asMisuse(async () => {
-    const source = etcdSourceOf(target.replace("etcd@", ""));
+    const source = etcdSourceOf(name);
     const { hash } = await buildEtcd(source, observerOf(signal));
     return { source: source.name, version: source.version, hash };
   });
