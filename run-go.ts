@@ -2,7 +2,7 @@
  * Prepares `faultline run` for a Go package in virtual time (sim/guest/program/README.md): refuses what cannot work there,
  * and compiles the packages and the members.
  */
-import type { RunFlags } from "./chaos/program/commands/options.ts";
+import { type RunFlags, runTargetOf } from "./chaos/program/commands/options.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
 import { helperLinesOf, whyNoShell, wordsOf } from "./chaos/program/virtual/go-commands.ts";
 import { shellWord } from "./core/text.ts";
@@ -58,13 +58,13 @@ export async function prepareGo(
 }
 
 function objectionTo({ target, tls, user, memberFlag }: RunFlags): string | undefined {
-  const isStock = target.startsWith("etcd@");
-  if (target === "etcd")
+  const { virtual } = runTargetOf(target);
+  if (virtual === undefined)
     return "--target etcd starts real processes; for a Go package in virtual time, name a release, such as --target etcd@3.7.5";
   if (tls) return "--tls does not work for a Go package, because members in virtual time have no TLS";
-  if (user !== undefined && isStock)
+  if (user !== undefined && !virtual.takesUser)
     return `--user does not work with --target ${target}; in virtual time, only Faultline's members take it`;
-  if (memberFlag !== undefined && !isStock)
+  if (memberFlag !== undefined && !virtual.takesFlags)
     return "--member-flag does not work with Faultline's members in virtual time; a stock etcd takes it, such as --target etcd@3.7.5";
   return undefined;
 }

@@ -8,7 +8,13 @@ import { Interruption } from "./chaos/cluster/process/interruption.ts";
 import { Supervisor } from "./chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
 import { Campaign, type CampaignOptions } from "./chaos/program/campaign.ts";
-import { type RunFlags, realKindsOf, runCommand, seedsDefault } from "./chaos/program/commands/options.ts";
+import {
+  type RunFlags,
+  realOptionsOf,
+  runCommand,
+  seedsDefault,
+  type WorldOptions,
+} from "./chaos/program/commands/options.ts";
 import { RunPrinter } from "./chaos/program/commands/printer.ts";
 import { nameOf } from "./chaos/program/processes/commands.ts";
 import type { Job } from "./chaos/program/processes/job.ts";
@@ -44,7 +50,7 @@ export function run(argv: readonly string[]): Promise<number> {
 
 async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {
   const main = goPackageOf(words[0] ?? "");
-  const faults = main === undefined ? realKindsOf(flags) : flags.faults;
+  const options: WorldOptions = main === undefined ? realOptionsOf(flags) : { target: "sim", faults: flags.faults };
   const target = main === undefined ? parseTarget(flags.target) : undefined;
   if (target !== undefined && "problem" in target) throw new UsageError(target.problem);
   if ((flags.jobs ?? 1) > jobsMax)
@@ -62,7 +68,7 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     const unfilled = (flags.checks ?? flags.freePorts ?? flags.ready) && unfilledPlaceholder(job);
     if (unfilled) throw new UsageError(unfilled);
     const { signal } = interruption;
-    const settings = settingsOfFlags({ ...flags, faults }, main !== undefined, signal);
+    const settings = settingsOfFlags(flags, options, signal);
     if (main === undefined) {
       const runner = realRunner(await realWorld(settings), settings.randomOf);
       return await runCampaign(job, flags, { printer, scratch, signal, settings, runner, jobs: flags.jobs });
@@ -87,9 +93,8 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
   }
 }
 
-function settingsOfFlags(flags: RunFlags, isVirtual: boolean, signal: AbortSignal): Settings {
-  const { members, faults, out, faultsS } = flags;
-  const target = isVirtual ? "sim" : flags.target === "etcd" ? "etcd" : "faultline";
+function settingsOfFlags(flags: RunFlags, { target, faults }: WorldOptions, signal: AbortSignal): Settings {
+  const { members, out, faultsS } = flags;
   return settingsOf({ seeds: seedListOf(flags), members, faults, out, signal, target, faultsForMs: faultsS * 1_000 });
 }
 

@@ -50,16 +50,40 @@ export const seedsDefault = 5;
 /** Faultline controls neither the clock nor the threads of a real process. */
 const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stalls"];
 
-/** Returns the kinds of faults for a command in real time. @throws UsageError if an option needs virtual time */
-export function realKindsOf({ faults, target }: RunFlags): readonly ProgramFaultKind[] {
+/** Where a value of `--target` can run. */
+interface RunTarget {
+  /** The program of real members. Absent: the target exists only in virtual time. */
+  readonly real?: "faultline" | "etcd";
+  /** What its members take in virtual time. Absent: they exist only as real processes. */
+  readonly virtual?: { readonly takesUser: boolean; readonly takesFlags: boolean };
+}
+
+const namedTargets = new Map<string, RunTarget>([
+  ["faultline", { real: "faultline", virtual: { takesUser: true, takesFlags: false } }],
+  ["etcd", { real: "etcd" }],
+]);
+
+/** Any other text that the flag accepts names a release or a checkout of etcd. */
+export const runTargetOf = (text: string): RunTarget =>
+  namedTargets.get(text) ?? { virtual: { takesUser: false, takesFlags: true } };
+
+/** What depends on whether a command runs in real or in virtual time. */
+export interface WorldOptions {
+  readonly target: NonNullable<RunTarget["real"]> | "sim";
+  readonly faults: readonly ProgramFaultKind[];
+}
+
+/** For a command in real time. @throws UsageError if an option needs virtual time */
+export function realOptionsOf({ faults, target }: RunFlags): WorldOptions {
   const needsGo = "works only in virtual time, for which the command must be the folder of a Go package";
-  if (target.startsWith("etcd@")) {
+  const { real } = runTargetOf(target);
+  if (real === undefined) {
     const remedy = "for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd";
     throw new UsageError(`--target ${target} ${needsGo}; ${remedy}`);
   }
   const virtual = faults === programFaultKinds ? undefined : faults.find((kind) => virtualKinds.includes(kind));
   if (virtual !== undefined) throw new UsageError(`--faults: "${virtual}" ${needsGo}; leave it out`);
-  return faults.filter((kind) => !virtualKinds.includes(kind));
+  return { target: real, faults: faults.filter((kind) => !virtualKinds.includes(kind)) };
 }
 
 const meanings = (table: { readonly [name: string]: { readonly meaning: string } }): string =>
