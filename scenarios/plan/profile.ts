@@ -61,7 +61,8 @@ export interface WorldProfile {
 }
 
 const unlimited = Number.POSITIVE_INFINITY;
-const onlyForPrograms: readonly Ability[] = [
+/** The simulator of Faultline's core lacks these abilities. Only a drill or a simulated etcd can have them. */
+const beyondSimulatedCore: readonly Ability[] = [
   "slowLinks",
   "silence",
   "fileCalls",
@@ -92,7 +93,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       hasManyRuns: true,
     },
     abilities: new Set([
-      ...abilityNames.filter((name) => !onlyForPrograms.includes(name)),
+      ...abilityNames.filter((name) => !beyondSimulatedCore.includes(name)),
       "ownMember",
       "allSettings",
       "users",
