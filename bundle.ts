@@ -16,6 +16,7 @@ import {
   bundleForm,
   bundlePath,
   bundlesFolder,
+  commonJsForm,
   compressedPath,
   isCurrent,
   writeBytecode,
@@ -60,11 +61,9 @@ const commonOptions = {
   lineLimit: 120,
   metafile: true,
 } as const satisfies BuildOptions;
-/** Jest's CommonJS cannot use `import()`. */
 const commonJsOptions = {
   ...commonOptions,
-  format: "cjs",
-  supported: { "dynamic-import": false },
+  ...commonJsForm,
   logOverride: { "empty-import-meta": "error" },
 } as const satisfies BuildOptions;
 

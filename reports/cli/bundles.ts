@@ -59,11 +59,15 @@ export function isCurrent(name: string): boolean {
 /** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
 export const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;
 
+/** The options of esbuild for CommonJS that node:vm runs, as Jest also does. Such code cannot use `import()`. */
+export const commonJsForm = {
+  format: "cjs",
+  supported: { "dynamic-import": false },
+} as const;
+
 /** The options of esbuild that make a bundle one function, which returns its exports. */
 export const bundleForm = {
-  format: "cjs" as const,
-  // Code that node:vm runs cannot use `import()`.
-  supported: { "dynamic-import": false },
+  ...commonJsForm,
   banner: { js: '(function (module, require, __dirname) { "use strict";' },
   footer: { js: "return module.exports; })" },
   // Optional or rarely used dependencies of the bundled packages.
