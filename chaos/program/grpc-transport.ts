@@ -11,7 +11,7 @@ import {
   type Status,
   statusOfFailure,
   type Transport,
-} from "../../scenarios/program/transport.ts";
+} from "../../scenarios/program/calls/transport.ts";
 import { type BytesResult, type CallSettings, type EtcdClient, failureOf, type Pending } from "../client/client.ts";
 
 /** @param clients one for each member */

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
-import { type OpenCall, silentCall, type Transport } from "../../scenarios/program/transport.ts";
+import { type OpenCall, silentCall, type Transport } from "../../scenarios/program/calls/transport.ts";
 import { answerTo, type EtcdClient } from "../client/client.ts";
 
 const attemptsMax = 40;

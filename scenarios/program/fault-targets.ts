@@ -4,7 +4,7 @@
 
 import type { Later } from "../later.ts";
 import { didYouMean } from "../similar-names.ts";
-import type { ClientNetwork } from "./client-network.ts";
+import type { ClientNetwork } from "./calls/client-network.ts";
 import type { GoroutineStall } from "./faults.ts";
 import type { Moments } from "./moments.ts";
 import type { ProgramCluster } from "./program-cluster.ts";

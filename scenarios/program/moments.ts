@@ -5,8 +5,8 @@
 import { textOfBytes, utf8Encode } from "../../core/index.ts";
 import { callsByPath, streamCalls } from "../../core/wire/calls.ts";
 import type { Operation } from "../history/history.ts";
+import { operationOf } from "./calls/operation-of-request.ts";
 import { type MessageKind, type MessageMoment, type MomentCall, momentCalls } from "./faults.ts";
-import { operationOf } from "./operation-of-request.ts";
 
 export type Side = "before" | "after";
 

@@ -6,7 +6,7 @@ import { leaseIdOf, type Request, refusals } from "../../core/index.ts";
 import { unaryCalls } from "../../core/wire/calls.ts";
 import type { Later } from "../later.ts";
 import { requestOf } from "../session/convert.ts";
-import type { Transport } from "./transport.ts";
+import type { Transport } from "./calls/transport.ts";
 
 /** The revision in the reply, or the reason why there is none. */
 type Result = { readonly revision: number } | { readonly error: string };

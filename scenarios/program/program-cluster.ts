@@ -4,7 +4,7 @@
 import type { Fault } from "../plan/faults.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import type { Recorder } from "../session/recorder.ts";
-import type { Transport } from "./transport.ts";
+import type { Transport } from "./calls/transport.ts";
 
 /** The members that a program under test runs against, simulated or real. */
 export interface ProgramCluster {

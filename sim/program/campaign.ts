@@ -9,6 +9,7 @@ import { faultTallyOf } from "../../scenarios/findings/fault-tally.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { Lessons } from "../../scenarios/program/aim/lessons.ts";
 import type { SituationResult } from "../../scenarios/program/aim/situation-maker.ts";
+import type { Transport } from "../../scenarios/program/calls/transport.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
 import {
@@ -29,7 +30,6 @@ import {
   selectedFaultsOf,
   selectionOf,
 } from "../../scenarios/program/seeds/seed-plans.ts";
-import type { Transport } from "../../scenarios/program/transport.ts";
 import {
   type Failure,
   hasSameCause,

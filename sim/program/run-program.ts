@@ -6,6 +6,7 @@
 import { assert, type Request } from "../../core/index.ts";
 import type { Later } from "../../scenarios/later.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { Transport } from "../../scenarios/program/calls/transport.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
@@ -14,7 +15,6 @@ import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import { type ObserverSettings, type Purpose, RunObserver } from "../../scenarios/program/run-observer.ts";
-import type { Transport } from "../../scenarios/program/transport.ts";
 import type { ProgramOutcome, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";

@@ -5,13 +5,13 @@
 import { basename } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { messageOf, shellWord } from "../../../core/text.ts";
-import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
+import { ClientNetwork } from "../../../scenarios/program/calls/client-network.ts";
+import { recording } from "../../../scenarios/program/calls/recording.ts";
+import type { Status, Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput } from "../../../scenarios/program/command-output.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
-import { recording } from "../../../scenarios/program/recording.ts";
-import type { Status, Transport } from "../../../scenarios/program/transport.ts";
 import { withServices } from "../proxy/services.ts";
 import type { Waits } from "../waits.ts";
 import { CommandFailed, type Helpers, type Job } from "./job.ts";

@@ -4,8 +4,8 @@
  */
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { openProxy } from "../proxy/proxy.ts";
 import type { RealCluster } from "../real-world.ts";

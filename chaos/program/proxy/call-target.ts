@@ -1,7 +1,7 @@
 /*
  * Lets the member's own servers and services make their calls through the transport of a program under test.
  */
-import { type CallHead, okStatus, type Status, type Transport } from "../../../scenarios/program/transport.ts";
+import { type CallHead, okStatus, type Status, type Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { CallOptions } from "../../member/calls/call-bridge.ts";
 import type { CallTarget } from "../../member/calls/call-router.ts";
 

@@ -16,7 +16,7 @@ import {
   refusedStatus,
   type Status,
   type Transport,
-} from "../../../scenarios/program/transport.ts";
+} from "../../../scenarios/program/calls/transport.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import { tlsOptionsOf } from "../../member/flags/tls-flags.ts";
 import { GrpcTransport } from "../../member/grpc/transport.ts";

@@ -1,8 +1,8 @@
 /*
  * The recording proxy of one process under test: one endpoint for each member.
  */
-import { listingOwnUrls } from "../../../scenarios/program/own-urls.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
+import { listingOwnUrls } from "../../../scenarios/program/calls/own-urls.ts";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import { ProxyEndpoint } from "./proxy-endpoint.ts";
 

@@ -11,7 +11,7 @@ import {
   refusedStatus,
   type Status,
   type Transport,
-} from "../../../scenarios/program/transport.ts";
+} from "../../../scenarios/program/calls/transport.ts";
 import type { LocalService } from "../../member/calls/call-router.ts";
 import { electionService } from "../../member/services/election.ts";
 import { lockService } from "../../member/services/lock.ts";

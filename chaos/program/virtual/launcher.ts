@@ -2,8 +2,8 @@
  * Starts the processes of a run in virtual time. The simulator provides the world, and the top folder joins the two.
  */
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
 import { gracefulMs, type InstanceOptions } from "../processes/instance.ts";
 import { commandIn } from "../processes/launch.ts";
 import {

@@ -24,7 +24,7 @@ import {
   refusedStatus,
   type Status,
   statusOfRefusal,
-} from "../../../scenarios/program/transport.ts";
+} from "../../../scenarios/program/calls/transport.ts";
 import type { Recorder } from "../../../scenarios/session/recorder.ts";
 import { hashName } from "../../random.ts";
 import type { ClientLinks, LinksWorld } from "./client-links.ts";

@@ -4,7 +4,13 @@
  */
 import { assert } from "../../../core/index.ts";
 import { joined } from "../../../core/wire/http2/buffers.ts";
-import { droppedStatus, isBroken, probe, refusedStatus, type Transport } from "../../../scenarios/program/transport.ts";
+import {
+  droppedStatus,
+  isBroken,
+  probe,
+  refusedStatus,
+  type Transport,
+} from "../../../scenarios/program/calls/transport.ts";
 import { byteSocketOf } from "../host/byte-socket.ts";
 import type { Machine } from "../host/guest.ts";
 import type { Listener } from "../host/network.ts";

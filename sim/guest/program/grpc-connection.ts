@@ -24,7 +24,7 @@ import {
 import { answerHead, refusalHead, requiresLeader, tokenOf, trailersOf } from "../../../core/wire/http2/grpc-headers.ts";
 import { HpackDecoder, HpackError } from "../../../core/wire/http2/hpack.ts";
 import { framed, MessageReader, type Unpack } from "../../../core/wire/http2/messages.ts";
-import { type OpenCall, type Status, silentCall, type Transport } from "../../../scenarios/program/transport.ts";
+import { type OpenCall, type Status, silentCall, type Transport } from "../../../scenarios/program/calls/transport.ts";
 
 interface ConnectionOptions {
   readonly transport: Transport;

@@ -3,11 +3,11 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
+import { listingOwnUrls } from "../../../scenarios/program/calls/own-urls.ts";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
 import type { GoroutineStall } from "../../../scenarios/program/faults.ts";
-import { listingOwnUrls } from "../../../scenarios/program/own-urls.ts";
 import { endOfProgram } from "../../../scenarios/program/program-failure.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
 import type { BuiltPackage } from "../build/build-package.ts";
 import type { Machine } from "../host/guest.ts";
 import { type GuestProcess, sigterm } from "../host/process.ts";

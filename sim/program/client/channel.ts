@@ -3,7 +3,7 @@
  * `channelFactoryOverride`, so the client's own interceptors, serializers and retries stay in use.
  */
 import { createRequire } from "node:module";
-import type { Transport } from "../../../scenarios/program/transport.ts";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { GrpcCall } from "./grpc-call.ts";
 
 /** Options for `new Etcd3(…)`. Any other client of @grpc/grpc-js takes one of `hosts`, and `grpcOptions`. */

@@ -5,13 +5,13 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { Later } from "../../../scenarios/later.ts";
-import { ClientNetwork } from "../../../scenarios/program/client-network.ts";
+import { ClientNetwork } from "../../../scenarios/program/calls/client-network.ts";
+import { recording } from "../../../scenarios/program/calls/recording.ts";
+import { type OpenCall, silentCall, type Transport } from "../../../scenarios/program/calls/transport.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
 import { endOfProgram, operatorCaller } from "../../../scenarios/program/program-failure.ts";
-import { recording } from "../../../scenarios/program/recording.ts";
-import { type OpenCall, silentCall, type Transport } from "../../../scenarios/program/transport.ts";
 import { currentIncarnation, outside } from "../process/incarnation.ts";
 import { ownCalls } from "../process/owned-calls.ts";
 import { type ClientOptions, clientOptionsOf } from "./channel.ts";

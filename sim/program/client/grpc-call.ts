@@ -5,7 +5,7 @@
 
 import { rpcCodeNumbers } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import type { OpenCall, Status, Transport } from "../../../scenarios/program/transport.ts";
+import type { OpenCall, Status, Transport } from "../../../scenarios/program/calls/transport.ts";
 
 /** The part of grpc-js's Metadata that is used here. */
 interface GrpcMetadata {

@@ -1,7 +1,7 @@
 /*
  * Makes each call belong to a process. Its replies run in that process, and it is canceled when the process ends.
  */
-import { type OpenCall, silentCall, type Transport } from "../../../scenarios/program/transport.ts";
+import { type OpenCall, silentCall, type Transport } from "../../../scenarios/program/calls/transport.ts";
 import { currentIncarnation, type Incarnation, outside } from "./incarnation.ts";
 
 /** The reason with which the end of a process cancels its open calls. */

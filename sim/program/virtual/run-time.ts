@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Later } from "../../../scenarios/later.ts";
-import type { Transport } from "../../../scenarios/program/transport.ts";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { advance } from "../../guest/etcd/watchdog.ts";
 import type { Stage } from "./stage.ts";
 

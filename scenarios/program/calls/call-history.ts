@@ -9,13 +9,13 @@ import {
   type WatchCreateRequest,
   type WatchEvent,
   type WatchReply,
-} from "../../core/index.ts";
-import type { Operation } from "../history/history.ts";
-import { type CallResult, outcomeOf, returnEventOf } from "../session/call.ts";
-import { watchReplyEventOf } from "../session/convert.ts";
-import type { Recorder } from "../session/recorder.ts";
+} from "../../../core/index.ts";
+import type { Operation } from "../../history/history.ts";
+import { type CallResult, outcomeOf, returnEventOf } from "../../session/call.ts";
+import { watchReplyEventOf } from "../../session/convert.ts";
+import type { Recorder } from "../../session/recorder.ts";
+import type { ProgramCluster } from "../program-cluster.ts";
 import { rangeOf } from "./operation-of-request.ts";
-import type { ProgramCluster } from "./program-cluster.ts";
 import { droppedStatus, refusedStatus, type Status } from "./transport.ts";
 
 /** A call that waits for its result. Only the first result is recorded. */

@@ -11,9 +11,9 @@ import {
   type TxnOperation,
   textOfBytes,
   unreachable,
-} from "../../core/index.ts";
-import type { CompareOperation, KvOperation, Operation } from "../history/history.ts";
-import { valueOfBytes } from "../history/large-values.ts";
+} from "../../../core/index.ts";
+import type { CompareOperation, KvOperation, Operation } from "../../history/history.ts";
+import { valueOfBytes } from "../../history/large-values.ts";
 
 /**
  * @returns undefined for requests that change neither keys nor leases and that the history cannot describe

@@ -3,9 +3,9 @@
  *
  * An observer sees each message before and after it passes, and may make a fault of this network at once.
  */
-import { callsByPath } from "../../core/wire/calls.ts";
-import type { Later } from "../later.ts";
-import type { CallObserver, Side } from "./moments.ts";
+import { callsByPath } from "../../../core/wire/calls.ts";
+import type { Later } from "../../later.ts";
+import type { CallObserver, Side } from "../moments.ts";
 import {
   type CallHead,
   type CallListener,

@@ -1,11 +1,11 @@
 /*
  * A transport that records the calls of one client in the history, as the client sees them.
  */
-import { type LeaseId, leaseIdOf, noLease, type Random, rpcCodeNumbers } from "../../core/index.ts";
-import { callsByPath, streamCalls, type UnaryCall } from "../../core/wire/calls.ts";
+import { type LeaseId, leaseIdOf, noLease, type Random, rpcCodeNumbers } from "../../../core/index.ts";
+import { callsByPath, streamCalls, type UnaryCall } from "../../../core/wire/calls.ts";
+import type { ProgramCluster } from "../program-cluster.ts";
 import { CallHistory, type RecordedCall, type WatchStreamHistory } from "./call-history.ts";
 import { operationOf, withoutFilteredKeys } from "./operation-of-request.ts";
-import type { ProgramCluster } from "./program-cluster.ts";
 import { droppedStatus, type Status, type Transport } from "./transport.ts";
 
 /** Observes the messages of one call. */

@@ -2,8 +2,8 @@
  * Puts the endpoints of a process into the lists of members that it receives. A client that refreshes its endpoints would
  * otherwise leave the recording.
  */
-import { unaryCalls } from "../../core/wire/calls.ts";
-import { withClientUrls } from "../../core/wire/member-urls.ts";
+import { unaryCalls } from "../../../core/wire/calls.ts";
+import { withClientUrls } from "../../../core/wire/member-urls.ts";
 import type { Transport } from "./transport.ts";
 
 /** @param own `urls` are in the order of `members` */

@@ -3,8 +3,8 @@
  * and faults of clients are transports that wrap another one. As in gRPC, a unary call is a stream with one message in
  * each direction.
  */
-import { type RefusalName, refusals, rpcCodeNumbers } from "../../core/index.ts";
-import type { CallFailure } from "../drive/member-client.ts";
+import { type RefusalName, refusals, rpcCodeNumbers } from "../../../core/index.ts";
+import type { CallFailure } from "../../drive/member-client.ts";
 
 /** The gRPC status with which a call ends. */
 export interface Status {
