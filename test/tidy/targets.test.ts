@@ -2,7 +2,7 @@
  * Keeps the kinds of targets behind their interface, so that a new kind needs no change outside `chaos/drill/targets`.
  */
 import { expect, test } from "vitest";
-import { resolveImport, sourceFiles } from "./sources.ts";
+import { productFolders, resolveImport, sourceFiles } from "./sources.ts";
 
 const files = sourceFiles(["chaos/cluster", "chaos/drill", "chaos/program", "chaos/runbook"]);
 const others = files.filter(({ path }) => !path.startsWith("chaos/drill/targets/"));
@@ -21,6 +21,18 @@ test("the check detects a question for the kind, but not a use of the name", () 
   const questions = ['target.kind === "etcd"', 'case "nodes":', 'target.name.startsWith("command:")'];
   expect(questions.filter((line) => asksForKind.test(line))).toEqual(questions);
   expect(asksForKind.test("report(target.name)")).toBe(false);
+});
+
+/** The readers of the option for `simulate` and for the simulator's commands, and the reader of stored names. */
+const readersOfNames = ["scenarios/history/tested.ts", "sim/program/options.ts", "sim/campaign/etcd-builds.ts"];
+const comparesName =
+  /\b(?:target|program)(?: [!=]== "(?:faultline|etcd|sim)"|\??\.startsWith\("(?:etcd@|nodes:|command:))/;
+
+test("outside chaos, only the readers of a target's name compare it", () => {
+  const found = sourceFiles(productFolders.filter((name) => name !== "chaos")).filter(({ code }) =>
+    comparesName.test(code),
+  );
+  expect(new Set(found.map(({ path }) => path))).toEqual(new Set(readersOfNames));
 });
 
 test("other code imports only the interface of targets and their parser", () => {
