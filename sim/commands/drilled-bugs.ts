@@ -5,8 +5,8 @@
 import { join } from "node:path";
 import { exitCodes } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
-import { type DrilledBug, searchByDrills, tableOfDrilledBugs } from "../campaign/bugs/drill-search.ts";
 import { type PlantedBug, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
+import { type DrilledBug, searchByDrills, tableOfDrilledBugs } from "./drill-search.ts";
 import { bugsNamed, searchEach } from "./each-bug.ts";
 import { withPlantedMember } from "./planted-member.ts";
 

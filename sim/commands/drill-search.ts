@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, watch } from 
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { exitCodes } from "../../../reports/exit-code.ts";
-import { checkout, type PlantedBug } from "./planted-bugs.ts";
+import { exitCodes } from "../../reports/exit-code.ts";
+import { checkout, type PlantedBug } from "../campaign/bugs/planted-bugs.ts";
 
 export interface DrilledBug {
   readonly bug: string;
