@@ -16,6 +16,8 @@ export interface MemberProgram {
   readonly takesOwnProxies: boolean;
   /** A leader keeps the proposals that arrive while it transfers its leadership. */
   readonly keepsProposalsInTransfer: boolean;
+  /** The time for which its shutdown may wait for each peer that does not answer. */
+  readonly shutdownMsPerPeer: number;
   /** The releases to which a drill may upgrade or downgrade members. */
   readonly otherReleases: readonly StockEtcd[];
   /** The command that starts a member with these flags. */

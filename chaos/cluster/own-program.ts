@@ -13,6 +13,7 @@ export const ownProgram: MemberProgram = {
   isOwn: true,
   takesOwnProxies: true,
   keepsProposalsInTransfer: true,
+  shutdownMsPerPeer: 0,
   otherReleases: [],
   command(flags = []) {
     const script = otherBuild();

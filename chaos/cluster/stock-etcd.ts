@@ -41,6 +41,9 @@ export function etcdAt(binary: string, otherBinaries: readonly string[] = []): S
     isOwn: false,
     takesOwnProxies: false,
     keepsProposalsInTransfer: false,
+    // It first ends its round of version requests, one peer after the other. In 3.5 each lasts until the peer closes the
+    // idle connection.
+    shutdownMsPerPeer: 10_000,
     otherReleases: otherBinaries.map((other) => etcdAt(other)),
     command: (flags = []) => ({ command: binary, args: flags }),
     environment: () => Object.fromEntries(Object.entries(process.env).filter(([name]) => !configuring.test(name))),

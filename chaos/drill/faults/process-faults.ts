@@ -11,8 +11,14 @@ import { shutDown } from "./shutdowns.ts";
 const stop = onMember<FaultOf<"terminate" | "shutDown">>(async (name, fault, context) =>
   context.processes.stateOf(name) === "down"
     ? skipped("it is down already", [name])
-    : ifSilent(await shutDown(name, fault, context.processes), context),
+    : ifSilent(await shutDown(name, withTimeForPeers(fault, context), context.processes), context),
 );
+
+/** Another fault may have cut the links of the member. */
+function withTimeForPeers(fault: FaultOf<"terminate" | "shutDown">, { processes }: FaultContext): typeof fault {
+  const peersMs = (processes.setup.shutdownMsPerPeer ?? 0) * (processes.names.length - 1);
+  return fault.fault === "shutDown" ? { ...fault, withinMs: fault.withinMs + peersMs } : fault;
+}
 
 export const processFaults = {
   kill: onMember((name, fault, context) => kill([name], context, fault, roleNote(fault.target))),

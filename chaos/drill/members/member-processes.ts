@@ -46,6 +46,8 @@ export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
   readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
   /** The program makes disk faults at the drill's request, and reports a failed disk by its exit code. */
   readonly hasFaultPoints?: boolean;
+  /** The fault `shutDown` allows this much more time for each peer. */
+  readonly shutdownMsPerPeer?: number;
   /** Its messages are not known. So its log is not checked, and a broken disk explains every end of its process. */
   readonly hasUnknownLog?: boolean;
   /**

@@ -18,7 +18,7 @@ export function programTarget(
     fileSystem,
   }: Pick<MemberSetup, "tls" | "fileSystem"> & { readonly flags?: readonly string[] } = {},
 ): Target {
-  const { name, isOwn, otherReleases } = program;
+  const { name, isOwn, otherReleases, shutdownMsPerPeer } = program;
   const launcher = launcherOf(program);
   const launchers = [launcher, ...otherReleases.map(launcherOf)];
   const releases = async () =>
@@ -44,7 +44,8 @@ export function programTarget(
       const settings = await Promise.all(members.map((member) => settingsOf(program, member)));
       return program.tested([...new Set(settings.flatMap((each) => each.flags))]);
     },
-    open: (cluster) => openLocal({ launcher, releases, hasFaultPoints: isOwn, tls, fileSystem }, cluster),
+    open: (cluster) =>
+      openLocal({ launcher, releases, hasFaultPoints: isOwn, shutdownMsPerPeer, tls, fileSystem }, cluster),
   };
 }
 
