@@ -10,8 +10,7 @@ import { probeMachine } from "./chaos/drill/targets/target.ts";
 import { tableLines } from "./core/text.ts";
 import { newCommand, Progress, runVerb } from "./reports/cli/command.ts";
 import { defaultOut, flag } from "./reports/cli/flags.ts";
-import { chooseRuns, countOf, rangeText, requireAtMost, type SeedRange } from "./reports/cli/seeds.ts";
-import { UsageError } from "./reports/exit-code.ts";
+import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "./reports/cli/seeds.ts";
 import { type JudgedCampaign, judgeCampaign } from "./reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "./reports/explain/campaign/causes.ts";
 import { ToldCauses } from "./reports/explain/campaign/causes.ts";
@@ -54,28 +53,16 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       flag("--seeds", "they are simulated, spread over the scenarios").default(seedsDefault, rangeText(seedsDefault)),
     )
-    .addOption(
-      flag("--seed", "the drills use it, and a count of --seeds begins with it (default: the first of --seeds)"),
-    )
+    .addOption(flag("--seed", "the drills use it (default: the first of --seeds)"))
     .addOption(flag("--shrink-s", `for each cause (default: ${shrinkSDefault})`))
     .addOption(flag("--no-shrink"))
     .addOption(flag("--out").default(defaultOut));
   return runVerb(program, argv, mainJob);
 }
 
-/** @throws UsageError */
-function simulatedSeeds({ seed, seeds }: Flags): SeedRange {
-  requireAtMost(seeds, seedsMax, "use faultline sim");
-  if (seed === undefined) return seeds;
-  if (seeds.from !== 1) throw new UsageError("give --seed or a range of --seeds, not both");
-  const to = seed + (seeds.to - 1);
-  if (!Number.isSafeInteger(to))
-    throw new UsageError(`--seed ${seed} is too large for ${seeds.to} seeds; give a smaller one`);
-  return { from: seed, to };
-}
-
 async function mainJob(given: Flags): Promise<number> {
-  const seeds = simulatedSeeds(given);
+  requireAtMost(given.seeds, seedsMax, "use faultline sim");
+  const seeds = rangeFrom(given.seed, given.seeds);
   const flags = { ...given, seeds, seed: seeds.from };
   requireWritableDirectory("--out", flags.out);
   const limits = shrinkLimitsOf(flags);

@@ -26,7 +26,7 @@ const rows = {
   },
   "--seeds": {
     value: "count|range",
-    meaning: "one run for each seed: 20 means 1..20, or give a range like 100..199",
+    meaning: "one run for each seed: a range like 100..199, or a count that begins with --seed, or else with 1",
     parse: rangeOf,
   },
   "--search-s": {

@@ -36,11 +36,18 @@ export const rangeText = ({ from, to }: SeedRange): string => (from === 1 ? `${t
 
 export const countOf = ({ from, to }: SeedRange): number => to - from + 1;
 
-/** The seeds of `--seed` or `--seeds`. @throws UsageError if both are given */
-export function seedsOf({ seed, seeds }: { readonly seed?: number; readonly seeds?: SeedRange }, usual = 1): Seeds {
-  if (seeds === undefined) return { seed: seed ?? usual };
-  if (seed !== undefined) throw new UsageError("give --seed or --seeds, not both");
-  return seeds;
+/** The seeds of `--seed` and `--seeds`. @throws UsageError */
+export const seedsOf = ({ seed, seeds }: { readonly seed?: number; readonly seeds?: SeedRange }, usual = 1): Seeds =>
+  seeds === undefined ? { seed: seed ?? usual } : rangeFrom(seed, seeds);
+
+/** A count of `--seeds` begins with `--seed`. @throws UsageError if the range has a beginning of its own */
+export function rangeFrom(seed: number | undefined, seeds: SeedRange): SeedRange {
+  if (seed === undefined) return seeds;
+  if (seeds.from !== 1) throw new UsageError("give --seed or a range of --seeds, not both");
+  const to = seed + (seeds.to - 1);
+  if (!Number.isSafeInteger(to))
+    throw new UsageError(`--seed ${seed} is too large for ${seeds.to} seeds; give a smaller one`);
+  return { from: seed, to };
 }
 
 /** @throws UsageError if the range has more seeds than the command can run */

@@ -5,7 +5,14 @@
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { defaultOut } from "../../reports/cli/flags.ts";
-import { chooseRuns, rangeText, type SeedRange, seedsOf, tellScenariosWithoutRun } from "../../reports/cli/seeds.ts";
+import {
+  chooseRuns,
+  rangeFrom,
+  rangeText,
+  type SeedRange,
+  seedsOf,
+  tellScenariosWithoutRun,
+} from "../../reports/cli/seeds.ts";
 import { type Shard, shardOfFlag } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
@@ -232,7 +239,7 @@ function configOf({ scenarios, files, builds = [] }: Selection, flags: CampaignF
     ...scenarios.map(({ name }) => name),
     ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
     ...builds.map(({ version, hash }) => `--target etcd@${version} (build ${hash})`),
-    `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(flags.seeds)}`,
+    `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
     ...(flags.verify ? ["--verify"] : []),

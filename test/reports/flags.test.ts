@@ -50,7 +50,9 @@ test("no command defines a shared flag again, except for the earlier name of --e
 
 test.each(["all", "sim", "drill", "run"])("%s refuses a wrong range of seeds in the same words", async (name) => {
   await expectRefusal(`${name} --seeds 9..7`, "--seeds 9..7: give a count like 2000 or a range like 100..199");
-  await expectRefusal(`${name} --seeds 7..9 --seed 3${name === "run" ? " true" : ""}`, "not both");
+  const command = name === "run" ? " true" : "";
+  await expectRefusal(`${name} --seeds 7..9 --seed 3${command}`, "not both");
+  await expectRefusal(`${name} --seeds 5 --seed ${Number.MAX_SAFE_INTEGER}${command}`, "give a smaller one");
 });
 
 test.each(["drill", "run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
@@ -78,7 +80,6 @@ test.each([
   ["drill --search-s 5 --jobs 17", "at most 16 clusters"],
   ["drill --seeds 3 --plan plan.json", "cannot be used with"],
   ["drill steady --seeds 1001", "at most 1000 seeds; use --search-s"],
-  [`all --seed ${Number.MAX_SAFE_INTEGER} --seeds 5`, "give a smaller one"],
 ])("%s is refused with the remedy", expectRefusal);
 
 test("an error about the directory of excused causes names the flag that the user gave", async () => {
@@ -87,12 +88,12 @@ test("an error about the directory of excused causes names the flag that the use
   await expectRefusal(`drill --search-s 5 --known ${file}`, `--known ${file}`);
 });
 
-test("a drill pairs a range of seeds with its scenarios as the simulator does", async () => {
+test("a count of seeds begins with --seed, and a drill pairs them with its scenarios as the simulator does", async () => {
   const scenario = (name: string) => `import { workload } from "faultline";
     export default { name: "${name}", why: "Short.", cluster: { voters: 1 }, durationMs: 300,
       workload: workload({ operations: { put: 1 } }), faults: [] };`;
   const folder = temporaryFolder({ "even.ts": scenario("even"), "odd.ts": scenario("odd") });
-  const flags = `--from ${folder}/even.ts --from ${folder}/odd.ts --seeds 7..8 --json --out ${folder}/out`;
+  const flags = `--from ${folder}/even.ts --from ${folder}/odd.ts --seed 7 --seeds 2 --json --out ${folder}/out`;
   for (const name of ["sim --jobs 1", "drill"]) {
     const { stdout, stderr } = await printedFor(`${name} ${flags}`);
     const runs = stdout.split("\n").flatMap((line) => (line === "" ? [] : JSON.parse(line)));

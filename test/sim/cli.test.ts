@@ -101,11 +101,11 @@ describe("faultline sim", () => {
     expect(readFileSync(join(folder, "junit.xml"), "utf8")).toContain("59 of 60 runs did not take place");
   });
 
-  test("refuses unknown scenarios, invalid seeds, and --seed together with --seeds", async () => {
+  test("refuses unknown scenarios, invalid seeds, and --seed together with a range of --seeds", async () => {
     expect(await run(["sim", "steddy"])).toBe(2);
     expect(printed.stderr).toContain('no scenario is named "steddy"; did you mean steady?');
     expect(await run(["sim", "--seeds", "9..3"])).toBe(2);
-    expect(await run(["sim", "--seeds", "3", "--seed", "1"])).toBe(2);
+    expect(await run(["sim", "--seeds", "3..4", "--seed", "1"])).toBe(2);
     expect(await run(["sim", "--shard", "3/2"])).toBe(2);
     expect(printed.stdout).toBe("");
   });
