@@ -24,6 +24,7 @@ import { RunPool } from "./chaos/program/run-pool.ts";
 import { realRunner } from "./chaos/program/trial-runner.ts";
 import { TrialThreads } from "./chaos/program/virtual/threads.ts";
 import { runVerb } from "./reports/cli/command.ts";
+import { applyNoShrink } from "./reports/cli/flags.ts";
 import { countOf, requireAtMost, seedsOf } from "./reports/cli/seeds.ts";
 import { faultlineLine } from "./reports/command-line.ts";
 import { exitCodes, UsageError } from "./reports/exit-code.ts";
@@ -45,7 +46,9 @@ const jobsDefaultMax = 8;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb(runCommand(), argv, (words: readonly string[], flags: RunFlags) => runJob(words, flags, argv));
+  return runVerb(runCommand(), argv, (words: readonly string[], flags: RunFlags) =>
+    runJob(words, applyNoShrink(flags), argv),
+  );
 }
 
 async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {
@@ -114,7 +117,7 @@ async function runCampaign(job: Job, flags: RunFlags, parts: CampaignParts): Pro
   if (hidesWrites(plans)) {
     printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
   }
-  const namesSeed = flags.seed !== undefined || settings.isRepeat;
+  const namesSeed = (flags.seed !== undefined && flags.seeds === undefined) || settings.isRepeat;
   const pool = new RunPool({
     jobs,
     cores: Math.min(defaultJobs(), jobsDefaultMax),

@@ -14,6 +14,8 @@ interface SharedFlag {
   /** The name of its value in the help. Absent: it takes none. */
   readonly value?: string;
   readonly meaning: string;
+  /** The field of a flag that must not be given too. */
+  readonly conflicts?: string;
   /** Commander passes the result for the previous occurrence too. Absent: the value stays a text. */
   parse?(text: string, earlier: unknown): unknown;
 }
@@ -45,13 +47,16 @@ const rows = {
     meaning: "run only the seeds of shard i of n (default: from the variables of the CI runner)",
   },
   "--known": { value: "dir", meaning: "directory of failures that must be repaired, each with its smallest plan" },
-  "--excuse": { value: "dir", meaning: "directory of causes that do not fail a search, each with its smallest plan" },
+  "--excuse": {
+    value: "dir",
+    meaning: "directory of causes that do not fail the command, each with its smallest plan",
+  },
   "--shrink-s": {
     value: "n",
     meaning: "seconds for shrinking failed runs; 0: none",
     parse: wholeNumber({ min: 0, max: 86_400 }),
   },
-  "--no-shrink": { meaning: "explain failed runs as they are" },
+  "--no-shrink": { meaning: "explain failed runs as they are", conflicts: "shrinkS" },
   "--verify": { meaning: "run each plan twice side by side, and fail at the first event that differs" },
   "--without-invariants": {
     meaning: "check only what clients observe and whether members crash, not the members' internal state",
@@ -70,10 +75,16 @@ export const sharedFlags: { readonly [Name in keyof typeof rows]: SharedFlag } =
 
 /** @param note follows the meaning in the help */
 export function flag(name: keyof typeof rows, note?: string): Option {
-  const { value, meaning, parse } = sharedFlags[name];
+  const { value, meaning, parse, conflicts = [] } = sharedFlags[name];
   const option = new Option(value === undefined ? name : `${name} <${value}>`, withNote(meaning, note));
+  option.conflicts(conflicts);
   return parse === undefined ? option : option.argParser(parse);
 }
+
+/** Turns `--no-shrink` into `--shrink-s 0`. */
+export const applyNoShrink = <Flags extends { readonly shrink?: boolean; readonly shrinkS?: number }>(
+  flags: Flags,
+): Flags => (flags.shrink === false ? { ...flags, shrinkS: 0 } : flags);
 
 const withNote = (text: string, note: string | undefined): string =>
   note === undefined ? text : `${text}${note.startsWith("(") ? "" : ";"} ${note}`;

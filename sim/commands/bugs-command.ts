@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { Option } from "commander";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
-import { flag } from "../../reports/cli/flags.ts";
+import { applyNoShrink, flag } from "../../reports/cli/flags.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
@@ -61,6 +61,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .addOption(flag("--jobs", "each searches for one bug (default: one for each core)"))
     .addOption(flag("--shrink-s", "for each bug").default(shrinkSDefault))
+    .addOption(flag("--no-shrink"))
     .addOption(new Option("--scope <scope>", "search only in this scope (default: all)").choices(scopeNames))
     .addOption(flag("--seed", "the search begins with it").default(1))
     .option("--unguided", "run only new seeds, to measure what the guidance by coverage gains")
@@ -78,7 +79,7 @@ export function run(argv: readonly string[]): Promise<number> {
       "after",
       "\nExamples:\n  faultline list bugs\n  faultline bugs vote-granted-before-durable\n  faultline bugs --by drills --budget-s 300\n",
     );
-  return runVerb(program, argv, (names: readonly string[], flags: Flags) => search(names, flags, argv));
+  return runVerb(program, argv, (names: readonly string[], flags: Flags) => search(names, applyNoShrink(flags), argv));
 }
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {

@@ -118,7 +118,6 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   }
   // Reports a mistake in these flags before a build takes minutes.
   seedsOf(flags);
-  shrinkLimitsOf(flags);
   const builds = await buildsOfTarget(flags.target);
   const selection = { named, scenarios, files, builds, shard, scopes: only === undefined ? scopeNames : [only] };
   const seeds = chooseSeeds(selection, flags);
@@ -172,12 +171,11 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   }
 }
 
-/** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. @throws UsageError */
+/** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. */
 export function shrinkLimitsOf(
   { shrink, shrinkS, known, drills }: Pick<CampaignFlags, "shrink" | "shrinkS" | "known" | "drills">,
   causeS = shrinkSDefault,
 ): ShrinkLimits {
-  if (shrink === false && shrinkS !== undefined) throw new UsageError("give --no-shrink or --shrink-s, not both");
   if (shrink === false) return { causeMs: 0, totalMs: 0, drills: 0 };
   if (known === undefined)
     return { causeMs: (shrinkS ?? causeS) * 1_000, totalMs: Number.POSITIVE_INFINITY, drills: drills ?? drillsDefault };

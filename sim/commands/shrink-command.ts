@@ -5,6 +5,7 @@
 
 import { existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { Option } from "commander";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
@@ -23,7 +24,8 @@ import { scopeOf } from "../scope-of-plan.ts";
 import { shrunkRunOf } from "./write-run-command.ts";
 
 interface Flags {
-  readonly budgetS: number;
+  readonly shrinkS: number;
+  readonly budgetS?: number;
   readonly withoutInvariants?: true;
   readonly json?: true;
 }
@@ -34,7 +36,12 @@ export function run(argv: readonly string[]): Promise<number> {
       "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
-    .option("--budget-s <n>", "time limit, in seconds", wholeNumber({ min: 1, max: 86_400 }), 60)
+    .addOption(flag("--shrink-s").default(60))
+    .addOption(
+      new Option("--budget-s <n>", "the earlier name of --shrink-s")
+        .argParser(wholeNumber({ min: 1, max: 86_400 }))
+        .conflicts("shrinkS"),
+    )
     .addOption(flag("--without-invariants"))
     .addOption(flag("--json"));
   return runVerb(program, argv, shrink);
@@ -43,6 +50,8 @@ export function run(argv: readonly string[]): Promise<number> {
 const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
 async function shrink(path: string, flags: Flags): Promise<number> {
+  // The unchanged plan would replace a shrunk one.
+  if (flags.shrinkS === 0) throw new UsageError("--shrink-s 0 shrinks nothing: give more, or use faultline replay");
   const plan = await withPresentBuilds(readPlan(path));
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const failed = withRecordedCause(scopeOf(plan).run(plan, mode), path);
@@ -54,7 +63,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
   if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
-  const how = { mode, shrinkMs: flags.budgetS * 1_000, progress: new Progress() };
+  const how = { mode, shrinkMs: (flags.budgetS ?? flags.shrinkS) * 1_000, progress: new Progress() };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
     ...(await shrunkRunOf(failed, file, { ...how, signal })),
     isInterrupted: signal.aborted,

@@ -11,12 +11,12 @@ import { run as all } from "../../main-job.ts";
 import { sharedFlags } from "../../reports/cli/flags.ts";
 import { merge } from "../../reports/cli/index.ts";
 import { run } from "../../run-job.ts";
-import { bugs, replay, sim } from "../../sim/commands/index.ts";
+import { bugs, replay, shrink, sim } from "../../sim/commands/index.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { productFolders, root, sourceFiles } from "../tidy/sources.ts";
 
-const commands = { all, sim, replay, bugs, drill, run, runbook, merge, etcd: members };
+const commands = { all, sim, replay, shrink, bugs, drill, run, runbook, merge, etcd: members };
 
 function printedFor(line: string) {
   const [name, ...argv] = line.split(" ");
@@ -55,6 +55,15 @@ test.each(["all", "sim", "drill", "run"])("%s refuses a wrong range of seeds in 
   await expectRefusal(`${name} --seeds 5 --seed ${Number.MAX_SAFE_INTEGER}${command}`, "give a smaller one");
 });
 
+test.each(["all", "sim", "replay plan.json", "bugs", "drill", "run"])(
+  "%s takes --no-shrink or --shrink-s, but not both",
+  (name) =>
+    expectRefusal(
+      `${name} --no-shrink --shrink-s 5${name === "run" ? " true" : ""}`,
+      "'--no-shrink' cannot be used with option '--shrink-s <n>'",
+    ),
+);
+
 test.each(["drill", "run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
   await expectRefusal(
     `${name} --target etcd@3.7.5${name === "run" ? " true" : ""}`,
@@ -69,6 +78,8 @@ test.each([
   ["run --jobs 65 true", "give at most 64"],
   ["run --seeds 1000001 true", "at most 1000000 seeds"],
   ["drill --excuse known", "--excuse needs --search-s"],
+  ["shrink plan.json --shrink-s 0", "give more, or use faultline replay"],
+  ["shrink plan.json --shrink-s 5 --budget-s 5", "cannot be used with"],
   ["sim --known=", "--known is empty"],
   ["sim --excuse a --known b", "cannot be used with"],
   ["sim --excuse same --out same", "--excuse same is also the directory of --out"],

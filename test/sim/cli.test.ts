@@ -132,7 +132,7 @@ describe("faultline replay and shrink", () => {
 
   test("shrink keeps the failure and removes the parts that it does not need", async () => {
     const file = written(shortPlan(1_000_000));
-    expect(await run(["shrink", file, "--budget-s", "280", "--json"])).toBe(0);
+    expect(await run(["shrink", file, "--shrink-s", "280", "--json"])).toBe(0);
     const report = JSON.parse(printed.stdout) as {
       failure: string;
       partsBefore: number;

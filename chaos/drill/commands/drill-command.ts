@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { Option } from "commander";
 import { shellWord } from "../../../core/text.ts";
 import { newCommand, repeated, runVerb } from "../../../reports/cli/command.ts";
-import { defaultOut, drilledTargets, flag, targetFlag } from "../../../reports/cli/flags.ts";
+import { applyNoShrink, defaultOut, drilledTargets, flag, targetFlag } from "../../../reports/cli/flags.ts";
 import {
   chooseRuns,
   requireAtMost,
@@ -78,6 +78,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--excuse", "a new cause fails it, and is added"))
     .addOption(new Option("--known <dir>", "the earlier name of --excuse").conflicts("excuse"))
     .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
+    .addOption(flag("--no-shrink"))
     .addOption(flag("--shard", "with --search-s"))
     .addOption(flag("--jobs", "with --search-s (default: 2, or 1 on one core or with netns)"))
     .option("--plan <file>", "run this plan.json instead of a scenario")
@@ -130,10 +131,11 @@ type Work = (options: DrillOptions) => Promise<number>;
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
   const target = await loadTarget(given.target, given, compileStore);
   if ("problem" in target) throw new UsageError(target.problem);
-  const flags = { ...given, network: given.network ?? (target.prefersNamespaces === true ? "auto" : "proxy") };
+  const { network = target.prefersNamespaces === true ? "auto" : "proxy" } = given;
+  const flags = { ...applyNoShrink(given), network };
   const seeds = seedsOf(flags, Math.floor(Date.now() / 1_000) % 1_000_000);
   const seed = "seed" in seeds ? seeds.seed : seeds.from;
-  const { from = [], network } = flags;
+  const { from = [] } = flags;
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }

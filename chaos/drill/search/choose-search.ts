@@ -70,7 +70,7 @@ export async function chooseSearch(
     const ofSearch = {
       "--excuse": flags.excuse,
       "--known": known,
-      "--shrink-s": shrinkS,
+      "--shrink-s": shrinkS === 0 ? undefined : shrinkS,
       "--shard": flags.shard,
       "--jobs": jobs,
     };

@@ -128,7 +128,7 @@ export function runCommand(): Command {
       ignoredOf,
     )
     .addOption(flag("--seeds", `the first failure ends them (default: ${seedsDefault})`))
-    .addOption(flag("--seed", "no situation runs"))
+    .addOption(flag("--seed", "without --seeds, no situation runs"))
     .addOption(
       new Option(
         "--faults <KINDS>",
@@ -176,6 +176,7 @@ export function runCommand(): Command {
     )
     .option("--recover-s <S>", "time to keep the rules again after healing (default: 30, or a longer TTL)", seconds(1))
     .addOption(flag("--shrink-s", "a failed seed is repeated with fewer faults").default(120))
+    .addOption(flag("--no-shrink"))
     .addOption(
       flag(
         "--jobs",
