@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { defaultOut } from "../../reports/cli/flags.ts";
 import {
+  type ChosenRun,
   chooseRuns,
   rangeFrom,
   rangeText,
@@ -69,7 +70,7 @@ export interface Campaign {
   readonly builds: readonly Build[] | undefined;
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
   readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
-  readonly search: (Omit<SearchOptions, "inherited"> & { readonly durationMs: number }) | undefined;
+  readonly search: TimedSearch | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
@@ -82,6 +83,12 @@ export interface Campaign {
   readonly out: string | undefined;
   readonly json: boolean;
   readonly listsPoints: boolean;
+}
+
+export interface TimedSearch extends Omit<SearchOptions, "inherited"> {
+  readonly durationMs: number;
+  /** One run of each scenario that the search takes in turn, with new seeds. Empty: it chooses its own. */
+  readonly turns: readonly RunTask[];
 }
 
 interface Selection {
@@ -162,9 +169,6 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (flags.drills !== undefined && !isEtcdTarget(flags)) {
     throw new UsageError("--drills applies only to a simulated etcd: add --target etcd@RELEASE, or leave it out");
   }
-  if (flags.searchS !== undefined && flags.seeds === undefined && scenarios.length > 0) {
-    throw new UsageError(`--search-s chooses its own scenarios: leave ${scenarios.join(" ")} out, or use --seeds`);
-  }
   const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
   if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {
     throw new UsageError(`${name} ${directory} is also the directory of --out: give another one`);
@@ -199,9 +203,14 @@ function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seed
   };
 }
 
-function clusterTasks({ named, scenarios, files, builds, shard }: Selection, flags: CampaignFlags): readonly RunTask[] {
+function clusterTasks(selection: Selection, flags: CampaignFlags): readonly RunTask[] {
+  const { named, scenarios, shard } = selection;
   const runs = chooseRuns({ scenarios, seeds: seedsOf(flags), shard });
   if (shard === undefined) tellScenariosWithoutRun(named, runs);
+  return tasksOf(selection, runs, runs.length === 1 && flags.out !== undefined);
+}
+
+function tasksOf({ files, builds }: Selection, runs: readonly ChosenRun[], keep: boolean): readonly RunTask[] {
   const generate: typeof planOf =
     builds === undefined ? planOf : (scenario, seed) => etcdPlanOf(scenario, seed, builds);
   // Reports most mistakes in a file before any thread starts.
@@ -209,20 +218,21 @@ function clusterTasks({ named, scenarios, files, builds, shard }: Selection, fla
     const first = runs.find((run) => run.scenario === scenario);
     if (first !== undefined) verifiedPlanOfFile(compiled, first.seed, generate);
   }
-  const keep = runs.length === 1 && flags.out !== undefined;
   return runs.map(({ scenario, seed }) => {
     const file = files.find((one) => one.scenario === scenario)?.compiled;
     return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], builds, keep };
   });
 }
 
-/** After a range of seeds, the search uses higher ones. */
+/** After a range of seeds, the search uses higher ones, and chooses its own scenarios. */
 function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["search"] {
   if (flags.searchS === undefined) return undefined;
   const seeds = seedsOf(flags);
   const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
   const { first, step } = seedsOfShard({ from, to: from }, selection.shard);
+  const turns = "seed" in seeds ? selection.named.map((scenario) => ({ scenario, seed: first })) : [];
   return {
+    turns: tasksOf(selection, turns, false),
     scopes: selection.scopes,
     firstSeed: first,
     seedStep: step,

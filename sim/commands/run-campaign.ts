@@ -32,7 +32,7 @@ import { etcdProfile } from "../guest/etcd/profile.ts";
 import { targetNameOf } from "../guest/etcd/target.ts";
 import { SimRandom } from "../random.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
-import type { Campaign } from "./choose-campaign.ts";
+import type { Campaign, TimedSearch } from "./choose-campaign.ts";
 import { type RunOrigin, Tally } from "./tally.ts";
 import { replayLine } from "./write-run-command.ts";
 
@@ -103,13 +103,14 @@ class CampaignRunner {
 
   /** @returns the end of the time for shrinking */
   async #runAndExplain(): Promise<number> {
-    const { shrinking, jobs, mode, seeds, builds } = this.#campaign;
+    const { shrinking, jobs, mode, seeds, search, builds } = this.#campaign;
     const signal = this.#signal;
     const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: builds !== undefined });
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);
-      await (builds === undefined ? this.#search(pool) : this.#searchEtcd(pool));
+      if (search !== undefined && search.turns.length > 0) await this.#searchInTurn(pool, search);
+      else await (builds === undefined ? this.#search(pool) : this.#searchEtcd(pool));
     } finally {
       await pool.close();
     }
@@ -174,6 +175,23 @@ class CampaignRunner {
     for await (const finished of pool.run(batches(), () => performance.now() >= endMs)) {
       search.learn({ features: finished.feedback?.features ?? [] }, new Set(finished.feedback?.situations));
       this.#add(finished, "searched");
+    }
+  }
+
+  /** Like the other two searches, it ends at the first failure only on Faultline's core. */
+  async #searchInTurn(pool: Pool, { turns, firstSeed, seedStep, durationMs }: TimedSearch): Promise<void> {
+    const endMs = performance.now() + durationMs;
+    this.#tally.searchEndMs = endMs;
+    function* batches(): Generator<readonly RunTask[]> {
+      for (let seed = firstSeed; ; ) {
+        for (const task of turns) {
+          yield [{ ...task, seed }];
+          seed += seedStep;
+        }
+      }
+    }
+    for await (const finished of pool.run(batches(), () => performance.now() >= endMs)) {
+      if (this.#add(finished, "searched") && this.#campaign.builds === undefined) break;
     }
   }
 

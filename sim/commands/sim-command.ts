@@ -40,7 +40,9 @@ export function run(argv: readonly string[]): Promise<number> {
         `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
       ).choices(scopeNames),
     )
-    .addOption(flag("--search-s", "it is guided by coverage, and follows the runs of --seeds"))
+    .addOption(
+      flag("--search-s", "it takes named scenarios in turn; without names, or after --seeds, coverage guides it"),
+    )
     .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
     .option("--points", "list all coverage points, with the number of runs that reached each")
     .addOption(flag("--from"))

@@ -14,6 +14,7 @@ import { run } from "../../run-job.ts";
 import { bugs, replay, shrink, sim } from "../../sim/commands/index.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { failingScenario } from "../sim/scenario-texts.ts";
 import { productFolders, root, sourceFiles } from "../tidy/sources.ts";
 
 const commands = { all, sim, replay, shrink, bugs, drill, run, runbook, merge, etcd: members };
@@ -99,20 +100,32 @@ test("an error about the directory of excused causes names the flag that the use
   await expectRefusal(`drill --search-s 5 --known ${file}`, `--known ${file}`);
 });
 
+const shortScenario = (name: string) => `import { workload } from "faultline";
+  export default { name: "${name}", why: "Short.", cluster: { voters: 1 }, durationMs: 300,
+    workload: workload({ operations: { put: 1 } }), faults: [] };`;
+
+/** The scenario and the seed of each run that `--json` has printed. */
+const namesOfRuns = (stdout: string): string[] =>
+  stdout
+    .split("\n")
+    .flatMap((line) => (line === "" ? [] : JSON.parse(line)))
+    .map(({ scenario, seed }) => `${scenario} ${seed}`);
+
 test("a count of seeds begins with --seed, and a drill pairs them with its scenarios as the simulator does", async () => {
-  const scenario = (name: string) => `import { workload } from "faultline";
-    export default { name: "${name}", why: "Short.", cluster: { voters: 1 }, durationMs: 300,
-      workload: workload({ operations: { put: 1 } }), faults: [] };`;
-  const folder = temporaryFolder({ "even.ts": scenario("even"), "odd.ts": scenario("odd") });
+  const folder = temporaryFolder({ "even.ts": shortScenario("even"), "odd.ts": shortScenario("odd") });
   const flags = `--from ${folder}/even.ts --from ${folder}/odd.ts --seed 7 --seeds 2 --json --out ${folder}/out`;
   for (const name of ["sim --jobs 1", "drill"]) {
     const { stdout, stderr } = await printedFor(`${name} ${flags}`);
-    const runs = stdout.split("\n").flatMap((line) => (line === "" ? [] : JSON.parse(line)));
-    expect(
-      runs.map(({ scenario, seed }) => `${scenario} ${seed}`),
-      stderr,
-    ).toEqual(["odd 7", "even 8"]);
+    expect(namesOfRuns(stdout), stderr).toEqual(["odd 7", "even 8"]);
   }
+});
+
+test("a search of the simulator takes named scenarios in turn, with the seeds of its shard", async () => {
+  const folder = temporaryFolder({ "holds.ts": shortScenario("holds"), "fails.ts": failingScenario });
+  const from = `--from ${folder}/holds.ts --from ${folder}/fails.ts`;
+  const flags = `--search-s 1000000 --seed 7 --shard 1/3 --jobs 1 --no-shrink --json --out ${folder}/out`;
+  const { code, stdout, stderr } = await printedFor(`sim ${from} ${flags}`);
+  expect([code, namesOfRuns(stdout)], stderr).toEqual([1, ["mine 12"]]);
 });
 
 test("a drill leaves the channel to the parent process alone", async () => {

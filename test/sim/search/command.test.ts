@@ -46,7 +46,6 @@ describe.each(smallScopeNames)("--scope %s", (scope) => {
 test.each([
   ["--scope raft steady", "--scope raft has no scenarios"],
   ["--scope store --without-invariants", "needs its invariants"],
-  ["steady --search-s 1", "chooses its own scenarios"],
   ["--out /dev/null/runs", "give a directory that can be written"],
   ["--budget-s 1", "use --search-s"],
 ])("faultline sim refuses %s", async (typed, text) => {
