@@ -189,7 +189,8 @@ async function explained(run: RunResult, directory: string | undefined): Promise
   // Most runs of a search hold, and have nothing to explain.
   if (directory === undefined && run.verdict === "holds") return summaryOf(run);
   const { history, ...rest } = run;
-  return callWithHistory<Explain>("page-worker", [history, rest, directory]);
+  // The thread returns copies of the checks, but a finding refers to its violation by identity.
+  return { ...(await callWithHistory<Explain>("page-worker", [history, rest, directory])), checks: run.checks };
 }
 
 /**

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { SearchSummary } from "../../../chaos/drill/search/summary.ts";
+import { readBlob } from "../../../reports/files/blob.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { programScenario } from "../../../scenarios/program/program-cluster.ts";
 import { raftScope } from "../../../sim/raft/scope.ts";
@@ -59,10 +60,11 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
 
     // `--known` is the earlier name of the flag.
-    const second = await faultline(`${search} --target etcd --known known --json`);
+    const second = await faultline(`${search} --target etcd --known known --shard 1/1 --json`);
     const { causes }: SearchSummary = JSON.parse(second.stdout);
     expect(causes).toMatchObject([{ isKnown: true, rule: "watch-progress-early", run: "out/future-1-etcd-2" }]);
     expect(second.code).toBe(0);
+    expect(readBlob(join(directory, "out", "shard-1-of-1.json")).runs[0]?.causes).toMatchObject([{ position: 0 }]);
     expect(readFileSync(join(directory, "out", "junit.xml"), "utf8")).toContain('<skipped message="known cause: watch');
     expect(existsSync(join(directory, "out", "future-1-etcd", "report.html"))).toBe(true);
   },
