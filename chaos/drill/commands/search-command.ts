@@ -2,20 +2,14 @@
  * `faultline drill --search-s`: runs the search, prints each cause when it is found, reduces the new ones, and writes
  * the summary. Ctrl-C ends the current run and still writes the summary.
  */
-import { rmSync } from "node:fs";
-import { basename, join } from "node:path";
-import { commitOf } from "../../../reports/cli/commit.ts";
-import type { Shard } from "../../../reports/cli/shard.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
+import { join } from "node:path";
 import { judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
 import { exitCodeOfJudgement, linesOfProblems } from "../../../reports/explain/verdict.ts";
-import { writeBlob } from "../../../reports/files/blob.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
-import { tellCi } from "../../../reports/files/ci.ts";
-import { KnownCauses } from "../../../reports/files/known-causes.ts";
-import { isSameFile, replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
-import { fileNameOf, toolVersion } from "../../../reports/files/run-directory.ts";
+import type { KnownCauses } from "../../../reports/files/known-causes.ts";
+import { replaceTextFile } from "../../../reports/files/output.ts";
+import { fileNameOf } from "../../../reports/files/run-directory.ts";
 import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
@@ -25,6 +19,7 @@ import type { Search } from "../search/choose-search.ts";
 import { reduce, sizeText } from "../search/reduce.ts";
 import { type CauseGroup, type SearchedRun, search } from "../search/search.ts";
 import { type CauseReport, lineOfSearchedRun, linesOfSummary, summaryOfSearch } from "../search/summary.ts";
+import { CampaignFiles } from "./campaign-files.ts";
 
 interface OutputFlags {
   readonly json: boolean;
@@ -37,16 +32,10 @@ interface OutputFlags {
 /** @returns the exit code */
 export async function runSearch(chosen: Search, options: DrillOptions, how: OutputFlags): Promise<number> {
   const { json, flags, memberFlags } = how;
-  const { shard } = chosen;
   const { out, signal } = options;
-  requireWritableDirectory("--out", out);
-  if (chosen.known !== undefined && isSameFile(chosen.known.directoryOf("."), out)) {
-    throw new UsageError(`${chosen.known.flag} ${out} is also the directory of --out: give another one`);
-  }
-  const known = chosen.known && new KnownCauses(chosen.known);
+  const files = new CampaignFiles(chosen, out);
+  const known = files.excused;
   const isKnown = ({ first }: CauseGroup): boolean => known?.nameOf(first) !== undefined;
-  // An interrupted shard writes no new file. The file of an earlier search would then be merged as its result.
-  if (shard !== undefined) rmSync(shardFileOf(out, shard), { force: true });
   const runs: SearchedRun[] = [];
   const groups: CauseGroup[] = [];
   const beganMs = performance.now();
@@ -72,9 +61,9 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
     ]);
   const listed = runs.map((run) => listedRunOf(run, known, repeatOf));
   const campaign = judgeCampaign({ runs: listed, planned: runs.length + errors.length, isSearch: true });
+  const config = `drill ${chosen.scenarios.join(",")} on ${options.target.name} for ${chosen.searchMs} ms`;
   // A job that is killed while it reduces plans must not count as a missing shard.
-  if (shard !== undefined && !signal.aborted && errors.length === 0)
-    writeShard(listed, { ...chosen, shard }, { options, flags });
+  if (!signal.aborted && errors.length === 0) files.writeShard(campaign, [config, ...flags].join(" "));
   const untilMs = performance.now() + chosen.shrinkMs;
   let unreduced = groups.filter((group) => !isKnown(group)).length;
   const causes: CauseReport[] = [];
@@ -84,9 +73,7 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
     if (shareMs <= 0 || signal.aborted || errors.length > 0) causes.push(report);
     else causes.push({ ...report, ...(await reduceCause(group, options, known, shareMs)) });
   }
-  // Other shards may still be writing, so the merge does both for them.
-  if (shard === undefined) chosen.known?.settle();
-  if (shard === undefined) tellCi(out, campaign);
+  files.finish(campaign);
   const page = writeCampaign(out, campaign);
   for (const line of linesOfProblems(campaign.judgement)) process.stderr.write(`${line}\n`);
   const summary = summaryOfSearch(runs, {
@@ -164,25 +151,4 @@ async function reduceCause(
   replaceTextFile(file, serialisePlan(plan), { sync: true });
   known?.offer(first, plan);
   return { reduced: { from: sizeText(found), to: sizeText(plan), ...repeats }, repeat: repeatCommandOf(file, options) };
-}
-
-const shardFileOf = (out: string, { index, count }: Shard): string => join(out, `shard-${index}-of-${count}.json`);
-
-function writeShard(
-  runs: readonly ListedRun[],
-  { shard, scenarios, searchMs }: Search & { readonly shard: Shard },
-  { options, flags }: { readonly options: DrillOptions; readonly flags: readonly string[] },
-): void {
-  writeBlob(shardFileOf(options.out, shard), {
-    format: "faultline-shard",
-    version: 3,
-    isSearch: true,
-    tool: toolVersion,
-    commit: commitOf(),
-    config: [`drill ${scenarios.join(",")} on ${options.target.name} for ${searchMs} ms`, ...flags].join(" "),
-    shard: { index: shard.index, count: shard.count },
-    runs: runs.map(({ summary, directory }) =>
-      directory === undefined ? summary : { ...summary, directoryName: basename(directory) },
-    ),
-  });
 }

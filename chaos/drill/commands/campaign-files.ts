@@ -1,0 +1,66 @@
+/*
+ * The files through which a drill takes part in a campaign: the causes of `--excuse`, and the result of a shard.
+ */
+import { rmSync } from "node:fs";
+import { basename, join } from "node:path";
+import { commitOf } from "../../../reports/cli/commit.ts";
+import type { Shard } from "../../../reports/cli/shard.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
+import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
+import { writeBlob } from "../../../reports/files/blob.ts";
+import { tellCi } from "../../../reports/files/ci.ts";
+import { KnownCauses } from "../../../reports/files/known-causes.ts";
+import type { KnownFailures } from "../../../reports/files/known-failures.ts";
+import { isSameFile } from "../../../reports/files/output.ts";
+import { toolVersion } from "../../../reports/files/run-directory.ts";
+
+export interface CampaignParts {
+  readonly known: KnownFailures | undefined;
+  readonly shard: Shard | undefined;
+}
+
+export class CampaignFiles {
+  readonly #parts: CampaignParts;
+  readonly #out: string;
+  readonly excused: KnownCauses | undefined;
+
+  /** @throws UsageError */
+  constructor({ known, shard }: CampaignParts, out: string) {
+    this.#parts = { known, shard };
+    this.#out = out;
+    if (known !== undefined && isSameFile(known.directoryOf("."), out)) {
+      throw new UsageError(`${known.flag} ${out} is also the directory of --out: give another one`);
+    }
+    this.excused = known && new KnownCauses(known);
+    // An interrupted shard writes no new file. The file of an earlier campaign would then be merged as its result.
+    if (shard !== undefined) rmSync(this.#fileOf(shard), { force: true });
+  }
+
+  /** Does nothing without a shard. @param config equal for all shards of one campaign */
+  writeShard({ runs, isSearch }: JudgedCampaign, config: string): void {
+    const { shard } = this.#parts;
+    if (shard === undefined) return;
+    writeBlob(this.#fileOf(shard), {
+      format: "faultline-shard",
+      ...(isSearch ? { version: 3, isSearch } : { version: 1 }),
+      tool: toolVersion,
+      commit: commitOf(),
+      config,
+      shard: { index: shard.index, count: shard.count },
+      runs: runs.map(({ summary, directory }) =>
+        directory === undefined ? summary : { ...summary, directoryName: basename(directory) },
+      ),
+    });
+  }
+
+  /** Keeps the smallest plan of each cause, and tells the CI system. For shards, `faultline merge` does both. */
+  finish(campaign: JudgedCampaign): void {
+    if (this.#parts.shard !== undefined) return;
+    this.#parts.known?.settle();
+    tellCi(this.#out, campaign);
+  }
+
+  #fileOf({ index, count }: Shard): string {
+    return join(this.#out, `shard-${index}-of-${count}.json`);
+  }
+}
